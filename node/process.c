@@ -7,11 +7,8 @@
 #include "node/config/version.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
-#include "node/control/membership/find_members.h"
-#include "node/control/membership/gossip_driver.h"
 #include "node/control/persistence/persistence.h"
 #include "node/control/slots/view_install.h"
-#include "node/control/views/quorum_driver.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/held_events.h"
 #include "node/core/helpers.h"
@@ -80,7 +77,8 @@ static int create_parts(struct node *node)
     memory_follow_config(node);
     node_follow_trim_step(node);
     node->control = control_create(node);
-    if (node->control == NULL || persistence_create(node->control) != TORC_OK) {
+    if (node->control == NULL ||
+        persistence_create(&node->control->thread, node->control->takeover) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < node->config.threads; i++) {
@@ -106,8 +104,8 @@ static void destroy_parts(struct node *node)
 {
     accepted_socket_stop(node);
     if (node->control != NULL) {
-        settings_driver_stop(node->control);
-        groups_driver_stop(node->control);
+        settings_driver_stop(node->control->settings);
+        groups_driver_stop(&node->control->groups);
     }
     for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
         worker_destroy(node->workers[i]);
@@ -179,15 +177,16 @@ static int next_incarnation(struct node *node, uint64_t *incarnation)
 static int identify(struct node *node, struct node_state *state)
 {
     struct control *control = node->control;
-    int result = state_file_open(&control->state_file, node->config.state_dir, &node->log, state);
+    int result =
+        state_file_open(&control->thread.state_file, node->config.state_dir, &node->log, state);
     if (result == TORC_ENOTFOUND) {
         uint64_t seed = 0;
         if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed)) {
             log_error(&node->log, "no randomness for a node id: %s", strerror(errno));
             return TORC_EIO;
         }
-        prng_init(&control->prng, seed);
-        node_id_generate(&state->id, &control->prng);
+        prng_init(&control->thread.prng, seed);
+        node_id_generate(&state->id, &control->thread.prng);
         state->incarnation = 0;
         state->view = NULL;
     } else if (result != TORC_OK) {
@@ -203,7 +202,7 @@ static int identify(struct node *node, struct node_state *state)
     node->id = state->id;
     session_registry_set_node(&node->sessions, &node->id);
     node->incarnation = state->incarnation;
-    return state_file_write(&control->state_file, &node->log, state);
+    return state_file_write(&control->thread.state_file, &node->log, state);
 }
 
 static void find_announce(struct node *node)
@@ -250,32 +249,6 @@ static int start_workers(struct node *node)
     return TORC_OK;
 }
 
-/* Joins or founds a cluster. Then the main thread becomes the control thread. */
-static int run_control(struct node *node, const struct node_state *remembered)
-{
-    struct control *control = node->control;
-    struct view *view = join_cluster(control, remembered->view);
-    if (view == NULL) {
-        return atomic_load(&node->stopping) || control->lone.gave_up ? TORC_OK : TORC_EIO;
-    }
-    int result = gossip_driver_start(control, view);
-    if (result == TORC_OK) {
-        result = settings_driver_start(control, view);
-    }
-    if (result == TORC_OK) {
-        result = quorum_driver_start(control, view, buf_bytes(&remembered->quorum));
-    }
-    if (result == TORC_OK) {
-        result = find_members_start(control);
-    }
-    view_release(view);
-    if (result == TORC_OK) {
-        control_run(control);
-        result = control->exit_code;
-    }
-    return result;
-}
-
 /* ---- the signal thread ---- */
 
 struct signal_thread {
@@ -316,7 +289,8 @@ static void end_if_stuck(struct signal_thread *self)
         self->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
     }
     const bool overdue = self->leave_until_ms != 0 && now_ms >= self->leave_until_ms;
-    if (watchdog_complaint(node) != NULL && (overdue || atomic_load(&node->stopping))) {
+    if (watchdog_complaint(&node->control->watchdog) != NULL &&
+        (overdue || atomic_load(&node->stopping))) {
         log_error(&node->log, "a thread is still stuck: exiting without it");
         signals_exit(EXIT_RUNTIME_FAILURE);
     }
@@ -327,7 +301,7 @@ static void *watch_signals(void *context)
     struct signal_thread *self = context;
     while (!atomic_load(&self->ends)) {
         take_signal(self, signals_wait(WATCHDOG_CONTROL_PERIOD_MS));
-        watchdog_watch_control(self->node->control);
+        watchdog_watch_control(&self->node->control->watchdog);
         end_if_stuck(self);
     }
     return NULL;
@@ -341,11 +315,14 @@ static int run_node(struct node *node, bool *again)
     struct signal_thread signals = {.node = node};
     int result = identify(node, &state);
     find_announce(node);
-    result = result == TORC_OK ? persistence_open(node->control) : result;
+    result = result == TORC_OK ? persistence_open(node->persistence) : result;
     if (result == TORC_OK) {
-        lone_node_examine(node->control, &state);
-        result =
-            settings_driver_open(node->control, state.view != NULL || node->config.join[0] != '\0');
+        lone_node_examine(&node->control->lone, &state);
+        const struct settings_start start = {
+            .joins = state.view != NULL || node->config.join[0] != '\0',
+            .was_member = state.view != NULL,
+            .may_give_up = node->control->lone.state == LONE_WAITS};
+        result = settings_driver_open(node->control->settings, start);
     }
     if (result != TORC_OK) {
         node_state_deinit(&state);
@@ -366,7 +343,7 @@ static int run_node(struct node *node, bool *again)
         log_error(&node->log, "cannot start a thread");
         result = TORC_EIO;
     } else {
-        result = run_control(node, &state);
+        result = control_run(node->control, &state);
         node_stop(node);
         atomic_store(&signals.ends, true);
         signals_wake(signals.thread);
@@ -375,13 +352,13 @@ static int run_node(struct node *node, bool *again)
     }
     node_stop(node);
     http_stop(http);
-    view_install_finish(node, &node->control->adapter, node->control->peers_of_view);
+    view_install_finish(node, &node->control->thread.adapter, node->control->thread.peers_of_view);
     helpers_stop(node->helpers);
     for (unsigned i = 0; i < node->worker_count; i++) {
         pthread_join(node->workers[i]->thread, NULL);
     }
     node_state_deinit(&state);
-    return persistence_finish(node->control) ? result : TORC_EIO;
+    return persistence_finish(node->persistence) ? result : TORC_EIO;
 }
 
 /* Gives the workers an io_uring each, if --io and the kernel allow it. */
@@ -447,7 +424,7 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
     raise_file_limit(node);
     int result = create_parts(node);
     if (result == TORC_OK) {
-        const struct signal_hooks hooks = crash_notice_hooks(node);
+        const struct signal_hooks hooks = crash_notice_hooks(&node->control->crash_notice);
         void *signal_stack = signals_stack_create();
         signals_catch_crashes(&hooks);
         result = choose_io(node) == TORC_OK ? run_node(node, again) : TORC_EIO;

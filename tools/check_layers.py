@@ -37,6 +37,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 ROOMS = {
     "replication": ". disk",
     "node/store": ". algorithms table keys eviction+rdb types " + VALUE_TYPES,
+    "node/control": "thread slots persistence health views membership . commands",
     "node/requests": "execute machine replies fanout peer client commands",
 }
 

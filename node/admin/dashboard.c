@@ -2,7 +2,7 @@
 
 #include "node/admin/figures.h"
 #include "node/admin/view_json.h"
-#include "node/control/health/peer_figures.h"
+#include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"
@@ -131,7 +131,7 @@ void dashboard_write_figures(struct dashboard *dashboard, struct node *node,
     const uint64_t now_ms = clock_monotonic_ms();
     if (now_ms >= dashboard->refresh_at_ms) {
         dashboard->refresh_at_ms = now_ms + period_ms * 9 / 10; /* a poll may come a little early */
-        peer_figures_refresh(node->control);
+        peer_figures_refresh(&node->control->figures);
         buf_reset(&dashboard->own_figures, SIZE_MAX);
         figures_write(&dashboard->own_figures, node, false);
     }
@@ -146,7 +146,7 @@ void dashboard_write_figures(struct dashboard *dashboard, struct node *node,
             append_cached(out, &dashboard->own_figures);
             state = FIGURES_FRESH;
         } else if (view->nodes[i].status != NODE_DOWN) {
-            state = peer_figures_read(node->control, view, id, out);
+            state = peer_figures_read(&node->control->figures, view, id, out);
         }
         buf_append_format(out, "dashboard_state:%s\r\n", state_names[state]);
     }

@@ -2,6 +2,7 @@
 
 #include "node/admin/metrics.h"
 #include "node/admin/view_json.h"
+#include "node/control/control.h"
 #include "node/control/health/readiness.h"
 #include "node/control/health/watchdog.h"
 #include "node/core/node.h"
@@ -24,7 +25,7 @@ static void unavailable(struct http_reply *reply, const char *why)
 
 static void answer_health(struct http_routes *routes, struct http_reply *reply)
 {
-    const char *complaint = watchdog_complaint(routes->node);
+    const char *complaint = watchdog_complaint(&routes->node->control->watchdog);
     if (complaint == NULL) {
         buf_append_text(&reply->body, "ok\n");
     } else {
@@ -34,7 +35,7 @@ static void answer_health(struct http_routes *routes, struct http_reply *reply)
 
 static void answer_ready(struct http_routes *routes, struct http_reply *reply)
 {
-    if (readiness_look(routes->node)) {
+    if (readiness_look(&routes->node->control->readiness)) {
         buf_append_text(&reply->body, "ready\n");
     } else {
         unavailable(reply, "not ready\n");

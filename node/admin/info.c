@@ -435,7 +435,7 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
     node_id_format(&node->id, id);
     buf_append_format(out, "node_id:%s\r\nincarnation:%llu\r\nannounce:%s\r\n", id,
                       (unsigned long long)node->incarnation, node->announce);
-    twins_write_info(node->control, out);
+    twins_write_info(&node->control->twins, out);
     write_torc_view(out, node);
     buf_append_format(out,
                       "port:%u\r\n"

@@ -4,7 +4,7 @@
 #include "node/admin/figures.h"
 #include "node/admin/info_commands.h"
 #include "node/admin/metric_table.h"
-#include "node/control/health/readiness.h"
+#include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
@@ -120,7 +120,8 @@ static void write_state(struct buf *out, struct node *node, struct bytes figures
     write_flag(out, "redis_up", "Always 1; a node that is down fails the scrape.", true);
     write_flag(out, "redis_cluster_state", "1 if every slot has a primary that is alive.",
                bytes_equal(info_text_find(figures, "cluster_state"), BYTES_LITERAL("ok")));
-    write_flag(out, "torc_ready", "1 if /readyz answers 200.", readiness_look(node));
+    write_flag(out, "torc_ready", "1 if /readyz answers 200.",
+               readiness_look(&node->control->readiness));
 }
 
 /* `bound` is NULL unless the sample is a bucket. There may be thousands of these lines, and printf

@@ -1,16 +1,12 @@
 #include "node/control/control.h"
 
 #include "base/error.h"
-#include "node/control/membership/find_members.h"
-#include "node/control/membership/gossip_driver.h"
+#include "node/control/membership/join.h"
 #include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
-#include "node/control/thread/control_request.h"
-#include "node/control/views/quorum_driver.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
-#include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -27,174 +23,45 @@
 #include <unistd.h>
 
 #define TICK_SECONDS 0.01
-#define TAKEOVER_TICK_SECONDS                                                                      \
-    0.002               /* while it begins to take slots over, which clients wait for              \
-                         */
-#define REST_MS_MAX 250 /* between two ticks of a node that rests: see rest.h */
-#define CALM_MS_MAX 90  /* the same while it serves clients in a calm cluster */
+#define TAKEOVER_TICK_SECONDS 0.002 /* see takeover_driver_is_urgent */
+#define REST_MS_MAX 250             /* between two ticks of a node that rests: see rest.h */
+#define CALM_MS_MAX 90              /* the same while it serves clients in a calm cluster */
 #define CATCH_UP_PERIOD_MS 100
-#define SERVE_FIRST_MS 100 /* after a view */
 #define HOUSEKEEPING_PERIOD_MS 1000
-#define EXCHANGE_PERIOD_MS 30000  /* full state with a random member: repairs lost datagrams */
-#define EXCHANGE_SOON_MS 3000     /* the second exchange, once others know this node */
-#define INTRODUCE_PERIOD_MS 10000 /* gossip forgets dead members: add those of the view */
-
-/* ---- views ---- */
-
-static const char *status_text(enum node_status status)
-{
-    return status == NODE_UP ? "up" : status == NODE_SYNCING ? "syncing" : "down";
-}
-
-/* Logs what an operator wants to know of a new view: the nodes whose status has changed. */
-static void log_view(struct node *node, const struct view *before, const struct view *view)
-{
-    log_info(&node->log, "view %llu: %zu nodes%s", (unsigned long long)view->epoch,
-             view->node_count, view->changing ? ", slots are moving" : "");
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *at = &view->nodes[i];
-        int index = before == NULL ? -1 : view_find(before, &at->id);
-        if (index < 0 || before->nodes[index].status != at->status ||
-            before->nodes[index].leaving != at->leaving) {
-            log_info(&node->log, "view %llu: node %02x%02x%02x%02x is %s%s",
-                     (unsigned long long)view->epoch, at->id.bytes[0], at->id.bytes[1],
-                     at->id.bytes[2], at->id.bytes[3], status_text(at->status),
-                     at->leaving ? ", leaving" : "");
-        }
-    }
-}
-
-void control_adopt_view(struct control *control, const struct view *view)
-{
-    struct node *node = control->node;
-    if (view->epoch <= atomic_load(&node->epoch)) {
-        return;
-    }
-    const struct view *before = node_view(node);
-    find_members_of(control, view);
-    settings_driver_install(control, view);
-    persistence_install(control, view);
-    bool installed_now = view_install(node, &control->adapter, view, control->peers_of_view);
-    if (installed_now) {
-        log_view(node, before, view);
-    }
-    view_release(before);
-    if (!installed_now) {
-        return;
-    }
-    pthread_mutex_lock(&node->gossip_lock);
-    if (node->gossip != NULL && !control->said_goodbye) { /* see farewell.h */
-        gossip_set_epoch(node->gossip, view->epoch);
-    }
-    pthread_mutex_unlock(&node->gossip_lock);
-    int self = view_find(view, &node->id);
-    struct copy_view installed = {.view = view, .self = self, .peers = control->peers_of_view};
-    voter_report_view_changed(control);
-    takeover_driver_restart(control->takeover, &installed);
-    control->adopted_at_ms = clock_monotonic_ms();
-    takeover_driver_tick(control->takeover, control->adopted_at_ms);
-    if (view_was_removed(view, &node->id)) {
-        log_error(&node->log,
-                  "this node was removed from the cluster: stopping. To have the machine "
-                  "join again, empty its --state-dir");
-        control->exit_code = TORC_EINVAL;
-        node_stop(node);
-    }
-}
-
-bool control_serves_first(const struct control *control, uint64_t now_ms)
-{
-    return takeover_driver_is_busy(control->takeover) &&
-           now_ms < control->adopted_at_ms + SERVE_FIRST_MS;
-}
-
-void control_wish(struct control *control, bool prefer, const struct node_id *forget)
-{
-    pthread_mutex_lock(&control->offer_lock);
-    control->wish_prefer = control->wish_prefer || prefer;
-    if (forget != NULL) {
-        control->wish_forget = *forget;
-    }
-    pthread_mutex_unlock(&control->offer_lock);
-    node_wake_control(control->node);
-}
-
-void control_wish_ring(struct control *control, struct ring_wish *ring)
-{
-    pthread_mutex_lock(&control->offer_lock);
-    ring_wish_deinit(&control->wish_ring);
-    control->wish_ring = *ring;
-    pthread_mutex_unlock(&control->offer_lock);
-    *ring = (struct ring_wish){0};
-    node_wake_control(control->node);
-}
+#define EXCHANGE_PERIOD_MS 30000 /* full state with a random member: repairs lost datagrams */
+#define EXCHANGE_SOON_MS 3000    /* the second exchange, once others know this node */
 
 /* There is work for this thread, or trouble. Requests of clients alone are neither. */
 static void alert(struct control *control)
 {
     control->alert_until_ms = clock_monotonic_ms() + REST_AFTER_SECONDS * 1000;
-    rest_interrupt(control->node);
+    rest_interrupt(control->thread.node);
 }
 
 static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 {
     (void)events;
     struct control *control = watcher->data;
-    if (atomic_load(&control->node->stopping)) {
+    if (atomic_load(&control->thread.node->stopping)) {
         ev_break(loop, EVBREAK_ALL);
         return;
     }
-    if (control->quorum == NULL) {
+    if (control->thread.quorum == NULL) {
         return; /* it is still joining */
     }
-    if (crash_notice_send(control)) {
+    if (crash_notice_send(&control->crash_notice)) {
+        ev_timer_stop(loop, &control->tick);
+        ev_io_stop(loop, &control->udp_reader);
         return;
     }
     alert(control);
     if (atomic_exchange(&control->name_answered, false)) {
-        control->introduce_at_ms = 0;
+        control->search.refresh_at_ms = 0;
     }
-    quorum_driver_tick(control);
-    settings_driver_tick(control);
-    groups_driver_tick(control);
+    quorum_driver_tick(&control->quorum_driver);
+    settings_driver_tick(control->settings);
+    groups_driver_tick(&control->groups);
     takeover_driver_tick(control->takeover, clock_monotonic_ms());
-}
-
-static void on_view_fetched(struct control *control, struct bytes content)
-{
-    struct view *view = NULL;
-    control->fetching = false;
-    if (content.data != NULL &&
-        view_decode(&view, content, quorum_view(control->quorum)) == TORC_OK) {
-        quorum_driver_offer(control, view);
-        view_release(view);
-    }
-}
-
-void control_fetch_view(struct control *control, const struct node_id *from)
-{
-    struct peer *peer = peers_get(control->node->peers, from);
-    struct gossip_address address;
-    if (peer == NULL || control->fetching) {
-        return;
-    }
-    if (!peer_address(peer, &address)) {
-        bool known = false;
-        pthread_mutex_lock(&control->node->gossip_lock);
-        const struct gossip_member *member = gossip_find(control->node->gossip, from);
-        if (member != NULL) {
-            address = member->address;
-            known = true;
-        }
-        pthread_mutex_unlock(&control->node->gossip_lock);
-        if (!known) {
-            return;
-        }
-        peer_set_address(peer, &address);
-    }
-    struct bytes argv[] = {BYTES_LITERAL("torc.view")};
-    control->fetching = true;
-    control_request_send(control, peer, 1, argv, on_view_fetched);
 }
 
 /* ---- regularly ---- */
@@ -218,7 +85,7 @@ static void count_copied(struct node *node)
 
 static void measure_rates(struct control *control)
 {
-    struct node *node = control->node;
+    struct node *node = control->thread.node;
     const struct rates_seen *before = &control->rates_seen;
     struct rates_seen now = {.at_ms = clock_monotonic_ms(),
                              .requests = NODE_STAT(node, commands),
@@ -238,7 +105,7 @@ static void measure_rates(struct control *control)
 
 static void housekeeping(struct control *control)
 {
-    struct node *node = control->node;
+    struct node *node = control->thread.node;
     if (!node_rests(node)) {
         count_copied(node);
     }
@@ -261,7 +128,7 @@ static void housekeeping(struct control *control)
  * here. */
 static void catch_up(struct control *control)
 {
-    struct node *node = control->node;
+    struct node *node = control->thread.node;
     uint64_t epoch = atomic_load(&node->epoch);
     struct node_id ahead;
     uint64_t found = 0;
@@ -271,22 +138,13 @@ static void catch_up(struct control *control)
         /* Choose at random: a member that is too old for the cluster has only an outline of the
          * view. */
         if (member->epoch > epoch && member->status == GOSSIP_ALIVE &&
-            prng_below(&control->prng, ++found) == 0) {
+            prng_below(&control->thread.prng, ++found) == 0) {
             ahead = member->id;
         }
     }
     pthread_mutex_unlock(&node->gossip_lock);
     if (found > 0) {
-        control_fetch_view(control, &ahead);
-    }
-}
-
-static void introduce_members(struct control *control)
-{
-    const struct view *view = node_view(control->node);
-    if (view != NULL) {
-        find_members_of(control, view);
-        view_release(view);
+        quorum_driver_fetch_view(&control->quorum_driver, &ahead);
     }
 }
 
@@ -294,8 +152,8 @@ static void introduce_members(struct control *control)
  * there is trouble. */
 static uint64_t rest_ms(struct control *control)
 {
-    struct node *node = control->node;
-    const uint64_t calm_until_ms = quorum_calm_until_ms(control->quorum);
+    struct node *node = control->thread.node;
+    const uint64_t calm_until_ms = quorum_calm_until_ms(control->thread.quorum);
     /* Clients that cache keys rely on workers to notice a silent peer in time. */
     if (calm_until_ms == 0 || node_has_busy_slots(node) ||
         atomic_load(&node->tracking->clients) > 0) {
@@ -316,35 +174,36 @@ static uint64_t rest_ms(struct control *control)
 /* After a tick it sets the next one. After other events it may only bring that forward. */
 static void set_tick(struct control *control, bool ticked)
 {
-    if (control->quorum == NULL || !ev_is_active(&control->tick)) {
+    if (control->thread.quorum == NULL || !ev_is_active(&control->tick)) {
         return;
     }
-    const double usual =
-        control_serves_first(control, clock_monotonic_ms()) ? TAKEOVER_TICK_SECONDS : TICK_SECONDS;
+    const double usual = takeover_driver_is_urgent(control->takeover, clock_monotonic_ms())
+                             ? TAKEOVER_TICK_SECONDS
+                             : TICK_SECONDS;
     const double wanted = usual + (double)rest_ms(control) / 1000;
     if (ticked ? control->tick.repeat != wanted
-               : ev_timer_remaining(control->loop, &control->tick) > wanted) {
+               : ev_timer_remaining(control->thread.loop, &control->tick) > wanted) {
         control->tick.repeat = wanted;
-        ev_timer_again(control->loop, &control->tick);
+        ev_timer_again(control->thread.loop, &control->tick);
     }
 }
 
 /* Once the node can serve, or has somebody to forward to. */
 static void say_ready(struct control *control)
 {
-    const struct config *config = &control->node->config;
-    if (!control->said_ready && !find_members_is_alone(control)) {
+    const struct config *config = &control->thread.node->config;
+    if (!control->said_ready && !find_members_is_alone(&control->search)) {
         control->said_ready = true;
         if (config->port != 0) {
-            log_info(&control->node->log, "ready: clients on port %u, direct %u", config->port,
-                     config->direct_port);
+            log_info(&control->thread.node->log, "ready: clients on port %u, direct %u",
+                     config->port, config->direct_port);
         }
         if (config->tls_port != 0) {
-            log_info(&control->node->log, "ready: clients on port %u, direct %u, with TLS",
+            log_info(&control->thread.node->log, "ready: clients on port %u, direct %u, with TLS",
                      config->tls_port, config->tls_direct_port);
         }
         if (config->sentinel_port != 0) {
-            log_info(&control->node->log, "ready: Sentinel clients on port %u, master '%s'",
+            log_info(&control->thread.node->log, "ready: Sentinel clients on port %u, master '%s'",
                      config->sentinel_port, config->sentinel_name);
         }
     }
@@ -355,16 +214,17 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)loop;
     (void)events;
     struct control *control = watcher->data;
-    watchdog_watch_workers(control);
+    watchdog_watch_workers(&control->watchdog);
     uint64_t now_ms = clock_monotonic_ms();
-    twins_tick(control, now_ms);
-    gossip_driver_tick(control, now_ms);
-    quorum_driver_tick(control);
-    settings_driver_tick(control);
-    groups_driver_tick(control);
-    view_install_late(control->node, &control->adapter, control->peers_of_view);
+    twins_tick(&control->twins, now_ms);
+    gossip_driver_tick(&control->gossip, now_ms);
+    quorum_driver_tick(&control->quorum_driver);
+    settings_driver_tick(control->settings);
+    groups_driver_tick(&control->groups);
+    view_install_late(control->thread.node, &control->thread.adapter,
+                      control->thread.peers_of_view);
     takeover_driver_tick(control->takeover, now_ms);
-    leave_tick(control, now_ms);
+    leave_tick(&control->leave, now_ms);
     if (now_ms >= control->catch_up_at_ms) {
         control->catch_up_at_ms = now_ms + CATCH_UP_PERIOD_MS;
         catch_up(control);
@@ -372,22 +232,20 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     if (now_ms >= control->housekeeping_at_ms) {
         control->housekeeping_at_ms = now_ms + HOUSEKEEPING_PERIOD_MS;
         housekeeping(control);
-        wait_log_tick(control, now_ms);
-        clock_watch_tick(control, now_ms);
+        wait_log_tick(&control->wait_log, now_ms);
+        clock_watch_tick(&control->clock_watch, now_ms);
     }
-    if (now_ms >= control->introduce_at_ms) {
-        control->introduce_at_ms = now_ms + INTRODUCE_PERIOD_MS;
-        introduce_members(control);
-        gossip_driver_follow_name(control, now_ms);
+    if (find_members_refresh(&control->search, now_ms)) {
+        gossip_driver_follow_name(&control->gossip, now_ms);
     }
-    find_members_tick(control, now_ms);
+    find_members_tick(&control->search, now_ms);
     say_ready(control);
     if (now_ms >= control->exchange_at_ms) {
         control->exchange_at_ms =
             now_ms + (control->exchange_at_ms == 0 ? EXCHANGE_SOON_MS : EXCHANGE_PERIOD_MS);
-        gossip_driver_exchange(control);
+        gossip_driver_exchange(&control->gossip);
     }
-    links_expire(&control->links, now_ms);
+    links_expire(&control->thread.links, now_ms);
     set_tick(control, true);
 }
 
@@ -396,9 +254,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     (void)loop;
     (void)events;
     struct control *control = watcher->data;
-    transports_serve(&control->transports);
+    transports_serve(&control->thread.transports);
     if (control->tick.repeat > TICK_SECONDS ||
-        (control->quorum != NULL && takeover_driver_is_busy(control->takeover))) {
+        (control->thread.quorum != NULL && takeover_driver_is_busy(control->takeover))) {
         set_tick(control, false);
     }
 }
@@ -409,7 +267,32 @@ static void on_name_answered(void *context)
 {
     struct control *control = context;
     atomic_store(&control->name_answered, true);
-    node_wake_control(control->node);
+    node_wake_control(control->thread.node);
+}
+
+/* Gives each module the modules that it calls. All other fields begin as zero. */
+static void connect_modules(struct control *control)
+{
+    struct control_thread *thread = &control->thread;
+    control->crash_notice = (struct crash_notice){.thread = thread};
+    control->watchdog = (struct watchdog){.thread = thread, .crash_notice = &control->crash_notice};
+    control->readiness = (struct readiness){.thread = thread, .watchdog = &control->watchdog};
+    control->wait_log = (struct wait_log){.thread = thread, .takeover = control->takeover};
+    control->clock_watch = (struct clock_watch){.thread = thread};
+    control->groups = (struct groups_driver){.thread = thread, .readiness = &control->readiness};
+    control->report = (struct voter_report){
+        .thread = thread, .takeover = control->takeover, .readiness = &control->readiness};
+    control->quorum_driver = (struct quorum_driver){.thread = thread,
+                                                    .takeover = control->takeover,
+                                                    .settings = control->settings,
+                                                    .report = &control->report};
+    control->lone = (struct lone_node){.thread = thread, .settings = control->settings};
+    control->twins = (struct twins){.thread = thread};
+    control->search = (struct member_search){.thread = thread, .twins = &control->twins};
+    control->gossip = (struct gossip_driver){
+        .thread = thread, .quorum_driver = &control->quorum_driver, .udp_fd = -1};
+    control->leave = (struct leave){
+        .thread = thread, .quorum_driver = &control->quorum_driver, .twins = &control->twins};
 }
 
 struct control *control_create(struct node *node)
@@ -418,55 +301,56 @@ struct control *control_create(struct node *node)
     if (control == NULL) {
         return NULL;
     }
-    control->node = node;
-    control->thread = pthread_self();
-    control->udp_fd = -1;
-    control->state_file.lock_fd = -1;
-    control->inbox_tail = &control->inbox;
-    copy_adapter_init(&control->adapter, node, NULL);
-    control->loop = ev_loop_new(EVFLAG_AUTO);
-    control->takeover = takeover_driver_create(control);
-    control->settings = settings_driver_create(node);
-    control->resolver = resolver_create(
+    control->thread.node = node;
+    control->thread.id = pthread_self();
+    control->thread.state_file.lock_fd = -1;
+    copy_adapter_init(&control->thread.adapter, node, NULL);
+    control->thread.loop = ev_loop_new(EVFLAG_AUTO);
+    control->takeover = takeover_driver_create(&control->thread);
+    control->settings = settings_driver_create(&control->thread, control->takeover);
+    control->thread.resolver = resolver_create(
         &(struct resolver_options){.ipv4_only = strchr(node->config.bind, ':') == NULL,
                                    .answered = on_name_answered,
                                    .context = control});
-    if (control->loop == NULL || control->takeover == NULL || control->settings == NULL ||
-        control->resolver == NULL) {
-        resolver_destroy(control->resolver);
+    if (control->thread.loop == NULL || control->takeover == NULL || control->settings == NULL ||
+        control->thread.resolver == NULL) {
+        resolver_destroy(control->thread.resolver);
         settings_driver_destroy(control->settings);
         takeover_driver_destroy(control->takeover);
         free(control);
         return NULL;
     }
-    pthread_mutex_init(&control->offer_lock, NULL);
+    connect_modules(control);
+    quorum_driver_init(&control->quorum_driver);
     pthread_mutex_init(&control->twins.lock, NULL);
-    peer_figures_init(control);
-    prng_init(&control->prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
-    control->transports.loop = control->loop;
-    control->links = (struct links){.trunks = {.node = node, .transports = &control->transports}};
+    peer_figures_init(&control->figures, &control->thread);
+    prng_init(&control->thread.prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
+    control->thread.transports.loop = control->thread.loop;
+    control->thread.links =
+        (struct links){.trunks = {.node = node, .transports = &control->thread.transports}};
     ev_prepare_init(&control->before_sleep, on_before_sleep);
     control->before_sleep.data = control;
-    ev_prepare_start(control->loop, &control->before_sleep);
+    ev_prepare_start(control->thread.loop, &control->before_sleep);
     ev_async_init(&node->control_wake, on_wake);
     node->control_wake.data = control;
-    ev_async_start(control->loop, &node->control_wake);
-    node->control_loop = control->loop;
+    ev_async_start(control->thread.loop, &node->control_wake);
+    node->control_loop = control->thread.loop;
     return control;
 }
 
 int control_listen(struct control *control)
 {
-    const struct config *config = &control->node->config;
-    int result = net_udp(config->bind, config->bus_port, &control->udp_fd);
+    const struct config *config = &control->thread.node->config;
+    int result = net_udp(config->bind, config->bus_port, &control->gossip.udp_fd);
     if (result != TORC_OK) {
-        log_error(&control->node->log, "cannot use UDP on %s port %u (--bus-port): %s",
+        log_error(&control->thread.node->log, "cannot use UDP on %s port %u (--bus-port): %s",
                   config->bind, config->bus_port,
                   result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
         return TORC_EIO;
     }
-    datagrams_start(control->node->credentials, control->udp_fd, &control->node->id);
-    credentials_watch(control->node->credentials, control->loop);
+    datagrams_start(control->thread.node->credentials, control->gossip.udp_fd,
+                    &control->thread.node->id);
+    credentials_watch(control->thread.node->credentials, control->thread.loop);
     return TORC_OK;
 }
 
@@ -477,21 +361,44 @@ static void on_datagram(struct ev_loop *loop, ev_io *watcher, int events)
     gossip_driver_receive(watcher->data);
 }
 
-void *control_run(void *context)
+static void run_loop(struct control *control)
 {
-    struct control *control = context;
-    ev_io_init(&control->udp_reader, on_datagram, control->udp_fd, EV_READ);
+    ev_io_init(&control->udp_reader, on_datagram, control->gossip.udp_fd, EV_READ);
     ev_timer_init(&control->tick, on_tick, 0, TICK_SECONDS);
-    control->udp_reader.data = control;
+    control->udp_reader.data = &control->gossip;
     control->tick.data = control;
-    ev_io_start(control->loop, &control->udp_reader);
-    ev_timer_start(control->loop, &control->tick);
-    if (!atomic_load(&control->node->stopping)) {
-        ev_run(control->loop, 0);
+    ev_io_start(control->thread.loop, &control->udp_reader);
+    ev_timer_start(control->thread.loop, &control->tick);
+    if (!atomic_load(&control->thread.node->stopping)) {
+        ev_run(control->thread.loop, 0);
     }
-    transports_send(&control->transports); /* what the last round has queued */
-    gossip_driver_leave(control);
-    return NULL;
+    transports_send(&control->thread.transports); /* what the last round has queued */
+    gossip_driver_leave(&control->gossip);
+}
+
+int control_run(struct control *control, const struct node_state *remembered)
+{
+    struct view *view = join_cluster(&control->thread, &control->lone, remembered->view);
+    if (view == NULL) {
+        return atomic_load(&control->thread.node->stopping) || control->lone.gave_up ? TORC_OK
+                                                                                     : TORC_EIO;
+    }
+    int result = gossip_driver_start(&control->gossip, view);
+    if (result == TORC_OK) {
+        result = settings_driver_start(control->settings, view);
+    }
+    if (result == TORC_OK) {
+        result = quorum_driver_start(&control->quorum_driver, view, buf_bytes(&remembered->quorum));
+    }
+    if (result == TORC_OK) {
+        result = find_members_start(&control->search);
+    }
+    view_release(view);
+    if (result == TORC_OK) {
+        run_loop(control);
+        result = control->thread.exit_code;
+    }
+    return result;
 }
 
 void control_destroy(struct control *control)
@@ -499,25 +406,22 @@ void control_destroy(struct control *control)
     if (control == NULL) {
         return;
     }
-    resolver_destroy(control->resolver);
-    find_members_stop(control);
-    links_close(&control->links);
-    transports_deinit(&control->transports);
-    if (control->udp_fd >= 0) {
-        close(control->udp_fd);
+    resolver_destroy(control->thread.resolver);
+    find_members_stop(&control->search);
+    links_close(&control->thread.links);
+    transports_deinit(&control->thread.transports);
+    if (control->gossip.udp_fd >= 0) {
+        close(control->gossip.udp_fd);
     }
-    gossip_destroy(control->node->gossip);
-    control->node->gossip = NULL;
-    quorum_driver_stop(control);
-    persistence_destroy(control);
+    gossip_destroy(control->thread.node->gossip);
+    control->thread.node->gossip = NULL;
+    quorum_driver_deinit(&control->quorum_driver);
+    persistence_destroy(control->thread.node->persistence);
     settings_driver_destroy(control->settings);
     takeover_driver_destroy(control->takeover);
-    ring_wish_deinit(&control->wish_ring);
-    old_members_deinit(&control->old_members);
-    state_file_close(&control->state_file);
-    peer_figures_deinit(control);
+    state_file_close(&control->thread.state_file);
+    peer_figures_deinit(&control->figures);
     pthread_mutex_destroy(&control->twins.lock);
-    pthread_mutex_destroy(&control->offer_lock);
-    ev_loop_destroy(control->loop);
+    ev_loop_destroy(control->thread.loop);
     free(control);
 }

@@ -44,6 +44,7 @@ struct key_stats;
 struct observe;
 struct request;
 struct peers;
+struct persistence_driver;
 struct pubsub;
 struct script_cache;
 struct session_filter;
@@ -96,6 +97,7 @@ struct node {
     _Atomic bool uses_uring; /* every worker does; a worker whose ring fails clears it */
     unsigned helper_count;   /* behind the workers, in the same array: see helpers.h */
     struct control *control;
+    struct persistence_driver *persistence; /* see control/persistence/persistence.h */
     struct ev_loop *control_loop;
     const struct key_listener *const *listeners; /* ends with NULL: see listener.h */
     const struct session_filter *const *filters; /* ends with NULL: see filter.h */

@@ -372,7 +372,7 @@ void cluster_failover_command(struct call *call)
                     "ERR You should send CLUSTER FAILOVER to a replica: this node leads "
                     "every slot that it holds");
     } else {
-        control_wish(node->control, true, NULL);
+        quorum_driver_propose(&node->control->quorum_driver, true, NULL);
         reply_ok(call->reply);
     }
 }
@@ -390,7 +390,7 @@ void cluster_forget_command(struct call *call)
         reply_error(call->reply, "ERR the node is not down: stop it first; what it leads is then "
                                  "handed over");
     } else {
-        control_wish(node->control, false, &member.id);
+        quorum_driver_propose(&node->control->quorum_driver, false, &member.id);
         reply_ok(call->reply);
     }
 }

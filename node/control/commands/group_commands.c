@@ -15,7 +15,7 @@ static void post(struct call *call, const struct group_wish *wish)
     if (error != NULL) {
         reply_error(call->reply, "%s", error);
     } else {
-        groups_driver_post(node->control, call, wish);
+        groups_driver_post(&node->control->groups, call, wish);
     }
 }
 

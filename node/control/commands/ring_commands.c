@@ -39,7 +39,7 @@ static void make_wish(struct call *call, struct ring_wish *wish)
     } else if (result != TORC_OK) {
         refuse_wish(call, result);
     } else {
-        control_wish_ring(node->control, wish);
+        quorum_driver_propose_ring(&node->control->quorum_driver, wish);
         reply_ok(call->reply);
     }
     view_release(view);

@@ -66,7 +66,8 @@ void torc_quorum_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    int result = quorum_driver_post(worker_node(call->worker)->control, call->argv[1]);
+    int result =
+        quorum_driver_post(&worker_node(call->worker)->control->quorum_driver, call->argv[1]);
     if (result != TORC_OK) {
         reply_error(call->reply, "ERR the message is dropped: %s", torc_strerror(result));
     } else {
@@ -81,7 +82,7 @@ void torc_settings_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    int result = settings_post_message(worker_node(call->worker)->control, call->argv[1]);
+    int result = settings_post_message(worker_node(call->worker)->control->settings, call->argv[1]);
     if (result != TORC_OK) {
         reply_error(call->reply, "ERR the message is dropped: %s", torc_strerror(result));
     } else {
@@ -112,4 +113,15 @@ void torc_gossip_command(struct call *call)
         reply_bulk(call->reply, buf_bytes(&state));
     }
     buf_deinit(&state);
+}
+
+/* torc.twins ID ADDRESS ADDRESS: the client addresses of two processes with that identity. */
+void torc_twins_command(struct call *call)
+{
+    struct twins *twins = &worker_node(call->worker)->control->twins;
+    if (call->argc == 4 && twins_receive(twins, call->argv[1], call->argv[2], call->argv[3])) {
+        reply_ok(call->reply);
+    } else {
+        call_reply_syntax_error(call);
+    }
 }

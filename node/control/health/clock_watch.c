@@ -1,7 +1,7 @@
 #include "node/control/health/clock_watch.h"
 
-#include "node/control/control.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
@@ -29,29 +29,28 @@ int64_t clock_watch_ahead_ms(const struct clock_watch *watch)
     return -clocks[watch->count / 2];
 }
 
-static void judge(struct control *control)
+static void judge(struct clock_watch *watch)
 {
-    struct clock_watch *watch = &control->clock_watch;
     int64_t ahead_ms = clock_watch_ahead_ms(watch);
     int64_t off_ms = ahead_ms < 0 ? -ahead_ms : ahead_ms;
     if (!watch->off && off_ms > CLOCK_WATCH_OFF_MS) {
         watch->off = true;
         log_warning(
-            &control->node->log,
+            &watch->thread->node->log,
             "the clock of this machine is %.1f s %s those of the other nodes: keys expire at "
             "the wrong time. Look after its time service",
             (double)off_ms / 1000, ahead_ms > 0 ? "ahead of" : "behind");
     } else if (watch->off && off_ms < CLOCK_WATCH_OFF_MS / 2 && watch->count > 0) {
         watch->off = false;
-        log_info(&control->node->log,
+        log_info(&watch->thread->node->log,
                  "the clock of this machine agrees with the other nodes again");
     }
 }
 
 /* INFO is what nodes of every release answer with their time. */
-static void on_time(struct control *control, struct bytes info)
+static void on_time(void *context, struct bytes info)
 {
-    struct clock_watch *watch = &control->clock_watch;
+    struct clock_watch *watch = context;
     uint64_t now_ms = clock_wall_ms();
     const char *field =
         info.data == NULL ? NULL : memmem(info.data, info.size, TIME_FIELD, strlen(TIME_FIELD));
@@ -67,41 +66,40 @@ static void on_time(struct control *control, struct bytes info)
         watch->ahead_ms[watch->count++] = (int64_t)(theirs_ms - ours_ms);
     }
     if (--watch->waiting == 0) {
-        judge(control);
+        judge(watch);
     }
 }
 
 /* Some nodes that are not down, from a random one on. */
-static size_t choose(struct control *control, const struct view *view,
+static size_t choose(struct clock_watch *watch, const struct view *view,
                      struct peer *out[CLOCK_WATCH_PEERS])
 {
     size_t count = 0;
-    size_t start = (size_t)prng_below(&control->prng, view->node_count);
+    size_t start = (size_t)prng_below(&watch->thread->prng, view->node_count);
     for (size_t i = 0; i < view->node_count && count < CLOCK_WATCH_PEERS; i++) {
         const struct view_node *node = &view->nodes[(start + i) % view->node_count];
-        struct peer *peer = peers_find(control->node->peers, &node->id);
+        struct peer *peer = peers_find(watch->thread->node->peers, &node->id);
         if (node->status != NODE_DOWN && peer != NULL &&
-            !node_id_equal(&node->id, &control->node->id)) {
+            !node_id_equal(&node->id, &watch->thread->node->id)) {
             out[count++] = peer;
         }
     }
     return count;
 }
 
-void clock_watch_tick(struct control *control, uint64_t now_ms)
+void clock_watch_tick(struct clock_watch *watch, uint64_t now_ms)
 {
-    struct clock_watch *watch = &control->clock_watch;
-    const struct view *view = node_view(control->node);
+    const struct view *view = node_view(watch->thread->node);
     if (view != NULL && now_ms >= watch->ask_at_ms && watch->waiting == 0) {
         struct peer *peers[CLOCK_WATCH_PEERS];
         struct bytes argv[] = {BYTES_LITERAL("info"), BYTES_LITERAL("server")};
-        size_t count = choose(control, view, peers);
+        size_t count = choose(watch, view, peers);
         watch->ask_at_ms = now_ms + (count == 0 ? 0 : PERIOD_MS);
         watch->asked_ms = clock_wall_ms();
         watch->waiting = count;
         watch->count = 0;
         for (size_t i = 0; i < count; i++) {
-            control_request_send(control, peers[i], 2, argv, on_time);
+            control_request_send(watch->thread, peers[i], 2, argv, on_time, watch);
         }
     }
     view_release(view);

@@ -13,9 +13,10 @@
 #define CLOCK_WATCH_PEERS 4 /* asked in a round, or fewer if there are not as many */
 #define CLOCK_WATCH_OFF_MS 1000
 
-struct control;
+struct control_thread;
 
 struct clock_watch {
+    struct control_thread *thread;
     uint64_t ask_at_ms; /* when the next round begins; monotonic clock */
     uint64_t asked_ms;  /* when this one began, by the wall clock */
     size_t waiting;     /* answers that are still to come */
@@ -26,7 +27,7 @@ struct clock_watch {
 };
 
 /* Call it about once a second. */
-void clock_watch_tick(struct control *control, uint64_t now_ms);
+void clock_watch_tick(struct clock_watch *watch, uint64_t now_ms);
 
 /* Returns by how much this node's clock is ahead of the middle one of all, itself included. If the
  * number of clocks is even, it is the earlier one of the two in the middle: so of two nodes only

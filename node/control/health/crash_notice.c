@@ -3,8 +3,8 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/control/control.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -30,10 +30,11 @@ static const struct worker *own_worker(const struct node *node)
 
 static struct thread_report describe(void *context)
 {
-    const struct node *node = context;
+    const struct crash_notice *notice = context;
+    const struct node *node = notice->thread->node;
     const struct worker *worker = own_worker(node);
     if (worker == NULL) {
-        const bool is_control = pthread_equal(node->control->thread, pthread_self());
+        const bool is_control = control_thread_is_current(notice->thread);
         return (struct thread_report){.thread = is_control ? "the control thread" : "a thread"};
     }
     const struct command *command = atomic_load(&worker->activity.command);
@@ -58,8 +59,8 @@ static bool is_worth_naming(const struct node *node, struct request_origin origi
 
 static void on_traced(void *context)
 {
-    const struct node *node = context;
-    struct crash_notice *notice = &node->control->crash_notice;
+    struct crash_notice *notice = context;
+    const struct node *node = notice->thread->node;
     const struct worker *worker = own_worker(node);
     if (worker != NULL && !atomic_load(&notice->has_stuck_origin)) {
         notice->stuck_origin = origin_of(&worker->activity);
@@ -69,8 +70,8 @@ static void on_traced(void *context)
 
 static void on_crash(void *context, bool own_fault)
 {
-    struct node *node = context;
-    struct crash_notice *notice = &node->control->crash_notice;
+    struct crash_notice *notice = context;
+    struct node *node = notice->thread->node;
     const struct worker *worker = own_worker(node);
     atomic_store(&node->lease_until_ms, 0); /* the other threads must not answer any more */
     if (!own_fault || worker == NULL) {
@@ -88,10 +89,10 @@ static void on_crash(void *context, bool own_fault)
     }
 }
 
-struct signal_hooks crash_notice_hooks(struct node *node)
+struct signal_hooks crash_notice_hooks(struct crash_notice *notice)
 {
-    return (struct signal_hooks){.log = &node->log,
-                                 .context = node,
+    return (struct signal_hooks){.log = &notice->thread->node->log,
+                                 .context = notice,
                                  .describe = describe,
                                  .traced = on_traced,
                                  .crashed = on_crash};
@@ -99,69 +100,68 @@ struct signal_hooks crash_notice_hooks(struct node *node)
 
 /* ---- on the control thread ---- */
 
-static void on_reply(struct control *control, struct bytes bulk)
+static void on_reply(void *context, struct bytes bulk)
 {
+    struct crash_notice *notice = context;
     (void)bulk;
-    struct crash_notice *notice = &control->crash_notice;
     if (--notice->awaited == 0 && atomic_load(&notice->stage) == CRASH_SENDING) {
         atomic_store(&notice->stage, CRASH_TOLD);
     }
 }
 
-static void tell(struct control *control, struct peer *peer, const struct request_origin *origin)
+static void tell(struct crash_notice *notice, struct peer *peer,
+                 const struct request_origin *origin)
 {
     char number[NUMBER_INT64_SIZE];
     char self[NODE_ID_TEXT_SIZE];
-    node_id_format(&control->node->id, self);
+    node_id_format(&notice->thread->node->id, self);
     const struct bytes argv[] = {BYTES_LITERAL("torc.crashed"),
                                  bytes_of(self),
                                  bytes_of(origin->peer != NULL ? "request" : "fingerprint"),
                                  {number, format_uint64(number, origin->id)}};
-    control->crash_notice.awaited++;
-    control_request_send(control, peer, sizeof(argv) / sizeof(argv[0]), argv, on_reply);
+    notice->awaited++;
+    control_request_send(notice->thread, peer, sizeof(argv) / sizeof(argv[0]), argv, on_reply,
+                         notice);
 }
 
-static void name_request(struct control *control, const struct request_origin *origin)
+static void name_request(struct crash_notice *notice, const struct request_origin *origin)
 {
     if (origin->peer != NULL) {
-        tell(control, origin->peer, origin);
+        tell(notice, origin->peer, origin);
         return;
     }
-    struct node *node = control->node;
+    struct node *node = notice->thread->node;
     const struct view *view = node_view(node);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *member = &view->nodes[i];
         struct peer *peer = peers_find(node->peers, &member->id);
         if (peer != NULL && member->status != NODE_DOWN && !node_id_equal(&member->id, &node->id)) {
-            tell(control, peer, origin);
+            tell(notice, peer, origin);
         }
     }
     view_release(view);
 }
 
-bool crash_notice_send(struct control *control)
+bool crash_notice_send(struct crash_notice *notice)
 {
-    struct crash_notice *notice = &control->crash_notice;
     const int stage = atomic_load(&notice->stage);
     if (stage != CRASH_POSTED) {
         return stage != CRASH_NONE;
     }
     atomic_store(&notice->stage, CRASH_SENDING);
-    ev_timer_stop(control->loop, &control->tick);
-    ev_io_stop(control->loop, &control->udp_reader);
-    atomic_store(&control->node->lease_until_ms, 0); /* it may have been renewed since the crash */
-    notice->awaited++;                               /* until all are sent */
-    name_request(control, &notice->origin);
-    on_reply(control, (struct bytes){NULL, 0});
+    atomic_store(&notice->thread->node->lease_until_ms,
+                 0);   /* it may have been renewed since the crash */
+    notice->awaited++; /* until all are sent */
+    name_request(notice, &notice->origin);
+    on_reply(notice, (struct bytes){NULL, 0});
     return true;
 }
 
-void crash_notice_send_stuck(struct control *control)
+void crash_notice_send_stuck(struct crash_notice *notice)
 {
-    struct crash_notice *notice = &control->crash_notice;
     if (atomic_load(&notice->has_stuck_origin)) {
-        if (is_worth_naming(control->node, notice->stuck_origin)) {
-            name_request(control, &notice->stuck_origin);
+        if (is_worth_naming(notice->thread->node, notice->stuck_origin)) {
+            name_request(notice, &notice->stuck_origin);
         }
         atomic_store(&notice->has_stuck_origin, false);
     }

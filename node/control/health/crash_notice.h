@@ -17,8 +17,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-struct control;
-struct node;
+struct control_thread;
 
 enum crash_stage {
     CRASH_NONE,
@@ -28,6 +27,7 @@ enum crash_stage {
 };
 
 struct crash_notice {
+    struct control_thread *thread;
     _Atomic int stage;            /* any thread; enum crash_stage */
     struct request_origin origin; /* the crashed thread, then the control thread */
     _Atomic bool has_stuck_origin;
@@ -37,12 +37,12 @@ struct crash_notice {
 };
 
 /* For signals_catch_crashes. The node's workers and its control exist. */
-struct signal_hooks crash_notice_hooks(struct node *node);
+struct signal_hooks crash_notice_hooks(struct crash_notice *notice);
 /* Control thread, when it is woken. True: the process has crashed, and this thread must do nothing
  * else any more. */
-bool crash_notice_send(struct control *control);
+bool crash_notice_send(struct crash_notice *notice);
 /* Control thread, after signals_log_backtrace of a stuck thread. Names its request, if it has one.
  */
-void crash_notice_send_stuck(struct control *control);
+void crash_notice_send_stuck(struct crash_notice *notice);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "node/bus/broadcast.h"
-#include "node/control/control.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
@@ -26,19 +26,18 @@ struct peer_answer {
 
 static void ask_all(struct ev_loop *loop, ev_async *watcher, int events);
 
-void peer_figures_init(struct control *control)
+void peer_figures_init(struct peer_figures *figures, struct control_thread *thread)
 {
-    struct peer_figures *figures = &control->figures;
+    figures->thread = thread;
     pthread_mutex_init(&figures->lock, NULL);
     ev_async_init(&figures->wanted, ask_all);
-    figures->wanted.data = control;
-    ev_async_start(control->loop, &figures->wanted);
+    figures->wanted.data = figures;
+    ev_async_start(figures->thread->loop, &figures->wanted);
 }
 
-void peer_figures_deinit(struct control *control)
+void peer_figures_deinit(struct peer_figures *figures)
 {
-    struct peer_figures *figures = &control->figures;
-    ev_async_stop(control->loop, &figures->wanted);
+    ev_async_stop(figures->thread->loop, &figures->wanted);
     for (size_t i = 0; i < NODES_MAX; i++) {
         if (figures->by_peer[i] != NULL) {
             buf_deinit(&figures->by_peer[i]->text);
@@ -53,9 +52,9 @@ uint64_t peer_figures_period_ms(const struct view *view)
     return PERIOD_MS * (1 + view->node_count / NODES_PER_PERIOD);
 }
 
-void peer_figures_refresh(struct control *control)
+void peer_figures_refresh(struct peer_figures *figures)
 {
-    ev_async_send(control->loop, &control->figures.wanted);
+    ev_async_send(figures->thread->loop, &figures->wanted);
 }
 
 static enum figures_state state_of(const struct peer_answer *answer, const struct view *view)
@@ -70,11 +69,10 @@ static enum figures_state state_of(const struct peer_answer *answer, const struc
     return recent && buf_size(&answer->text) > 0 ? FIGURES_FRESH : FIGURES_AWAITED;
 }
 
-enum figures_state peer_figures_read(struct control *control, const struct view *view,
+enum figures_state peer_figures_read(struct peer_figures *figures, const struct view *view,
                                      const struct node_id *id, struct buf *out)
 {
-    struct peer_figures *figures = &control->figures;
-    const struct peer *peer = peers_find(control->node->peers, id);
+    const struct peer *peer = peers_find(figures->thread->node->peers, id);
     pthread_mutex_lock(&figures->lock);
     const struct peer_answer *answer = peer == NULL ? NULL : figures->by_peer[peer->index];
     const enum figures_state state = answer == NULL ? FIGURES_AWAITED : state_of(answer, view);
@@ -85,15 +83,15 @@ enum figures_state peer_figures_read(struct control *control, const struct view 
     return state;
 }
 
-static void on_answer(struct control *control, struct bytes text)
+static void on_answer(void *context, struct bytes text)
 {
-    struct peer_figures *figures = &control->figures;
+    struct peer_figures *figures = context;
     struct node_id id;
     if (text.size > FIGURES_SIZE_MAX ||
         node_id_parse(&id, info_text_find(text, "node_id")) != TORC_OK) {
         return;
     }
-    const struct peer *peer = peers_find(control->node->peers, &id);
+    const struct peer *peer = peers_find(figures->thread->node->peers, &id);
     pthread_mutex_lock(&figures->lock);
     struct peer_answer *answer = peer == NULL ? NULL : figures->by_peer[peer->index];
     if (answer != NULL) {
@@ -105,9 +103,8 @@ static void on_answer(struct control *control, struct bytes text)
     pthread_mutex_unlock(&figures->lock);
 }
 
-static void ask(struct control *control, struct peer *peer)
+static void ask(struct peer_figures *figures, struct peer *peer)
 {
-    struct peer_figures *figures = &control->figures;
     pthread_mutex_lock(&figures->lock);
     struct peer_answer **answer = &figures->by_peer[peer->index];
     if (*answer == NULL) {
@@ -119,20 +116,20 @@ static void ask(struct control *control, struct peer *peer)
     pthread_mutex_unlock(&figures->lock);
     /* A node of level 0 closes the link at an unknown command. Its INFO has the basic figures. */
     const struct bytes command =
-        bytes_of(node_may_use(control->node, FEATURE_FIGURES) ? "torc.figures" : "info");
-    control_request_send(control, peer, 1, &command, on_answer);
+        bytes_of(node_may_use(figures->thread->node, FEATURE_FIGURES) ? "torc.figures" : "info");
+    control_request_send(figures->thread, peer, 1, &command, on_answer, figures);
 }
 
 static void ask_all(struct ev_loop *loop, ev_async *watcher, int events)
 {
     (void)loop;
     (void)events;
-    struct control *control = watcher->data;
-    struct node *node = control->node;
+    struct peer_figures *figures = watcher->data;
+    struct node *node = figures->thread->node;
     const struct view *view = node_view(node);
     struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
     while (recipients_next(&others)) {
-        ask(control, others.peer);
+        ask(figures, others.peer);
     }
     view_release(view);
 }

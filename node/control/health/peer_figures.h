@@ -13,10 +13,11 @@
 #include <ev.h>
 #include <pthread.h>
 
-struct control;
+struct control_thread;
 struct peer_answer;
 
 struct peer_figures {
+    struct control_thread *thread;
     ev_async wanted; /* not node_wake_control, which would end an idle node's rest */
     pthread_mutex_t lock;
     struct peer_answer *by_peer[NODES_MAX]; /* lock; NULL until the peer is asked */
@@ -28,15 +29,15 @@ enum figures_state {
     FIGURES_SILENT,
 };
 
-void peer_figures_init(struct control *control);
-void peer_figures_deinit(struct control *control);
+void peer_figures_init(struct peer_figures *figures, struct control_thread *thread);
+void peer_figures_deinit(struct peer_figures *figures);
 
 /* How often a page should ask. It grows with the cluster, which keeps the cost per second flat. */
 uint64_t peer_figures_period_ms(const struct view *view);
 /* Any thread. Makes the control thread ask every node that is not down. */
-void peer_figures_refresh(struct control *control);
+void peer_figures_refresh(struct peer_figures *figures);
 /* Any thread. If the node's figures are fresh, appends them, in the format of INFO. */
-enum figures_state peer_figures_read(struct control *control, const struct view *view,
+enum figures_state peer_figures_read(struct peer_figures *figures, const struct view *view,
                                      const struct node_id *id, struct buf *out);
 
 #endif

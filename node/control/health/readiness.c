@@ -1,8 +1,9 @@
 #include "node/control/health/readiness.h"
 
-#include "node/control/control.h"
 #include "node/control/health/stop_check.h"
+#include "node/control/health/watchdog.h"
 #include "node/control/persistence/persistence.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
@@ -16,16 +17,16 @@ static bool has_share(const struct node *node, const struct view *view,
            (!view->changing && self->weight_asked == node->config.weight);
 }
 
-void readiness_update(struct control *control, bool complete)
+void readiness_update(struct readiness *readiness, bool complete)
 {
-    struct node *node = control->node;
+    struct node *node = readiness->thread->node;
     const struct view *view = node_view(node);
     int index = view == NULL ? -1 : view_find(view, &node->id);
     const struct view_node *self = index < 0 ? NULL : &view->nodes[index];
     bool up = self != NULL && self->status == NODE_UP && self->incarnation == node->incarnation;
-    bool ready = up && (atomic_load(&control->ready) ||
+    bool ready = up && (atomic_load(&readiness->ready) ||
                         (complete && has_share(node, view, self) && stop_check_voters(view)));
-    bool was_ready = atomic_exchange(&control->ready, ready);
+    bool was_ready = atomic_exchange(&readiness->ready, ready);
     if (ready && !was_ready) {
         log_info(&node->log, "this node has all its copies; /readyz answers 200");
         service_manager_ready(&node->log);
@@ -33,10 +34,10 @@ void readiness_update(struct control *control, bool complete)
     view_release(view);
 }
 
-bool readiness_look(const struct node *node)
+bool readiness_look(const struct readiness *readiness)
 {
-    return atomic_load(&node->control->ready) && watchdog_complaint(node) == NULL &&
-           node_has_lease(node);
+    return atomic_load(&readiness->ready) && watchdog_complaint(readiness->watchdog) == NULL &&
+           node_has_lease(readiness->thread->node);
 }
 
 static void explain_waiting(struct node *node, const struct persistence_status *status,

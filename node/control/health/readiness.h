@@ -3,20 +3,27 @@
  * ready once it has its share of the slots with all their data, and the voters are complete. It
  * stays ready while it serves, whatever else changes in the cluster.
  */
-#ifndef TORC_NODE_READINESS_H
-#define TORC_NODE_READINESS_H
+#ifndef TORC_NODE_CONTROL_HEALTH_READINESS_H
+#define TORC_NODE_CONTROL_HEALTH_READINESS_H
 
 #include "base/buf.h"
 
 #include <stdbool.h>
 
-struct control;
+struct control_thread;
 struct node;
+struct watchdog;
+
+struct readiness {
+    struct control_thread *thread;
+    const struct watchdog *watchdog;
+    _Atomic bool ready; /* any thread may read it */
+};
 
 /* Control thread, regularly. `complete`: the node has carried out its present view. */
-void readiness_update(struct control *control, bool complete);
+void readiness_update(struct readiness *readiness, bool complete);
 /* Any thread. */
-bool readiness_look(const struct node *node);
+bool readiness_look(const struct readiness *readiness);
 /* Any thread. Appends a line on how far the recovery from files has come, if there is one. */
 void readiness_explain(struct node *node, struct buf *out);
 /* Any thread. Appends a line for each reason why no node of the cluster should be stopped now. */

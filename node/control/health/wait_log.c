@@ -1,8 +1,8 @@
 #include "node/control/health/wait_log.h"
 
-#include "node/control/control.h"
 #include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/memory/memory.h"
@@ -30,19 +30,20 @@ static bool all_are_up(const struct view *view)
 }
 
 /* Nodes that are up are waited for only while this node takes slots over. */
-static struct waited find_silent(const struct control *control, const struct view *view)
+static struct waited find_silent(const struct wait_log *log, const struct view *view)
 {
     for (size_t i = 0; i < view->node_count; i++) {
-        uint16_t peer = control->peers_of_view[i];
-        if (peer != PEER_NONE && takeover_driver_waits_for(control->takeover, peer)) {
-            return (struct waited){(int)i, (uint32_t)atomic_load(&control->node->unserved_slots),
+        uint16_t peer = log->thread->peers_of_view[i];
+        if (peer != PEER_NONE && takeover_driver_waits_for(log->takeover, peer)) {
+            return (struct waited){(int)i,
+                                   (uint32_t)atomic_load(&log->thread->node->unserved_slots),
                                    "which has not confirmed that it no longer serves them"};
         }
     }
     return (struct waited){-1, 0, ""};
 }
 
-static struct waited find_waited(const struct control *control, const struct view *view)
+static struct waited find_waited(const struct wait_log *log, const struct view *view)
 {
     struct waits *waits = all_are_up(view) ? NULL : calloc(view->node_count, sizeof(*waits));
     struct waited found = {-1, 0, ""};
@@ -62,18 +63,17 @@ static struct waited find_waited(const struct control *control, const struct vie
         }
     }
     free(waits);
-    return found.index < 0 ? find_silent(control, view) : found;
+    return found.index < 0 ? find_silent(log, view) : found;
 }
 
-static void note_shortage(struct control *control, uint64_t now_ms)
+static void note_shortage(struct wait_log *log, uint64_t now_ms)
 {
-    struct wait_log *log = &control->wait_log;
     /* Refills also wait for a moment while keys are evicted for them. Then slots keep coming. */
-    const uint64_t own = memory_shortage(control->node);
+    const uint64_t own = memory_shortage(log->thread->node);
     const struct shortage shortage =
         own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16
-            ? (struct shortage){.node = control->node->id, .bytes = own}
-            : quorum_shortage(control->quorum);
+            ? (struct shortage){.node = log->thread->node->id, .bytes = own}
+            : quorum_shortage(log->thread->quorum);
     log->shortage = own;
     const uint8_t *id = shortage.node.bytes;
     const uint32_t name =
@@ -84,31 +84,31 @@ static void note_shortage(struct control *control, uint64_t now_ms)
         log->shortage_say_at_ms = 0;
     } else if (now_ms >= log->shortage_say_at_ms) {
         log->shortage_say_at_ms = now_ms + REPEAT_MS;
-        log_warning(&control->node->log,
+        log_warning(&log->thread->node->log,
                     "slots cannot move or get new copies: node %08x lacks %llu bytes of memory, "
                     "and may not evict them; add a node, raise --memory or delete keys",
                     name, (unsigned long long)shortage.bytes);
     }
 }
 
-void wait_log_tick(struct control *control, uint64_t now_ms)
+void wait_log_tick(struct wait_log *log, uint64_t now_ms)
 {
-    struct wait_log *log = &control->wait_log;
-    if (control->quorum == NULL) {
+    if (log->thread->quorum == NULL) {
         return;
     }
-    note_shortage(control, now_ms);
-    const struct view *view = quorum_view(control->quorum);
-    struct waited found = find_waited(control, view);
+    note_shortage(log, now_ms);
+    const struct view *view = quorum_view(log->thread->quorum);
+    struct waited found = find_waited(log, view);
     const struct node_id none = {{0}};
     const struct node_id *id = found.index < 0 ? &none : &view->nodes[found.index].id;
-    if (!node_id_equal(id, &log->node) || persistence_is_recovering(control)) {
+    if (!node_id_equal(id, &log->node) ||
+        persistence_is_recovering(log->thread->node->persistence)) {
         log->node = *id;
         log->say_at_ms = now_ms + FIRST_MS;
     } else if (found.index >= 0 && now_ms >= log->say_at_ms) {
         const struct view_node *node = &view->nodes[found.index];
         log->say_at_ms = now_ms + REPEAT_MS;
-        log_warning(&control->node->log, "%u slots wait for node %02x%02x%02x%02x (%s:%u), %s",
+        log_warning(&log->thread->node->log, "%u slots wait for node %02x%02x%02x%02x (%s:%u), %s",
                     found.slots, id->bytes[0], id->bytes[1], id->bytes[2], id->bytes[3], node->host,
                     node->client_port, found.why);
     }

@@ -10,9 +10,12 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
+struct takeover_driver;
 
 struct wait_log {
+    struct control_thread *thread;
+    const struct takeover_driver *takeover;
     struct node_id node; /* that is waited for; zero: none */
     uint64_t say_at_ms;  /* when to log it next */
     uint64_t shortage_say_at_ms;
@@ -23,6 +26,6 @@ struct wait_log {
 };
 
 /* Call it about once a second. */
-void wait_log_tick(struct control *control, uint64_t now_ms);
+void wait_log_tick(struct wait_log *log, uint64_t now_ms);
 
 #endif

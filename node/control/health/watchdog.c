@@ -1,6 +1,7 @@
 #include "node/control/health/watchdog.h"
 
-#include "node/control/control.h"
+#include "node/control/health/crash_notice.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/signals.h"
@@ -28,10 +29,10 @@ static uint64_t helper_limit_ms(const struct node *node)
     return own_ms > limit_ms(node) ? own_ms : limit_ms(node);
 }
 
-static void look_at_thread(const struct worker *thread, struct stall *stall, uint64_t now_ms)
+static void look_at_thread(struct watchdog *watchdog, const struct worker *thread,
+                           struct stall *stall, uint64_t now_ms)
 {
     struct node *node = thread->node;
-    struct watchdog *watchdog = &node->control->watchdog;
     const char *kind = thread->is_helper ? "helper" : "worker";
     const unsigned number = thread->index - (thread->is_helper ? node->worker_count : 0);
     const struct stall_look look = {.progress = atomic_load(&thread->activity.progress),
@@ -51,7 +52,7 @@ static void look_at_thread(const struct worker *thread, struct stall *stall, uin
                   kind, number, command == NULL ? "" : " in ", command == NULL ? "" : command->name,
                   (unsigned long long)stall->still_ms);
         signals_log_backtrace(thread->thread);
-        crash_notice_send_stuck(node->control);
+        crash_notice_send_stuck(watchdog->crash_notice);
         watchdog->stand_still_ms = clock_monotonic_ms() + NOTICE_LIMIT_MS;
     } else if (change == STALL_ENDED) {
         log_warning(&node->log, "%s %u makes progress again", kind, number);
@@ -59,43 +60,42 @@ static void look_at_thread(const struct worker *thread, struct stall *stall, uin
 }
 
 /* True if a worker or helper is stuck. */
-static bool look_at_threads(struct control *control)
+static bool look_at_threads(struct watchdog *watchdog)
 {
-    const struct node *node = control->node;
+    const struct node *node = watchdog->thread->node;
     const uint64_t now_ms = clock_monotonic_ms();
     bool stuck = false;
-    advance(&control->watchdog);
+    advance(watchdog);
     for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
-        struct stall *stall = &control->watchdog.threads[i];
-        look_at_thread(node->workers[i], stall, now_ms);
+        struct stall *stall = &watchdog->threads[i];
+        look_at_thread(watchdog, node->workers[i], stall, now_ms);
         stuck = stuck || stall->stuck;
     }
     return stuck;
 }
 
-void watchdog_watch_workers(struct control *control)
+void watchdog_watch_workers(struct watchdog *watchdog)
 {
-    struct watchdog *watchdog = &control->watchdog;
-    bool stuck = look_at_threads(control);
-    if (stuck && control->crash_notice.awaited > 0 &&
+    bool stuck = look_at_threads(watchdog);
+    if (stuck && watchdog->crash_notice->awaited > 0 &&
         clock_monotonic_ms() < watchdog->stand_still_ms) {
-        node_wake_control(control->node); /* ends its rest, so that the next tick comes soon */
+        node_wake_control(
+            watchdog->thread->node); /* ends its rest, so that the next tick comes soon */
         return;
     }
     while (stuck) {
-        atomic_store(&control->node->lease_until_ms, 0);
+        atomic_store(&watchdog->thread->node->lease_until_ms, 0);
         nanosleep(&(struct timespec){.tv_nsec = STUCK_PERIOD_MS * 1000000L}, NULL);
-        ev_now_update(control->loop);
-        stuck = look_at_threads(control);
+        ev_now_update(watchdog->thread->loop);
+        stuck = look_at_threads(watchdog);
     }
     atomic_store(&watchdog->worker_stuck, false);
     atomic_store(&watchdog->helper_stuck, false);
 }
 
-void watchdog_watch_control(struct control *control)
+void watchdog_watch_control(struct watchdog *watchdog)
 {
-    const struct node *node = control->node;
-    struct watchdog *watchdog = &control->watchdog;
+    const struct node *node = watchdog->thread->node;
     const struct stall_look look = {.progress = atomic_load(&watchdog->progress),
                                     .now_ms = clock_monotonic_ms(),
                                     .period_ms = WATCHDOG_CONTROL_PERIOD_MS,
@@ -108,15 +108,14 @@ void watchdog_watch_control(struct control *control)
                   "the control thread is stuck: no progress for %llu ms. The node does not renew "
                   "its lease, so that others take over",
                   (unsigned long long)watchdog->control.still_ms);
-        signals_log_backtrace(control->thread);
+        signals_log_backtrace(watchdog->thread->id);
     } else if (change == STALL_ENDED) {
         log_warning(&node->log, "the control thread makes progress again");
     }
 }
 
-const char *watchdog_complaint(const struct node *node)
+const char *watchdog_complaint(const struct watchdog *watchdog)
 {
-    const struct watchdog *watchdog = &node->control->watchdog;
     return atomic_load(&watchdog->worker_stuck)    ? "a worker is stuck\n"
            : atomic_load(&watchdog->helper_stuck)  ? "a helper is stuck\n"
            : atomic_load(&watchdog->control_stuck) ? "the control thread is stuck\n"

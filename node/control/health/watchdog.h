@@ -20,10 +20,13 @@
 
 #define WATCHDOG_CONTROL_PERIOD_MS 1000
 
-struct control;
-struct node;
+struct control_thread;
+struct crash_notice;
 
 struct watchdog {
+    struct control_thread *thread;
+    struct crash_notice *crash_notice;
+
     /* any thread */
     _Atomic uint64_t progress; /* of the control thread */
     _Atomic bool worker_stuck, helper_stuck, control_stuck;
@@ -36,10 +39,10 @@ struct watchdog {
 
 /* Control thread, in each tick. While a worker or helper is stuck, it returns only until the peers
  * know of the request in which that is. */
-void watchdog_watch_workers(struct control *control);
+void watchdog_watch_workers(struct watchdog *watchdog);
 /* Signal thread, every WATCHDOG_CONTROL_PERIOD_MS. It takes no lock. */
-void watchdog_watch_control(struct control *control);
+void watchdog_watch_control(struct watchdog *watchdog);
 /* Any thread. Which thread is stuck, in words; NULL = none. */
-const char *watchdog_complaint(const struct node *node);
+const char *watchdog_complaint(const struct watchdog *watchdog);
 
 #endif

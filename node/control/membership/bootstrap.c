@@ -1,14 +1,14 @@
 #include "node/control/membership/bootstrap.h"
 
 #include "node/commands/call.h"
-#include "node/control/control.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 
 #include <string.h>
 
 static bool is_founder(const struct seed_calls *calls)
 {
-    const struct node *node = calls->control->node;
+    const struct node *node = calls->thread->node;
     const struct seed *first = &calls->seeds[0];
     return node->config.bootstrap && strcmp(first->host, node->announce) == 0 &&
            (first->port == node->config.announce_port ||
@@ -17,7 +17,7 @@ static bool is_founder(const struct seed_calls *calls)
 
 void bootstrap_explain(const struct seed_calls *calls)
 {
-    const struct node *node = calls->control->node;
+    const struct node *node = calls->thread->node;
     if (node->config.bootstrap) {
         log_info(&node->log,
                  "--bootstrap: if all nodes of --join are new, the one that announces %s:%u founds "

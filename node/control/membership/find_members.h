@@ -6,22 +6,33 @@
 #define TORC_NODE_CONTROL_MEMBERSHIP_FIND_MEMBERS_H
 
 #include "base/attributes.h"
-#include "ring/view.h"
+#include "node/control/membership/seed_calls.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct twins;
+
+/* Times are monotonic. */
+struct member_search {
+    struct control_thread *thread;
+    struct twins *twins;
+    struct seed_calls seeds;
+    uint32_t period_ms; /* between two questions to a seed; 0 = no member is missing */
+    uint64_t look_at_ms;
+    uint64_t refresh_at_ms;  /* see find_members_refresh; 0 = at the next tick */
+    uint64_t alone_since_ms; /* since when this node has had no lease; 0 = it has one */
+    uint64_t alone_say_ms;
+};
 
 /* TORC_ENOMEM, logged. */
-int find_members_start(struct control *control) TORC_MUST_USE;
-void find_members_stop(struct control *control);
-/* Sets the peers' addresses, and has gossip look for those of the view that it does not know. Call
- * it for each new view, and then from time to time. */
-void find_members_of(struct control *control, const struct view *view);
+int find_members_start(struct member_search *search) TORC_MUST_USE;
+void find_members_stop(struct member_search *search);
+/* Looks the members' addresses up again if that is due, and then returns true. */
+bool find_members_refresh(struct member_search *search, uint64_t now_ms);
 /* True if this node has no lease, and has not heard any other node of the view. */
-bool find_members_is_alone(struct control *control);
+bool find_members_is_alone(struct member_search *search);
 /* Asks the nodes of --join while this node misses members. */
-void find_members_tick(struct control *control, uint64_t now_ms);
+void find_members_tick(struct member_search *search, uint64_t now_ms);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "node/config/version.h"
-#include "node/control/control.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
 #include "node/control/views/member_meta.h"
 #include "node/control/views/quorum_driver.h"
 #include "node/core/node.h"
@@ -31,9 +31,9 @@ static uint64_t cluster_tag(const struct view *view)
 static_assert(sizeof(TORC_VERSION "+level.N.sPORT.tlsPORTPORT") - 1 <= MEMBER_SOFTWARE_SIZE_MAX,
               "the software text has room for the ports");
 
-static int encode_meta(struct control *control, struct buf *out)
+static int encode_meta(struct gossip_driver *driver, struct buf *out)
 {
-    const struct config *config = &control->node->config;
+    const struct config *config = &driver->thread->node->config;
     struct member_meta meta = {.client_port = config->announce_port,
                                .direct_port = config->announce_direct_port,
                                .http_port = config->http_port,
@@ -43,7 +43,7 @@ static int encode_meta(struct control *control, struct buf *out)
                                .sentinel_port = config->announce_sentinel_port,
                                .weight = config->weight,
                                .waits = !config->auto_rebalance};
-    snprintf(meta.host, sizeof(meta.host), "%s", control->node->announce);
+    snprintf(meta.host, sizeof(meta.host), "%s", driver->thread->node->announce);
     snprintf(meta.zone, sizeof(meta.zone), "%s", config->zone);
     feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION, FEATURE_LEVEL);
     return member_meta_encode(&meta, out);
@@ -52,15 +52,16 @@ static int encode_meta(struct control *control, struct buf *out)
 /* Where other nodes reach this one: what its announced name means. Until that is known, it is an
  * address of this machine, and the result an error. Also if the name means loopback here: many
  * systems have that in /etc/hosts for their own name, and it is of no use to others. */
-static int find_own_address(struct control *control, struct gossip_address *out)
+static int find_own_address(struct gossip_driver *driver, struct gossip_address *out)
 {
-    const struct node *node = control->node;
+    const struct node *node = driver->thread->node;
     struct gossip_address own;
     uint16_t port = node->config.announce_bus_port;
     if (net_parse_address(node->announce, port, out) == TORC_OK) {
         return TORC_OK; /* whoever gives an address means it */
     }
-    int result = resolver_find(control->resolver, node->announce, port, clock_monotonic_ms(), out);
+    int result =
+        resolver_find(driver->thread->resolver, node->announce, port, clock_monotonic_ms(), out);
     int literal = net_parse_address(node->own_host, port, &own);
     assert(literal == TORC_OK);
     if (result != TORC_OK || (net_is_loopback(out) && !net_is_loopback(&own))) {
@@ -69,36 +70,36 @@ static int find_own_address(struct control *control, struct gossip_address *out)
     return result;
 }
 
-void gossip_driver_follow_name(struct control *control, uint64_t now_ms)
+void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     struct gossip_address address;
-    if (control->name_known) {
+    if (driver->name_known) {
         return;
     }
-    int result = find_own_address(control, &address);
-    control->name_known = result == TORC_OK;
-    if (control->name_known) {
+    int result = find_own_address(driver, &address);
+    driver->name_known = result == TORC_OK;
+    if (driver->name_known) {
         pthread_mutex_lock(&node->gossip_lock);
         gossip_set_address(node->gossip, &address);
         pthread_mutex_unlock(&node->gossip_lock);
-    } else if (result == TORC_ERESOLVE && now_ms >= control->name_say_ms) {
-        control->name_say_ms = now_ms + NAME_SAY_MS;
+    } else if (result == TORC_ERESOLVE && now_ms >= driver->name_say_ms) {
+        driver->name_say_ms = now_ms + NAME_SAY_MS;
         log_warning(&node->log, "cannot resolve %s (--announce): other nodes are sent to %s so far",
                     node->announce, node->own_host);
     }
 }
 
-int gossip_driver_start(struct control *control, const struct view *view)
+int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     struct gossip_options options = {.self = node->id,
                                      .incarnation = node->incarnation,
                                      .cluster_tag = cluster_tag(view),
-                                     .seed = prng_next(&control->prng)};
+                                     .seed = prng_next(&driver->thread->prng)};
     struct buf meta = {0};
-    control->name_known = find_own_address(control, &options.address) == TORC_OK;
-    int result = encode_meta(control, &meta);
+    driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
+    int result = encode_meta(driver, &meta);
     options.meta = buf_bytes(&meta);
     struct gossip *gossip =
         result == TORC_OK ? gossip_create(&options, clock_monotonic_ms()) : NULL;
@@ -114,9 +115,9 @@ int gossip_driver_start(struct control *control, const struct view *view)
     return TORC_OK;
 }
 
-static void send_datagrams(struct control *control)
+static void send_datagrams(struct gossip_driver *driver)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     struct gossip_datagram datagram;
     for (;;) {
         pthread_mutex_lock(&node->gossip_lock);
@@ -143,9 +144,9 @@ static const char *event_text(enum gossip_event_kind kind)
     return "?";
 }
 
-static void act_on_events(struct control *control)
+static void act_on_events(struct gossip_driver *driver)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     struct gossip_event event;
     for (;;) {
         struct gossip_address address = {.port = 0};
@@ -168,22 +169,22 @@ static void act_on_events(struct control *control)
             peer_set_address(peer, &address);
         }
         if (event.kind == GOSSIP_EVENT_EPOCH) {
-            control_fetch_view(control, &event.id);
+            quorum_driver_fetch_view(driver->quorum_driver, &event.id);
         } else if (!minor) {
-            control->consider_at_ms = 0; /* consider a change of the view at once */
+            quorum_driver_consider_soon(driver->quorum_driver);
         }
     }
 }
 
-void gossip_driver_receive(struct control *control)
+void gossip_driver_receive(struct gossip_driver *driver)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     uint64_t now_ms = clock_monotonic_ms();
     for (int i = 0; i < DATAGRAMS_PER_EVENT; i++) {
         char data[65536];
         struct sockaddr_storage storage = {0};
         socklen_t size = sizeof(storage);
-        ssize_t got = recvfrom(control->udp_fd, data, sizeof(data), MSG_DONTWAIT,
+        ssize_t got = recvfrom(driver->udp_fd, data, sizeof(data), MSG_DONTWAIT,
                                (struct sockaddr *)&storage, &size);
         if (got < 0) {
             break;
@@ -196,7 +197,7 @@ void gossip_driver_receive(struct control *control)
             continue;
         }
         if (message.size >= 4 && memcmp(message.data, QUORUM_MAGIC, 4) == 0) {
-            quorum_driver_receive(control, message);
+            quorum_driver_receive(driver->quorum_driver, message);
         } else {
             pthread_mutex_lock(&node->gossip_lock);
             if (node->gossip != NULL) {
@@ -205,25 +206,26 @@ void gossip_driver_receive(struct control *control)
             pthread_mutex_unlock(&node->gossip_lock);
         }
     }
-    act_on_events(control);
-    send_datagrams(control);
+    act_on_events(driver);
+    send_datagrams(driver);
 }
 
-void gossip_driver_tick(struct control *control, uint64_t now_ms)
+void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL && gossip_next_ms(node->gossip) <= now_ms) {
         gossip_tick(node->gossip, now_ms);
     }
     pthread_mutex_unlock(&node->gossip_lock);
-    act_on_events(control);
-    send_datagrams(control);
+    act_on_events(driver);
+    send_datagrams(driver);
 }
 
-static void on_state_exchanged(struct control *control, struct bytes state)
+static void on_state_exchanged(void *context, struct bytes state)
 {
-    struct node *node = control->node;
+    struct gossip_driver *driver = context;
+    struct node *node = driver->thread->node;
     if (state.data == NULL) {
         return;
     }
@@ -235,14 +237,14 @@ static void on_state_exchanged(struct control *control, struct bytes state)
     }
 }
 
-void gossip_driver_exchange(struct control *control)
+void gossip_driver_exchange(struct gossip_driver *driver)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     size_t count = atomic_load(&node->peers->count);
     if (count == 0) {
         return;
     }
-    struct peer *peer = peers_at(node->peers, (uint16_t)prng_below(&control->prng, count));
+    struct peer *peer = peers_at(node->peers, (uint16_t)prng_below(&driver->thread->prng, count));
     if (node_id_equal(&peer->id, &node->id)) {
         return;
     }
@@ -252,32 +254,18 @@ void gossip_driver_exchange(struct control *control)
     pthread_mutex_unlock(&node->gossip_lock);
     struct bytes argv[] = {BYTES_LITERAL("torc.gossip"), buf_bytes(&state)};
     if (!state.failed) {
-        control_request_send(control, peer, 2, argv, on_state_exchanged);
+        control_request_send(driver->thread, peer, 2, argv, on_state_exchanged, driver);
     }
     buf_deinit(&state);
 }
 
-void gossip_driver_publish(struct control *control)
+void gossip_driver_leave(struct gossip_driver *driver)
 {
-    struct node *node = control->node;
-    struct buf meta = {0};
-    if (encode_meta(control, &meta) == TORC_OK) {
-        pthread_mutex_lock(&node->gossip_lock);
-        if (node->gossip != NULL && gossip_set_meta(node->gossip, buf_bytes(&meta)) != TORC_OK) {
-            log_warning(&node->log, "gossip: out of memory");
-        }
-        pthread_mutex_unlock(&node->gossip_lock);
-    }
-    buf_deinit(&meta);
-}
-
-void gossip_driver_leave(struct control *control)
-{
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL) {
         gossip_leave(node->gossip, clock_monotonic_ms());
     }
     pthread_mutex_unlock(&node->gossip_lock);
-    send_datagrams(control);
+    send_datagrams(driver);
 }

@@ -8,23 +8,31 @@
 #include "base/attributes.h"
 #include "ring/view.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
+struct quorum_driver;
+
+struct gossip_driver {
+    struct control_thread *thread;
+    struct quorum_driver *quorum_driver;
+    int udp_fd;           /* also receives the datagrams of the quorum */
+    bool name_known;      /* this node's announced name has been resolved */
+    uint64_t name_say_ms; /* no warning about the name is logged before */
+};
 
 /* Creates the node's gossip for the cluster of this view. TORC_E..., logged. */
-int gossip_driver_start(struct control *control, const struct view *view) TORC_MUST_USE;
+int gossip_driver_start(struct gossip_driver *driver, const struct view *view) TORC_MUST_USE;
 /* Reads the datagrams that have arrived, and acts on them. */
-void gossip_driver_receive(struct control *control);
+void gossip_driver_receive(struct gossip_driver *driver);
 /* Does what is due, and sends what is queued. */
-void gossip_driver_tick(struct control *control, uint64_t now_ms);
+void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms);
 /* Exchanges full states with a random node. */
-void gossip_driver_exchange(struct control *control);
-/* Tells the others what this node now says about itself. */
-void gossip_driver_publish(struct control *control);
+void gossip_driver_exchange(struct gossip_driver *driver);
 /* Tells the others where this node's announced name leads, once that is known. Call it from time to
  * time. */
-void gossip_driver_follow_name(struct control *control, uint64_t now_ms);
-void gossip_driver_leave(struct control *control);
+void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms);
+void gossip_driver_leave(struct gossip_driver *driver);
 
 #endif

@@ -1,9 +1,10 @@
-/* How a node gets its first view: from its state file, from a seed, or by founding a cluster. */
-#include "node/control/control.h"
+#include "node/control/membership/join.h"
 
 #include "base/error.h"
 #include "node/control/membership/bootstrap.h"
+#include "node/control/membership/lone_node.h"
 #include "node/control/membership/seed_calls.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
@@ -21,12 +22,22 @@ enum seed_outcome {
     SEED_NEWER,   /* its cluster uses features that this release does not have */
 };
 
-static struct view *found_cluster(struct control *control)
+/* Joining, until there is a view or no hope for one. */
+struct joining {
+    struct control_thread *thread;
+    struct lone_node *lone;
+    const struct view *remembered;
+    struct seed_calls calls;
+    struct view *view;
+    bool ended;
+};
+
+static struct view *found_cluster(struct joining *joining)
 {
-    struct node *node = control->node;
+    struct node *node = joining->thread->node;
     const struct config *config = &node->config;
     log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
-    lone_node_record(control);
+    lone_node_record(joining->lone);
     struct view *view = view_create();
     if (view == NULL) {
         return NULL;
@@ -46,7 +57,7 @@ static struct view *found_cluster(struct control *control)
     snprintf(self.host, sizeof(self.host), "%s", node->announce);
     snprintf(self.zone, sizeof(self.zone), "%s", config->zone);
     snprintf(view->cluster_name, sizeof(view->cluster_name), "%s", config->cluster_name);
-    node_id_generate(&view->cluster_id, &control->prng);
+    node_id_generate(&view->cluster_id, &joining->thread->prng);
     view->epoch = 1;
     view->level = FEATURE_LEVEL;
     view->copies = (uint8_t)config->copies;
@@ -106,10 +117,10 @@ static enum seed_outcome judge_reply(const redisReply *reply, struct view **view
     return SEED_FOREIGN;
 }
 
-static bool fits(const struct control *control, const struct view *view,
+static bool fits(const struct joining *joining, const struct view *view,
                  const struct view *remembered)
 {
-    const struct node *node = control->node;
+    const struct node *node = joining->thread->node;
     if (strcmp(view->cluster_name, node->config.cluster_name) != 0) {
         log_error(&node->log,
                   "the cluster to join is named '%s', this node wants '%s' "
@@ -159,25 +170,17 @@ static bool fits(const struct control *control, const struct view *view,
 }
 
 /* The view has the members. Gossip and find_members.h find out what has changed since. */
-static struct view *resume(struct control *control, const struct view *remembered)
+static struct view *resume(struct joining *joining)
 {
-    if (!fits(control, remembered, NULL)) {
+    const struct view *remembered = joining->remembered;
+    if (!fits(joining, remembered, NULL)) {
         return NULL;
     }
     if (remembered->node_count == 1) {
-        lone_node_record(control);
+        lone_node_record(joining->lone);
     }
     return view_retain(remembered);
 }
-
-/* Joining, until there is a view or no hope for one. */
-struct joining {
-    struct control *control;
-    const struct view *remembered;
-    struct seed_calls calls;
-    struct view *view;
-    bool ended;
-};
 
 static bool all_are_foreign(const struct seed_calls *calls)
 {
@@ -191,43 +194,41 @@ static bool all_are_foreign(const struct seed_calls *calls)
 
 static void keep_own_cluster(struct joining *joining)
 {
-    log_info(&joining->control->node->log,
+    log_info(&joining->thread->node->log,
              "no node of --join offers another cluster: this node keeps its own");
     joining->ended = true;
-    joining->view = resume(joining->control, joining->remembered);
+    joining->view = resume(joining);
 }
 
 /* A seed has given its view to a node that is alone. */
 static void judge_as_lone_node(struct joining *joining, struct seed *seed, const struct view *view)
 {
-    struct control *control = joining->control;
     if (node_id_equal(&view->cluster_id, &joining->remembered->cluster_id) &&
         view->node_count == 1) {
         seed_ask(seed, "INFO torc"); /* it waits to be admitted here, or is a clone */
-    } else if (strcmp(view->cluster_name, control->node->config.cluster_name) == 0) {
+    } else if (strcmp(view->cluster_name, joining->thread->node->config.cluster_name) == 0) {
         joining->ended = true;
-        lone_node_give_up(control);
-    } else if (control->lone.state == LONE_ASKS_ONCE) {
+        lone_node_give_up(joining->lone);
+    } else if (joining->lone->state == LONE_ASKS_ONCE) {
         keep_own_cluster(joining);
     } else {
-        joining->ended = !fits(control, view, NULL); /* which names both clusters */
+        joining->ended = !fits(joining, view, NULL); /* which names both clusters */
     }
 }
 
 /* True if the reply is that to INFO, see above. */
 static bool take_info(struct joining *joining, struct seed *seed, const redisReply *reply)
 {
-    struct control *control = joining->control;
     char own[32 + NODE_ID_TEXT_SIZE] = "\nnode_id:";
-    if (control->lone.state == LONE_NO || reply->type != REDIS_REPLY_STRING ||
+    if (joining->lone->state == LONE_NO || reply->type != REDIS_REPLY_STRING ||
         strstr(reply->str, own) == NULL) {
         return false;
     }
-    node_id_format(&control->node->id, own + strlen(own));
-    if (strstr(reply->str, own) != NULL && control->lone.state == LONE_WAITS) {
+    node_id_format(&joining->thread->node->id, own + strlen(own));
+    if (strstr(reply->str, own) != NULL && joining->lone->state == LONE_WAITS) {
         joining->ended = true;
-        lone_node_give_up(control);
-    } else if (lone_node_note_answer(seed, reply)) {
+        lone_node_give_up(joining->lone);
+    } else if (lone_node_note_answer(joining->lone, seed, reply)) {
         keep_own_cluster(joining);
     }
     return true;
@@ -237,7 +238,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
                              const char *why)
 {
     struct joining *joining = context;
-    const struct log *log = &joining->control->node->log;
+    const struct log *log = &joining->thread->node->log;
     char reason[256];
     struct view *view = NULL;
     enum seed_outcome outcome = seed->foreign ? SEED_FOREIGN : SEED_LATER;
@@ -256,7 +257,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         outcome = judge_reply(reply, &view, reason, sizeof(reason));
     }
     seed->foreign = outcome == SEED_FOREIGN;
-    const bool lone = joining->control->lone.state != LONE_NO;
+    const bool lone = joining->lone->state != LONE_NO;
     if (outcome == SEED_VIEW && lone) {
         judge_as_lone_node(joining, seed, view);
         view_release(view);
@@ -264,25 +265,26 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
     if (outcome == SEED_VIEW) {
         joining->ended = true;
-        if (fits(joining->control, view, joining->remembered)) {
+        if (fits(joining, view, joining->remembered)) {
             joining->view = view;
         } else {
             view_release(view);
         }
         return;
     }
-    if (lone && lone_node_note_answer(
-                    seed, reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply : NULL)) {
+    if (lone &&
+        lone_node_note_answer(joining->lone, seed,
+                              reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply : NULL)) {
         keep_own_cluster(joining);
         return;
     }
     if (!lone && bootstrap_note_answer(seed, reply)) {
         joining->ended = true;
-        joining->view = found_cluster(joining->control);
+        joining->view = found_cluster(joining);
         return;
     }
     seed_complain(seed, reason);
-    if (joining->control->lone.state == LONE_ASKS_ONCE) {
+    if (joining->lone->state == LONE_ASKS_ONCE) {
         return; /* whatever the seeds are, it can go on alone */
     }
     if (outcome == SEED_NEWER) {
@@ -301,53 +303,60 @@ static void on_time(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)events; /* it only ends ev_run */
 }
 
-static struct view *ask_seeds(struct control *control, const struct view *remembered)
+static struct view *ask_seeds(struct joining *joining)
 {
     char question[32];
-    struct joining joining = {.control = control, .remembered = remembered};
     snprintf(question, sizeof(question), "TORC.VIEW LEVEL %d", FEATURE_LEVEL);
-    joining.calls = (struct seed_calls){.control = control,
-                                        .question = question,
-                                        .answered = on_seed_answered,
-                                        .context = &joining};
-    if (seed_calls_init(&joining.calls) != TORC_OK) {
-        log_error(&control->node->log, "out of memory for --join");
+    joining->calls = (struct seed_calls){.thread = joining->thread,
+                                         .question = question,
+                                         .answered = on_seed_answered,
+                                         .context = joining};
+    if (seed_calls_init(&joining->calls) != TORC_OK) {
+        log_error(&joining->thread->node->log, "out of memory for --join");
         return NULL;
     }
-    bootstrap_explain(&joining.calls);
+    bootstrap_explain(&joining->calls);
     ev_timer timer;
     ev_timer_init(&timer, on_time, 0, TICK_SECONDS);
-    ev_timer_start(control->loop, &timer);
-    while (!joining.ended && !atomic_load(&control->node->stopping)) {
-        seed_calls_tick(&joining.calls, RETRY_MS, clock_monotonic_ms());
-        ev_run(control->loop, EVRUN_ONCE);
+    ev_timer_start(joining->thread->loop, &timer);
+    while (!joining->ended && !atomic_load(&joining->thread->node->stopping)) {
+        seed_calls_tick(&joining->calls, RETRY_MS, clock_monotonic_ms());
+        ev_run(joining->thread->loop, EVRUN_ONCE);
     }
-    ev_timer_stop(control->loop, &timer);
-    seed_calls_deinit(&joining.calls);
-    return joining.view;
+    ev_timer_stop(joining->thread->loop, &timer);
+    seed_calls_deinit(&joining->calls);
+    return joining->view;
 }
 
-struct view *join_cluster(struct control *control, const struct view *remembered)
+static struct view *get_view(struct joining *joining)
 {
-    struct node *node = control->node;
+    const struct view *remembered = joining->remembered;
+    struct node *node = joining->thread->node;
     service_manager_starting(&node->log);
     if (remembered != NULL && remembered->outline && node->config.join[0] == '\0') {
         log_error(&node->log, "this node ran a release that was too old for its cluster, and has "
                               "to join it again: name a node of it with --join");
         return NULL;
     }
-    if (remembered != NULL && lone_node_is_outdated(control, remembered)) {
-        lone_node_give_up(control);
+    if (remembered != NULL && lone_node_is_outdated(joining->lone, remembered)) {
+        lone_node_give_up(joining->lone);
         return NULL;
     }
-    if (control->lone.state == LONE_WAITS) {
+    if (joining->lone->state == LONE_WAITS) {
         log_info(&node->log, "this node has been alone so far, and waits for the nodes of --join; "
                              "without that option it goes on alone");
-    } else if (control->lone.state == LONE_NO && remembered != NULL && !remembered->outline) {
-        return resume(control, remembered);
+    } else if (joining->lone->state == LONE_NO && remembered != NULL && !remembered->outline) {
+        return resume(joining);
     }
     if (node->config.join[0] == '\0') {
-        return found_cluster(control);
+        return found_cluster(joining);
     }
-    return ask_seeds(control, remembered);
+    return ask_seeds(joining);
+}
+
+struct view *join_cluster(struct control_thread *thread, struct lone_node *lone,
+                          const struct view *remembered)
+{
+    struct joining joining = {.thread = thread, .lone = lone, .remembered = remembered};
+    return get_view(&joining);
 }

@@ -1,13 +1,9 @@
-/*
- * How a node leaves in an orderly way. It reports that it is leaving, and the view gives its slots
- * to their other owners, or moves them if they have none. Once the node leads nothing, is complete
- * as a replica, its clients have moved (sentinel/moving.h), and the others have answered that are
- * needed instead of it, it says goodbye, so that nobody waits for it.
- */
+#include "node/control/membership/leave.h"
+
 #include "base/error.h"
-#include "node/control/control.h"
-#include "node/control/membership/gossip_driver.h"
+#include "node/control/membership/twins.h"
 #include "node/control/slots/view_install.h"
+#include "node/control/thread/control_thread.h"
 #include "node/control/views/quorum_driver.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
@@ -15,6 +11,8 @@
 #include "node/os/service_manager.h"
 #include "node/store/keys/databases.h"
 #include "ring/quorum.h"
+
+#include <assert.h>
 
 #define LOOK_PERIOD_MS 20
 #define GOODBYE_LIMIT_MS 1500 /* to wait for the view that counts this node as down */
@@ -108,47 +106,46 @@ static bool is_cut_off(const struct node *node, const struct view *view)
     return clock_lease_ms() > atomic_load(&node->lease_until_ms) + 2 * (uint64_t)view->lease_ms;
 }
 
-static void say_goodbye(struct control *control, uint64_t now_ms)
+static void say_goodbye(struct leave *leave, uint64_t now_ms)
 {
-    if (!control->said_goodbye) {
-        control->said_goodbye = true;
-        control->leave_until_ms = now_ms + GOODBYE_LIMIT_MS;
-        log_info(&control->node->log, "leaving: nothing depends on this node any more");
-    }
-    quorum_driver_leave(control); /* repeated, because it is a datagram */
+    assert(leave->state == LEAVE_HANDING_OVER);
+    leave->state = LEAVE_SAID_GOODBYE;
+    leave->until_ms = now_ms + GOODBYE_LIMIT_MS;
+    log_info(&leave->thread->node->log, "leaving: nothing depends on this node any more");
+    quorum_driver_leave(leave->quorum_driver);
 }
 
 /* True if nothing depends on this node any more. `led`: slots that it leads. */
-static bool is_done(struct control *control, const struct view *view, int self, size_t led,
+static bool is_done(struct leave *leave, const struct view *view, int self, size_t led,
                     uint64_t now_ms)
 {
-    struct node *node = control->node;
+    struct node *node = leave->thread->node;
     bool up = view->nodes[self].status == NODE_UP;
     struct view_progress state = view_progress_look(node);
     /* The files keep what no other node has. So for that it waits no longer than a lease. */
     const bool has_had_time =
-        persistence_is_on(&view->persistence) && now_ms >= control->leave_began_ms + view->lease_ms;
+        persistence_is_on(&view->persistence) && now_ms >= leave->began_ms + view->lease_ms;
     if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
                 !clients_have_moved(node))) ||
         led > 0 || (count_waiting(node) > 0 && !has_had_time)) {
-        control->farewell.epoch = 0;
+        leave->farewell.epoch = 0;
         return false;
     }
     pthread_mutex_lock(&node->gossip_lock);
-    bool safe = farewell_may_go(&control->farewell, view, &node->id, node->gossip, now_ms);
+    bool safe = farewell_may_go(&leave->farewell, view, &node->id, node->gossip, now_ms);
     pthread_mutex_unlock(&node->gossip_lock);
     return safe || has_had_time;
 }
 
 /* For whoever wonders why the node does not end. */
-static void say_what_lacks(struct control *control, size_t led, uint64_t now_ms)
+static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
 {
-    if (led == 0 || now_ms < control->leave_say_ms) {
+    if (led == 0 || now_ms < leave->say_at_ms) {
         return;
     }
-    control->leave_say_ms = now_ms + SAY_PERIOD_MS;
-    uint64_t left_ms = control->leave_until_ms > now_ms ? control->leave_until_ms - now_ms : 0;
-    log_info(&control->node->log,
+    leave->say_at_ms = now_ms + SAY_PERIOD_MS;
+    uint64_t left_ms = leave->until_ms > now_ms ? leave->until_ms - now_ms : 0;
+    log_info(&leave->thread->node->log,
              "leaving: %zu slots are not handed over yet; waiting for up to %llu s, then what no "
              "other node has of them is lost",
              led, (unsigned long long)(left_ms + 999) / 1000);
@@ -167,47 +164,72 @@ static void stop_alone(struct node *node, const struct view *view)
     node_stop(node);
 }
 
-void leave_tick(struct control *control, uint64_t now_ms)
+static void begin(struct leave *leave, uint64_t now_ms)
 {
-    struct node *node = control->node;
-    if (!atomic_load(&node->leaving) || control->quorum == NULL || now_ms < control->leave_at_ms) {
-        return;
-    }
-    control->leave_at_ms = now_ms + LOOK_PERIOD_MS;
-    const struct view *view = quorum_view(control->quorum);
-    int self = view_find(view, &node->id);
-    if (control->leave_until_ms == 0) {
-        control->leave_began_ms = now_ms;
-        control->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
-        control->leave_say_ms = now_ms + SAY_PERIOD_MS / 2;
-        log_info(&node->log, "leaving: handing the slots over");
-        service_manager_stopping(&node->log, node->config.leave_timeout_s);
-    }
-    if (self < 0 || (control->said_goodbye && view->nodes[self].status == NODE_DOWN) ||
-        twins_is_replaced(control) || (!control->said_goodbye && is_cut_off(node, view))) {
+    struct node *node = leave->thread->node;
+    assert(leave->state == LEAVE_NOT_BEGUN);
+    leave->state = LEAVE_HANDING_OVER;
+    leave->began_ms = now_ms;
+    leave->until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
+    leave->say_at_ms = now_ms + SAY_PERIOD_MS / 2;
+    log_info(&node->log, "leaving: handing the slots over");
+    service_manager_stopping(&node->log, node->config.leave_timeout_s);
+}
+
+static void hand_over(struct leave *leave, const struct view *view, int self, uint64_t now_ms)
+{
+    struct node *node = leave->thread->node;
+    assert(leave->state == LEAVE_HANDING_OVER);
+    if (is_cut_off(node, view)) {
         node_stop(node);
         return;
     }
-    if (!control->said_goodbye && !somebody_takes(node, view, self)) {
+    if (!somebody_takes(node, view, self)) {
         stop_alone(node, view);
         return;
     }
-    bool late = now_ms >= control->leave_until_ms;
-    if (control->said_goodbye) {
-        say_goodbye(control, now_ms);
-        if (late) {
-            node_stop(node);
-        }
-        return;
-    }
     size_t led = count_led(node, view);
-    if (is_done(control, view, self, led, now_ms)) {
-        say_goodbye(control, now_ms);
-    } else if (late) {
+    if (is_done(leave, view, self, led, now_ms)) {
+        say_goodbye(leave, now_ms);
+    } else if (now_ms >= leave->until_ms) {
         log_warning(&node->log,
                     "--leave-timeout has passed: leaving with %zu slots not handed over", led);
-        say_goodbye(control, now_ms);
+        say_goodbye(leave, now_ms);
     } else {
-        say_what_lacks(control, led, now_ms);
+        say_what_lacks(leave, led, now_ms);
+    }
+}
+
+static void wait_until_down(struct leave *leave, enum node_status status, uint64_t now_ms)
+{
+    assert(leave->state == LEAVE_SAID_GOODBYE);
+    if (status != NODE_DOWN) {
+        quorum_driver_leave(leave->quorum_driver); /* again, because the datagram may be lost */
+    }
+    if (status == NODE_DOWN || now_ms >= leave->until_ms) {
+        node_stop(leave->thread->node);
+    }
+}
+
+void leave_tick(struct leave *leave, uint64_t now_ms)
+{
+    struct node *node = leave->thread->node;
+    assert(control_thread_is_current(leave->thread));
+    if (!atomic_load(&node->leaving) || leave->thread->quorum == NULL ||
+        now_ms < leave->look_at_ms) {
+        return;
+    }
+    leave->look_at_ms = now_ms + LOOK_PERIOD_MS;
+    if (leave->state == LEAVE_NOT_BEGUN) {
+        begin(leave, now_ms);
+    }
+    const struct view *view = quorum_view(leave->thread->quorum);
+    const int self = view_find(view, &node->id);
+    if (self < 0 || twins_is_replaced(leave->twins)) {
+        node_stop(node);
+    } else if (leave->state == LEAVE_HANDING_OVER) {
+        hand_over(leave, view, self, now_ms);
+    } else {
+        wait_until_down(leave, view->nodes[self].status, now_ms);
     }
 }

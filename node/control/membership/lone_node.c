@@ -11,8 +11,8 @@
 #include "base/error.h"
 #include "base/whole_file.h"
 #include "node/commands/call.h"
-#include "node/control/control.h"
 #include "node/control/persistence/persistence.h"
+#include "node/control/thread/control_thread.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
 #include "ring/quorum.h"
@@ -42,14 +42,14 @@ static bool is_recorded(const struct config *config, const char *join)
     return same;
 }
 
-void lone_node_record(struct control *control)
+void lone_node_record(struct lone_node *lone)
 {
-    const struct config *config = &control->node->config;
+    const struct config *config = &lone->thread->node->config;
     char path[PATH_SIZE];
     record_path(config, path);
     if (!is_recorded(config, config->join) &&
         whole_file_replace(path, bytes_of(config->join)) != TORC_OK) {
-        log_warning(&control->node->log, "cannot write %s: %s", path, strerror(errno));
+        log_warning(&lone->thread->node->log, "cannot write %s: %s", path, strerror(errno));
     }
 }
 
@@ -71,16 +71,16 @@ static bool is_first_seed(const struct node *node)
     return found;
 }
 
-void lone_node_examine(struct control *control, const struct node_state *remembered)
+void lone_node_examine(struct lone_node *lone, const struct node_state *remembered)
 {
-    const struct node *node = control->node;
+    const struct node *node = lone->thread->node;
     const struct view *view = remembered->view;
     if (node->config.join[0] == '\0' || view == NULL || view->outline || view->node_count != 1 ||
         view->removed_count != 0 || view_find(view, &node->id) < 0 ||
         quorum_has_voted_for_others(buf_bytes(&remembered->quorum))) {
         return;
     }
-    if (persistence_has_keys(control)) {
+    if (persistence_has_keys(lone->thread->node->persistence)) {
         log_warning(&node->log,
                     "--join has no effect: this node is a cluster of its own, with keys in %s. To "
                     "join, empty "
@@ -88,26 +88,25 @@ void lone_node_examine(struct control *control, const struct node_state *remembe
                     node->config.data_dir);
         return;
     }
-    control->lone.state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;
+    lone->state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;
     /* Not by its id: machines that were cloned after the installation share that. */
-    snprintf(control->lone.reply, sizeof(control->lone.reply), ALONE "%d %s:%u",
-             is_first_seed(node) ? 0 : 1, node->announce, node->config.announce_bus_port);
+    snprintf(lone->reply, sizeof(lone->reply), ALONE "%d %s:%u", is_first_seed(node) ? 0 : 1,
+             node->announce, node->config.announce_bus_port);
 }
 
-bool lone_node_is_outdated(const struct control *control, const struct view *remembered)
+bool lone_node_is_outdated(const struct lone_node *lone, const struct view *remembered)
 {
-    const struct config *config = &control->node->config;
-    return control->lone.state == LONE_WAITS && config->bootstrap &&
+    const struct config *config = &lone->thread->node->config;
+    return lone->state == LONE_WAITS && config->bootstrap &&
            (strcmp(remembered->cluster_name, config->cluster_name) != 0 ||
             remembered->copies != config->copies || remembered->lease_ms != config->lease_ms ||
             remembered->databases != atomic_load(&config->databases) ||
             remembered->keeps_older != config->keeps_older);
 }
 
-bool lone_node_note_answer(struct seed *seed, const redisReply *reply)
+bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redisReply *reply)
 {
     const struct seed_calls *calls = seed->calls;
-    struct lone_node *lone = &calls->control->lone;
     const char *error = reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply->str : "";
     const bool has_own_view = reply != NULL && reply->type == REDIS_REPLY_STRING;
     if (has_own_view) {
@@ -138,14 +137,14 @@ static bool put_aside(const struct node *node, const char *path)
 }
 
 /* The first rename decides: after a crash the node is either the old one or a new one. */
-void lone_node_give_up(struct control *control)
+void lone_node_give_up(struct lone_node *lone)
 {
-    const struct node *node = control->node;
+    const struct node *node = lone->thread->node;
     log_warning(&node->log,
                 "this node was alone and has no keys: it gives up its cluster, and starts as a new "
                 "node. Its users, functions and settings no longer count; they are in %s.former",
-                settings_driver_path(control));
-    persistence_discard(control);
-    control->lone.gave_up =
-        put_aside(node, control->state_file.path) && put_aside(node, settings_driver_path(control));
+                settings_driver_path(lone->settings));
+    persistence_discard(lone->thread->node->persistence);
+    lone->gave_up = put_aside(node, lone->thread->state_file.path) &&
+                    put_aside(node, settings_driver_path(lone->settings));
 }

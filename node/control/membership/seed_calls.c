@@ -1,8 +1,8 @@
 #include "node/control/membership/seed_calls.h"
 
 #include "base/error.h"
-#include "node/control/control.h"
 #include "node/control/membership/seed_proof.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -41,7 +41,7 @@ static void read_seed(struct seed *seed, const char *text, size_t size)
 
 int seed_calls_init(struct seed_calls *calls)
 {
-    const char *at = calls->control->node->config.join;
+    const char *at = calls->thread->node->config.join;
     calls->count = *at == '\0' ? 0 : 1;
     for (const char *c = at; *c != '\0'; c++) {
         calls->count += *c == ',';
@@ -126,16 +126,16 @@ static bool is_allowed(const struct node *node, const struct secrets *secrets, u
 /* Connects in the first allowed way from `way` on. */
 static void connect_from(struct seed *seed, unsigned way)
 {
-    struct control *control = seed->calls->control;
-    const struct secrets secrets = credentials_secrets(control->node->credentials);
-    while (way < WAY_COUNT && !is_allowed(control->node, &secrets, way)) {
+    struct control_thread *thread = seed->calls->thread;
+    const struct secrets secrets = credentials_secrets(thread->node->credentials);
+    while (way < WAY_COUNT && !is_allowed(thread->node, &secrets, way)) {
         way++;
     }
     if (way == WAY_COUNT) {
         give_up(seed, seed->tls_failure);
         return;
     }
-    struct tunnel *tunnel = way == WAY_PLAIN ? NULL : tunnel_create(control->node->credentials);
+    struct tunnel *tunnel = way == WAY_PLAIN ? NULL : tunnel_create(thread->node->credentials);
     int fd = -1;
     seed->way = way;
     seed->reader = redisReaderCreate();
@@ -150,7 +150,7 @@ static void connect_from(struct seed *seed, unsigned way)
     } else if (way == WAY_CERTIFICATE) {
         tunnel_connect_certificate(tunnel, seed->host);
     }
-    transport_open(&seed->transport, &control->transports, fd, &seed_owner, seed);
+    transport_open(&seed->transport, &thread->transports, fd, &seed_owner, seed);
     transport_set_codec(&seed->transport, tunnel_codec(tunnel));
     seed_ask(seed, seed->calls->question);
 }
@@ -255,7 +255,7 @@ static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
 {
     struct seed_calls *calls = seed->calls;
     int result =
-        resolver_find(calls->control->resolver, seed->host, seed->port, now_ms, &seed->address);
+        resolver_find(calls->thread->resolver, seed->host, seed->port, now_ms, &seed->address);
     if (result == TORC_EAGAIN && now_ms < seed->due_ms + CALL_LIMIT_MS) {
         return; /* the next tick looks again */
     }
@@ -264,7 +264,7 @@ static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
         /* Each node may name all others, and calls most while the cluster is in trouble. */
         const uint64_t spread_ms =
             2 * (calls->count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
-        seed->due_ms += prng_below(&calls->control->prng, spread_ms + 1);
+        seed->due_ms += prng_below(&calls->thread->prng, spread_ms + 1);
     }
     if (result == TORC_OK) {
         seed->tls_failure[0] = '\0';
@@ -310,7 +310,7 @@ void seed_complain(struct seed *seed, const char *why)
     uint64_t now_ms = clock_monotonic_ms();
     if (now_ms >= seed->complain_ms) {
         seed->complain_ms = now_ms + COMPLAIN_MS;
-        log_warning(&seed->calls->control->node->log,
+        log_warning(&seed->calls->thread->node->log,
                     strchr(seed->host, ':') == NULL ? "--join %s:%u: %s" : "--join [%s]:%u: %s",
                     seed->host, seed->port, why);
     }

@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
 struct seed;
 
 /* `reply` is the answer, borrowed for the call; or it is NULL, and `why` says why there is none. To
@@ -49,7 +49,7 @@ struct seed {
 };
 
 struct seed_calls {
-    struct control *control;
+    struct control_thread *thread;
     const char *question; /* a command */
     seed_answered *answered;
     void *context;

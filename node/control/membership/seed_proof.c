@@ -3,7 +3,7 @@
 #include "node/access/access.h"
 #include "node/access/identity.h"
 #include "node/access/seed_login.h"
-#include "node/control/control.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 
 static bool is_error(const redisReply *reply, const char *code)
@@ -14,7 +14,7 @@ static bool is_error(const redisReply *reply, const char *code)
 /* False if this node knows no fitting password. */
 static bool send_proof(struct seed *seed)
 {
-    struct access *access = seed->calls->control->node->access;
+    struct access *access = seed->calls->thread->node->access;
     struct policy *policy = access_policy(access);
     const struct user *user = seed_login_user(policy, &access->catalog);
     struct buf format = {0};

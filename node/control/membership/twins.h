@@ -15,12 +15,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
 
 #define TWIN_ADDRESS_SIZE (HOST_SIZE_MAX + 9) /* "[host]:65535" and a zero */
 
 /* The client addresses of the two. */
 struct twins {
+    struct control_thread *thread;
+
     pthread_mutex_t lock; /* guards the next four */
     struct node_id id;
     char first[TWIN_ADDRESS_SIZE]; /* in alphabetical order */
@@ -32,12 +34,15 @@ struct twins {
 };
 
 /* Control thread. True if another process has taken this one's place. */
-bool twins_is_replaced(const struct control *control);
+bool twins_is_replaced(const struct twins *twins);
 /* Control thread, regularly: looks at the present view, and tells other nodes. */
-void twins_tick(struct control *control, uint64_t now_ms);
+void twins_tick(struct twins *twins, uint64_t now_ms);
 /* Control thread. A node with this one's identity has answered at a client address. */
-void twins_met(struct control *control, const char *host, uint16_t port);
+void twins_met(struct twins *twins, const char *host, uint16_t port);
+/* Any thread. Another node reports twins with that id, at those client addresses. False if an
+ * argument is malformed. */
+bool twins_receive(struct twins *twins, struct bytes id, struct bytes first, struct bytes second);
 /* Any thread. Appends a line for INFO if twins are known. */
-void twins_write_info(struct control *control, struct buf *out);
+void twins_write_info(struct twins *twins, struct buf *out);
 
 #endif

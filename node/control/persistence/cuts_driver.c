@@ -119,15 +119,13 @@ static bool has_passed(struct persistence_driver *driver, uint64_t *count, uint6
     return reached > *count;
 }
 
-bool persistence_has_saved(struct control *control, uint64_t *count)
+bool persistence_has_saved(struct persistence_driver *driver, uint64_t *count)
 {
-    struct persistence_driver *driver = control->persistence;
     return mode_of(driver) == PERSIST_OFF || has_passed(driver, count, driver->news.saved);
 }
 
-bool persistence_lets_move(struct control *control, uint64_t *count)
+bool persistence_lets_move(struct persistence_driver *driver, uint64_t *count)
 {
-    struct persistence_driver *driver = control->persistence;
     return mode_of(driver) == PERSIST_OFF || mode_of(driver) == PERSIST_ALWAYS ||
            has_passed(driver, count, driver->news.movable);
 }

@@ -47,7 +47,7 @@ static void post(struct persistence_driver *driver, const struct node_id *sender
         *message = (struct disk_message){.sender = *sender, .size = bytes.size};
         memcpy(message->bytes, bytes.data, bytes.size);
         mailbox_post(&driver->messages, &message->mail);
-        ev_async_send(driver->control->loop, &driver->wake);
+        ev_async_send(driver->thread->loop, &driver->wake);
     }
 }
 
@@ -60,7 +60,7 @@ void torc_disk_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    post(worker_node(call->worker)->control->persistence, &sender, call->argv[2]);
+    post(worker_node(call->worker)->persistence, &sender, call->argv[2]);
     reply_ok(call->reply);
 }
 
@@ -78,7 +78,7 @@ void persistence_send(struct persistence_driver *driver, size_t node, const stru
     node_id_format(&driver->node->id, id);
     const struct bytes argv[] = {BYTES_LITERAL("torc.disk"), bytes_of(id), buf_bytes(message)};
     if (peer != NULL) {
-        control_request_send(driver->control, peer, 3, argv, NULL);
+        control_request_send(driver->thread, peer, 3, argv, NULL, NULL);
     }
 }
 
@@ -104,7 +104,7 @@ static void take_messages(struct persistence_driver *driver, bool drops)
 void persistence_wish(struct persistence_driver *driver, struct persistence_wish wish,
                       uint64_t now_ms)
 {
-    struct quorum *quorum = driver->control->quorum;
+    struct quorum *quorum = driver->thread->quorum;
     if (now_ms >= driver->wish_at_ms && quorum_view(quorum)->epoch == driver->view->epoch) {
         driver->wish_at_ms = now_ms + WISH_PERIOD_MS;
         quorum_wish_persistence(quorum, wish, clock_lease_ms());
@@ -283,9 +283,8 @@ static void follow_manifest(struct persistence_driver *driver, uint64_t now_ms)
     }
 }
 
-bool persistence_may_complete(struct control *control)
+bool persistence_may_complete(struct persistence_driver *driver)
 {
-    struct persistence_driver *driver = control->persistence;
     if (mode_of(driver) == PERSIST_OFF || (is_up(driver) && driver->has_completed)) {
         driver->has_completed = driver->view != NULL;
         return true;
@@ -299,7 +298,7 @@ bool persistence_may_complete(struct control *control)
         cuts_driver_claim_return(driver);
         driver->complete_position = disk_position(&driver->node->disk);
         give_orders(driver);
-        ev_async_send(control->loop, &driver->wake);
+        ev_async_send(driver->thread->loop, &driver->wake);
     }
     if (driver->report.promise != driver->orders.promise.number) {
         return false; /* the manifest is about to change */
@@ -315,9 +314,8 @@ bool persistence_may_complete(struct control *control)
     return may;
 }
 
-bool persistence_steps_down(const struct control *control)
+bool persistence_steps_down(const struct persistence_driver *driver)
 {
-    const struct persistence_driver *driver = control->persistence;
     if (mode_of(driver) != PERSIST_ALWAYS || !is_up(driver) || !driver->is_spare) {
         return false;
     }
@@ -327,14 +325,13 @@ bool persistence_steps_down(const struct control *control)
             clock_monotonic_ms() > since_ms + HANGS_LEASES * (uint64_t)driver->view->lease_ms);
 }
 
-bool persistence_is_recovering(const struct control *control)
+bool persistence_is_recovering(const struct persistence_driver *driver)
 {
-    return control->persistence->stage != RECOVERY_NONE;
+    return driver->stage != RECOVERY_NONE;
 }
 
-bool persistence_files_are_needed(const struct control *control)
+bool persistence_files_are_needed(const struct persistence_driver *driver)
 {
-    const struct persistence_driver *driver = control->persistence;
     return mode_of(driver) != PERSIST_OFF &&
            driver->news.durable < persistence_first_count(driver->moved_epoch);
 }
@@ -471,7 +468,7 @@ void persistence_publish(struct persistence_driver *driver)
                      awaited >= news->failed,
         .is_rewriting = mode != PERSIST_OFF && news->rewrite > news->rewritten,
         .save_has_failed = mode != PERSIST_OFF && news->failed > news->covered,
-        .files_are_needed = persistence_files_are_needed(driver->control),
+        .files_are_needed = persistence_files_are_needed(driver),
         .covered_ms = has_cut ? news->covered_ms : 0,
         .saved_ms = has_cut ? last_save_ms(driver) : 0,
         .file_bytes = report->file_bytes,
@@ -499,7 +496,7 @@ void persistence_publish(struct persistence_driver *driver)
 
 void persistence_status(struct node *node, struct persistence_status *out)
 {
-    struct persistence_driver *driver = node->control->persistence;
+    struct persistence_driver *driver = node->persistence;
     pthread_mutex_lock(&driver->status_lock);
     *out = driver->status;
     pthread_mutex_unlock(&driver->status_lock);
@@ -522,7 +519,7 @@ static bool follow_disk(struct persistence_driver *driver, uint64_t now_ms)
 static void tick(struct persistence_driver *driver)
 {
     const uint64_t now_ms = clock_monotonic_ms();
-    const bool has_view = driver->view != NULL && driver->control->quorum != NULL;
+    const bool has_view = driver->view != NULL && driver->thread->quorum != NULL;
     const bool is_used = atomic_load(&driver->node->disk.is_used);
     bool is_busy = false;
     driver->report = writer_report(driver->node);
@@ -543,7 +540,7 @@ static void tick(struct persistence_driver *driver)
         (is_used && (!driver->report.is_idle || driver->report.manifest.on_epoch != 0 ||
                      loader_is_busy(&driver->loader)));
     driver->timer.repeat = is_busy ? BUSY_TICK_SECONDS : has_work ? TICK_SECONDS : 0;
-    ev_timer_again(driver->control->loop, &driver->timer);
+    ev_timer_again(driver->thread->loop, &driver->timer);
 }
 
 static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
@@ -632,10 +629,9 @@ static void follow_mode(struct persistence_driver *driver, const struct view *vi
     set_gate(driver, next->mode == PERSIST_ALWAYS);
 }
 
-void persistence_install(struct control *control, const struct view *view)
+void persistence_install(struct persistence_driver *driver, const struct view *view)
 {
-    struct persistence_driver *driver = control->persistence;
-    struct node *node = control->node;
+    struct node *node = driver->node;
     const int self = view_find(view, &node->id);
     atomic_store(&node->config.persist, view->persistence.mode);
     if (self < 0 || view->nodes[self].incarnation != node->incarnation) {
@@ -663,54 +659,53 @@ void persistence_install(struct control *control, const struct view *view)
     cuts_driver_follow_view(driver);
     recovery_driver_follow_view(driver);
     if (atomic_load(&node->disk.is_used) || driver->wants_option) {
-        ev_async_send(control->loop, &driver->wake);
+        ev_async_send(driver->thread->loop, &driver->wake);
     }
 }
 
 /* ---- life ---- */
 
-int persistence_create(struct control *control)
+int persistence_create(struct control_thread *thread, struct takeover_driver *takeover)
 {
     struct persistence_driver *driver = calloc(1, sizeof(*driver));
     if (driver == NULL) {
         return TORC_ENOMEM;
     }
-    control->persistence = driver;
-    driver->control = control;
-    driver->node = driver->loader.node = control->node;
+    thread->node->persistence = driver;
+    driver->thread = thread;
+    driver->takeover = takeover;
+    driver->node = driver->loader.node = thread->node;
     driver->leader = -1;
-    driver->wants_option = control->node->config.persist_given;
+    driver->wants_option = driver->node->config.persist_given;
     pthread_mutex_init(&driver->status_lock, NULL);
     ev_timer_init(&driver->timer, on_timer, 0, 0);
     ev_async_init(&driver->wake, on_wake);
     driver->timer.data = driver->wake.data = driver;
-    ev_async_start(control->loop, &driver->wake);
+    ev_async_start(driver->thread->loop, &driver->wake);
     return TORC_OK;
 }
 
-int persistence_open(struct control *control)
+int persistence_open(struct persistence_driver *driver)
 {
-    struct persistence_driver *driver = control->persistence;
-    const int result = disk_open(control->node);
-    driver->report = writer_report(control->node);
+    const int result = disk_open(driver->node);
+    driver->report = writer_report(driver->node);
     driver->loader.manifest = driver->report.manifest;
     driver->orders.on_epoch = driver->report.manifest.on_epoch;
     driver->total_bytes = driver->report.file_bytes;
     return result;
 }
 
-bool persistence_has_keys(struct control *control)
+bool persistence_has_keys(struct persistence_driver *driver)
 {
-    return loader_finds_keys(control->node, &control->persistence->loader.manifest);
+    return loader_finds_keys(driver->node, &driver->loader.manifest);
 }
 
-void persistence_discard(struct control *control)
+void persistence_discard(struct persistence_driver *driver)
 {
-    struct persistence_driver *driver = control->persistence;
     if (driver->report.manifest.on_epoch != 0) {
         driver->orders.on_epoch = 0;
         give_orders(driver);
-        writer_stop(control->node);
+        writer_stop(driver->node);
     }
 }
 
@@ -741,7 +736,7 @@ static bool write_the_rest(struct persistence_driver *driver)
     if (!driver->is_open) {
         open_log(driver);
     }
-    if (!driver->is_open || !checkpoint_at_stop(node, &driver->control->adapter)) {
+    if (!driver->is_open || !checkpoint_at_stop(node, &driver->thread->adapter)) {
         return false;
     }
     promise(driver, WHOLE_BY_STOP, true);
@@ -749,10 +744,9 @@ static bool write_the_rest(struct persistence_driver *driver)
     return driver->report.manifest.whole == WHOLE_BY_STOP;
 }
 
-bool persistence_finish(struct control *control)
+bool persistence_finish(struct persistence_driver *driver)
 {
-    struct persistence_driver *driver = control->persistence;
-    struct node *node = control->node;
+    struct node *node = driver->node;
     bool is_well = true;
     persist_requests_stop(driver);
     if (mode_of(driver) != PERSIST_OFF && driver->serves) {
@@ -773,9 +767,8 @@ bool persistence_finish(struct control *control)
     return is_well;
 }
 
-void persistence_destroy(struct control *control)
+void persistence_destroy(struct persistence_driver *driver)
 {
-    struct persistence_driver *driver = control->persistence;
     if (driver == NULL) {
         return;
     }

@@ -14,8 +14,10 @@
 #include <stdint.h>
 
 struct async_reply;
-struct control;
+struct control_thread;
 struct node;
+struct persistence_driver;
+struct takeover_driver;
 
 enum recovery_stage {
     RECOVERY_NONE,
@@ -64,34 +66,35 @@ static inline unsigned persistence_loaded_percent(const struct persistence_statu
 }
 
 /* TORC_ENOMEM. */
-int persistence_create(struct control *control) TORC_MUST_USE;
+int persistence_create(struct control_thread *thread,
+                       struct takeover_driver *takeover) TORC_MUST_USE;
 /* Once the node knows its id, before threads start. Errors are logged. */
-int persistence_open(struct control *control) TORC_MUST_USE;
+int persistence_open(struct persistence_driver *driver) TORC_MUST_USE;
 /* When workers and helpers have ended: writes what is left, and answers those who wait. False: the
  * files lack something that they should have. */
-bool persistence_finish(struct control *control);
-void persistence_destroy(struct control *control);
+bool persistence_finish(struct persistence_driver *driver);
+void persistence_destroy(struct persistence_driver *driver);
 
 /* The node is about to install that view. */
-void persistence_install(struct control *control, const struct view *view);
+void persistence_install(struct persistence_driver *driver, const struct view *view);
 /* All copies are as the view wants them. False: the node must not say so yet, because its files
  * are not. */
-bool persistence_may_complete(struct control *control);
+bool persistence_may_complete(struct persistence_driver *driver);
 /* True if the node holds up writes because its disk fails, and others could do without it. */
-bool persistence_steps_down(const struct control *control);
+bool persistence_steps_down(const struct persistence_driver *driver);
 /* True during a recovery from files, which says in the log what it waits for. */
-bool persistence_is_recovering(const struct control *control);
-bool persistence_files_are_needed(const struct control *control);
+bool persistence_is_recovering(const struct persistence_driver *driver);
+bool persistence_files_are_needed(const struct persistence_driver *driver);
 /* True once the cluster's files have all that this node has seen up to the first call, or if it
  * has no persistence. *count is 0 for the first call. */
-bool persistence_has_saved(struct control *control, uint64_t *count);
+bool persistence_has_saved(struct persistence_driver *driver, uint64_t *count);
 /* The same for slots that were ready to move at the first call, and the disks of their new owners.
  */
-bool persistence_lets_move(struct control *control, uint64_t *count);
+bool persistence_lets_move(struct persistence_driver *driver, uint64_t *count);
 /* For a node that would give its cluster up. True unless its files surely have no key. */
-bool persistence_has_keys(struct control *control);
+bool persistence_has_keys(struct persistence_driver *driver);
 /* Deletes them. */
-void persistence_discard(struct control *control);
+void persistence_discard(struct persistence_driver *driver);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);

@@ -48,7 +48,7 @@ struct persist_request {
 static bool post(struct call *call, struct persist_request wanted)
 {
     struct node *node = worker_node(call->worker);
-    struct persistence_driver *driver = node->control->persistence;
+    struct persistence_driver *driver = node->persistence;
     struct persist_request *request = malloc(sizeof(*request));
     if (request == NULL) {
         call_reply_no_memory(call);
@@ -62,7 +62,7 @@ static bool post(struct call *call, struct persist_request wanted)
         return false;
     }
     mailbox_post(&driver->posted, &request->mail);
-    ev_async_send(node->control->loop, &driver->wake);
+    ev_async_send(node->control_loop, &driver->wake);
     return replies;
 }
 
@@ -170,8 +170,8 @@ void persistence_set_mode(struct node *node, enum persist_mode mode, struct asyn
         return;
     }
     *request = (struct persist_request){.reply = reply, .kind = REQUEST_MODE, .mode = mode};
-    mailbox_post(&node->control->persistence->posted, &request->mail);
-    ev_async_send(node->control->loop, &node->control->persistence->wake);
+    mailbox_post(&node->persistence->posted, &request->mail);
+    ev_async_send(node->control_loop, &node->persistence->wake);
 }
 
 /* ---- the control thread; each step returns true once it has replied ---- */
@@ -363,7 +363,7 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
 static bool step(struct persistence_driver *driver, struct persist_request *request,
                  struct reply_writer *writer, uint64_t now_ms)
 {
-    if (driver->view == NULL || driver->control->quorum == NULL) {
+    if (driver->view == NULL || driver->thread->quorum == NULL) {
         return refuse(writer, CALL_NOT_JOINED);
     }
     if (request->kind == REQUEST_MODE) {

@@ -2,8 +2,8 @@
 #ifndef TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_STATE_H
 #define TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_STATE_H
 
-#include "node/control/control.h"
 #include "node/control/persistence/persistence.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/streams.h"
 #include "node/disk/loader.h"
 #include "node/disk/writer.h"
@@ -29,7 +29,8 @@ struct cut_part {
 struct persist_request;
 
 struct persistence_driver {
-    struct control *control;
+    struct control_thread *thread;
+    struct takeover_driver *takeover;
     struct node *node;
     ev_timer timer;
 

@@ -238,7 +238,7 @@ static void enter(struct persistence_driver *driver, enum recovery_stage stage, 
 static void let_takeover_go_on(struct persistence_driver *driver)
 {
     if (atomic_exchange(&driver->node->disk.is_recovering, false)) {
-        takeover_driver_ask_again(driver->control->takeover);
+        takeover_driver_ask_again(driver->takeover);
         node_wake_control(driver->node);
     }
 }
@@ -260,7 +260,7 @@ static void end_load(struct persistence_driver *driver, uint64_t now_ms)
                   "the keys in %s do not fit --memory, and --eviction lets none go: stopping. "
                   "Start with more memory",
                   node->config.data_dir);
-        driver->control->exit_code = TORC_ETOOBIG;
+        driver->thread->exit_code = TORC_ETOOBIG;
         node_stop(node);
         return;
     }

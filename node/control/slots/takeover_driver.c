@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/control/control.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
@@ -15,6 +15,7 @@
 
 #define REQUEST_LIMIT_MS 2000
 #define COMMAND_KEPT 4096
+#define URGENT_MS 100 /* after a view */
 
 struct ask {
     struct link_request request;
@@ -27,20 +28,21 @@ struct ask {
 };
 
 struct takeover_driver {
-    struct control *control;
+    struct control_thread *thread;
     struct takeover *takeover;
+    uint64_t restarted_ms;       /* when the present view was installed */
     size_t unresolved;           /* slots, at the last tick */
     struct ask *asks[NODES_MAX]; /* by peer; NULL until needed */
 };
 
-struct takeover_driver *takeover_driver_create(struct control *control)
+struct takeover_driver *takeover_driver_create(struct control_thread *thread)
 {
     struct takeover_driver *driver = calloc(1, sizeof(*driver));
     if (driver == NULL) {
         return NULL;
     }
-    driver->control = control;
-    driver->takeover = takeover_create(&control->adapter.takeover);
+    driver->thread = thread;
+    driver->takeover = takeover_create(&thread->adapter.takeover);
     if (driver->takeover == NULL) {
         free(driver);
         return NULL;
@@ -79,10 +81,11 @@ static struct ask *ask_of(struct takeover_driver *driver, uint16_t peer)
 void takeover_driver_restart(struct takeover_driver *driver, const struct copy_view *installed)
 {
     if (takeover_begin(driver->takeover, installed) != TORC_OK) {
-        log_error(&driver->control->node->log, "out of memory for taking slots over: stopping");
+        log_error(&driver->thread->node->log, "out of memory for taking slots over: stopping");
         abort();
     }
     driver->unresolved = takeover_unresolved(driver->takeover);
+    driver->restarted_ms = clock_monotonic_ms();
 }
 
 static void on_answer(struct link_request *request, int result, const struct frame *frame)
@@ -95,15 +98,15 @@ static void on_answer(struct link_request *request, int result, const struct fra
     }
     ask->active = false;
     takeover_answered(ask->driver->takeover, ask->peer, ask->epoch, answer, clock_monotonic_ms());
-    node_wake_control(ask->driver->control->node); /* clients wait for this */
+    node_wake_control(ask->driver->thread->node); /* clients wait for this */
 }
 
 static void send_request(struct takeover_driver *driver, struct ask *ask, struct bytes body,
                          uint64_t now_ms)
 {
-    struct control *control = driver->control;
+    struct control_thread *thread = driver->thread;
     char id[NODE_ID_TEXT_SIZE];
-    node_id_format(&control->node->id, id);
+    node_id_format(&thread->node->id, id);
     struct bytes argv[] = {BYTES_LITERAL("torc.take"), bytes_of(id), body};
     buf_reset(&ask->command, COMMAND_KEPT);
     request_append(&ask->command, sizeof(argv) / sizeof(argv[0]), argv);
@@ -111,7 +114,7 @@ static void send_request(struct takeover_driver *driver, struct ask *ask, struct
     ask->request.done = on_answer;
     ask->epoch = takeover_epoch(driver->takeover);
     ask->active = true;
-    struct link *link = links_get(&control->links, ask->peer);
+    struct link *link = links_get(&thread->links, ask->peer);
     if (ask->command.failed || link == NULL ||
         link_send(link, &ask->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
                   buf_bytes(&ask->command)) != TORC_OK) {
@@ -122,7 +125,7 @@ static void send_request(struct takeover_driver *driver, struct ask *ask, struct
 
 void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
 {
-    struct node *node = driver->control->node;
+    struct node *node = driver->thread->node;
     if (atomic_load(&node->disk.is_recovering)) {
         return;
     }
@@ -158,6 +161,11 @@ void takeover_driver_ask_again(struct takeover_driver *driver)
 bool takeover_driver_is_busy(const struct takeover_driver *driver)
 {
     return driver->unresolved > 0;
+}
+
+bool takeover_driver_is_urgent(const struct takeover_driver *driver, uint64_t now_ms)
+{
+    return takeover_driver_is_busy(driver) && now_ms < driver->restarted_ms + URGENT_MS;
 }
 
 bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer)

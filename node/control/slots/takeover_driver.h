@@ -10,11 +10,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
 struct takeover_driver;
 
 /* NULL without memory. */
-struct takeover_driver *takeover_driver_create(struct control *control);
+struct takeover_driver *takeover_driver_create(struct control_thread *thread);
 void takeover_driver_destroy(struct takeover_driver *driver);
 /* A view was installed: starts over with it. */
 void takeover_driver_restart(struct takeover_driver *driver, const struct copy_view *installed);
@@ -23,6 +23,9 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms);
 
 /* False once all slots are resolved. */
 bool takeover_driver_is_busy(const struct takeover_driver *driver);
+/* True for a moment after a new view, while slots are taken over. Nobody serves those slots yet, so
+ * the control thread ticks faster and puts off writing files. */
+bool takeover_driver_is_urgent(const struct takeover_driver *driver, uint64_t now_ms);
 /* True while slots cannot be taken over because this peer has not answered. */
 bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer);
 /* How often this peer has answered so far. */

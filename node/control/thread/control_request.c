@@ -1,7 +1,7 @@
 #include "node/control/thread/control_request.h"
 
 #include "base/error.h"
-#include "node/control/control.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/resp/request_text.h"
@@ -13,8 +13,8 @@
 /* Freed after the response. */
 struct control_request {
     struct link_request request;
-    struct control *control;
     control_request_done *done;
+    void *context;
     struct buf command; /* a large one leaves in parts, from here */
 };
 
@@ -35,22 +35,22 @@ static void on_response(struct link_request *request, int result, const struct f
         content = frame_bulk(frame);
     }
     if (control_request->done != NULL) {
-        control_request->done(control_request->control, content);
+        control_request->done(control_request->context, content);
     }
     destroy(control_request);
 }
 
-void control_request_send(struct control *control, struct peer *peer, size_t argc,
-                          const struct bytes *argv, control_request_done *done)
+void control_request_send(struct control_thread *thread, struct peer *peer, size_t argc,
+                          const struct bytes *argv, control_request_done *done, void *context)
 {
     struct control_request *control_request = calloc(1, sizeof(*control_request));
-    struct link *link = links_get(&control->links, peer->index);
+    struct link *link = links_get(&thread->links, peer->index);
     int result = TORC_ENOMEM;
     if (control_request != NULL) {
         request_append(&control_request->command, argc, argv);
     }
     if (control_request != NULL && link != NULL && !control_request->command.failed) {
-        control_request->control = control;
+        control_request->context = context;
         control_request->done = done;
         control_request->request.done = on_response;
         control_request->request.deadline_ms = clock_monotonic_ms() + REQUEST_LIMIT_MS;
@@ -60,7 +60,7 @@ void control_request_send(struct control *control, struct peer *peer, size_t arg
     if (result != TORC_OK) {
         destroy(control_request);
         if (done != NULL) {
-            done(control, (struct bytes){NULL, 0});
+            done(context, (struct bytes){NULL, 0});
         }
     }
 }

@@ -8,14 +8,14 @@
 
 #include <stddef.h>
 
-struct control;
+struct control_thread;
 struct peer;
 
 /* `bulk` is the reply, borrowed for the call. Its data is NULL if no bulk came. */
-typedef void control_request_done(struct control *control, struct bytes bulk);
+typedef void control_request_done(void *context, struct bytes bulk);
 
 /* Calls `done`, if that is not NULL, exactly once; perhaps before this function returns. */
-void control_request_send(struct control *control, struct peer *peer, size_t argc,
-                          const struct bytes *argv, control_request_done *done);
+void control_request_send(struct control_thread *thread, struct peer *peer, size_t argc,
+                          const struct bytes *argv, control_request_done *done, void *context);
 
 #endif

@@ -3,8 +3,9 @@
 
 #include "base/error.h"
 #include "node/commands/call.h"
-#include "node/control/control.h"
+#include "node/control/health/readiness.h"
 #include "node/control/persistence/persistence.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
@@ -59,7 +60,8 @@ static struct group_request *create(const struct group_wish *wish)
     return request;
 }
 
-void groups_driver_post(struct control *control, struct call *call, const struct group_wish *wish)
+void groups_driver_post(struct groups_driver *driver, struct call *call,
+                        const struct group_wish *wish)
 {
     struct group_request *request = create(wish);
     struct async_reply *reply = request == NULL ? NULL : async_reply_begin(call);
@@ -69,17 +71,16 @@ void groups_driver_post(struct control *control, struct call *call, const struct
         return;
     }
     request->reply = reply;
-    mailbox_post(&control->groups.posted, &request->mail);
-    node_wake_control(control->node);
+    mailbox_post(&driver->posted, &request->mail);
+    node_wake_control(driver->thread->node);
 }
 
 /* Asks for the next group of the config file, once the cluster can have it. */
-static void take_config_line(struct control *control)
+static void take_config_line(struct groups_driver *driver)
 {
-    struct groups_driver *driver = &control->groups;
-    const char *text = control->node->config.group_lines + driver->lines_read;
-    if (*text == '\0' || !atomic_load(&control->ready) ||
-        !node_may_use(control->node, FEATURE_KEY_GROUPS)) {
+    const char *text = driver->thread->node->config.group_lines + driver->lines_read;
+    if (*text == '\0' || !atomic_load(&driver->readiness->ready) ||
+        !node_may_use(driver->thread->node, FEATURE_KEY_GROUPS)) {
         return;
     }
     const struct bytes rest = {text, strcspn(text, "\n")};
@@ -104,16 +105,16 @@ static void take_posted(struct groups_driver *driver)
 }
 
 /* Answers the first request. `error` is NULL for OK. */
-static void answer(struct control *control, const char *error, const char *cause)
+static void answer(struct groups_driver *driver, const char *error, const char *cause)
 {
-    struct groups_driver *driver = &control->groups;
     struct group_request *request = driver->first;
     if (request->reply != NULL) {
         struct reply_writer writer = {.out = &request->reply->bytes, .protocol = 2};
         error == NULL ? reply_ok(&writer) : reply_error(&writer, "%s%s", error, cause);
         async_reply_give(request->reply);
     } else if (error != NULL) {
-        log_warning(&control->node->log, "the key group '%.*s' of the config file is not made: %s",
+        log_warning(&driver->thread->node->log,
+                    "the key group '%.*s' of the config file is not made: %s",
                     (int)request->wish.name.size, request->wish.name.data, cause);
     }
     driver->first = request->next;
@@ -122,20 +123,20 @@ static void answer(struct control *control, const char *error, const char *cause
 }
 
 /* Takes the reference over; `next` may be NULL. */
-static void wish_for(struct control *control, const struct key_groups *next, uint64_t now_ms)
+static void wish_for(struct groups_driver *driver, const struct key_groups *next, uint64_t now_ms)
 {
-    if (next != NULL && now_ms >= control->groups.wish_at_ms) {
-        control->groups.wish_at_ms = now_ms + WISH_PERIOD_MS;
-        quorum_wish_groups(control->quorum, next, clock_lease_ms());
+    if (next != NULL && now_ms >= driver->wish_at_ms) {
+        driver->wish_at_ms = now_ms + WISH_PERIOD_MS;
+        quorum_wish_groups(driver->thread->quorum, next, clock_lease_ms());
     }
     key_groups_release(next);
 }
 
-static void serve_first(struct control *control, const struct key_groups *groups, uint64_t now_ms)
+static void serve_first(struct groups_driver *driver, const struct key_groups *groups,
+                        uint64_t now_ms)
 {
-    struct groups_driver *driver = &control->groups;
     struct group_request *request = driver->first;
-    const bool has_lease = node_has_lease(control->node);
+    const bool has_lease = node_has_lease(driver->thread->node);
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE];
     const int result = key_groups_begin(groups, &request->wish, &next, why);
@@ -143,118 +144,117 @@ static void serve_first(struct control *control, const struct key_groups *groups
         request->until_ms = now_ms + BEGIN_LIMIT_MS;
     }
     if (result == TORC_EEXIST && has_lease) { /* else its view may be old */
-        answer(control, NULL, NULL);
+        answer(driver, NULL, NULL);
     } else if (result == TORC_EINVAL) {
-        answer(control, "ERR ", why);
+        answer(driver, "ERR ", why);
     } else if (result == TORC_OK && request->version != 0 &&
                key_groups_version(groups) > request->version &&
                groups->failure != GROUPS_NO_FAILURE) {
-        answer(control, "ERR the change was undone, and no key has moved: ",
+        answer(driver, "ERR the change was undone, and no key has moved: ",
                key_groups_failure_text(groups->failure));
     } else if (now_ms > request->until_ms && request->reply == NULL) {
         driver->lines_read = 0; /* nobody waits, so it asks again, after any client that does */
         driver->first = request->next;
         free(request);
     } else if (now_ms > request->until_ms) {
-        answer(control, "UNCERTAIN the change has not ended in time: ",
+        answer(driver, "UNCERTAIN the change has not ended in time: ",
                has_lease ? "the ring is changing, or a node has not applied the view"
                          : "this node has lost contact with the others");
     } else if (result == TORC_OK) {
         request->version = next->version;
-        wish_for(control, key_groups_retain(next), now_ms);
+        wish_for(driver, key_groups_retain(next), now_ms);
     }
     key_groups_release(next);
 }
 
-static void note_version(struct control *control, const struct key_groups *groups, uint64_t now_ms)
+static void note_version(struct groups_driver *driver, const struct key_groups *groups,
+                         uint64_t now_ms)
 {
-    struct groups_driver *driver = &control->groups;
     const struct group_prefix *moving = key_groups_moving(groups);
     driver->seen_version = groups->version;
     driver->seen_ms = now_ms;
     driver->ended_count = 0;
     driver->wish_at_ms = 0;
     if (moving != NULL && groups->step == GROUPS_SWITCH && groups->failure != GROUPS_NO_FAILURE) {
-        log_warning(&control->node->log, "key group '%s': the change is undone: %s", moving->name,
-                    key_groups_failure_text(groups->failure));
+        log_warning(&driver->thread->node->log, "key group '%s': the change is undone: %s",
+                    moving->name, key_groups_failure_text(groups->failure));
     } else if (moving != NULL) {
-        log_info(&control->node->log, "key group '%s': step %s", moving->name,
+        log_info(&driver->thread->node->log, "key group '%s': step %s", moving->name,
                  key_groups_step_name(groups->step));
     }
 }
 
 /* True if this node is to ask that the groups forget where keys were before. */
-static bool past_is_due(const struct control *control, const struct key_groups *groups,
+static bool past_is_due(const struct groups_driver *driver, const struct key_groups *groups,
                         uint64_t now_ms)
 {
-    if (groups->step != GROUPS_STEADY || now_ms < control->groups.seen_ms + RECENT_MS) {
+    if (groups->step != GROUPS_STEADY || now_ms < driver->seen_ms + RECENT_MS) {
         return false;
     }
     for (size_t i = 0; i < groups->count; i++) {
         if (groups->prefixes[i].recent) {
-            return view_is_primary(quorum_view(control->quorum), groups->prefixes[i].slot,
-                                   &control->node->id);
+            return view_is_primary(quorum_view(driver->thread->quorum), groups->prefixes[i].slot,
+                                   &driver->thread->node->id);
         }
     }
     return false;
 }
 
 /* Views are not under the cut. So the files must have a step before a view says that it is done. */
-static bool has_ended_step(struct control *control, const struct key_groups *groups,
+static bool has_ended_step(struct groups_driver *driver, const struct key_groups *groups,
                            enum key_groups_failure *failure)
 {
-    if (node_must_clean_again(control->node, groups) ||
-        !node_has_ended_group_step(control->node, groups, failure)) {
-        control->groups.ended_count = 0;
+    if (node_must_clean_again(driver->thread->node, groups) ||
+        !node_has_ended_group_step(driver->thread->node, groups, failure)) {
+        driver->ended_count = 0;
         return false;
     }
-    return persistence_has_saved(control, &control->groups.ended_count);
+    return persistence_has_saved(driver->thread->node->persistence, &driver->ended_count);
 }
 
 /* A helper may have read any version since its task began. */
-static void free_old_versions(struct control *control, uint64_t oldest)
+static void free_old_versions(struct groups_driver *driver, uint64_t oldest)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     for (unsigned i = 0; i < node->worker_count; i++) {
         const uint64_t used = atomic_load(&node->workers[i]->groups.oldest);
         oldest = used < oldest ? used : oldest;
     }
-    if (oldest > control->groups.kept_version && helpers_are_idle(node->helpers)) {
-        control->groups.kept_version = oldest;
+    if (oldest > driver->kept_version && helpers_are_idle(node->helpers)) {
+        driver->kept_version = oldest;
         node_release_groups(node, oldest);
     }
 }
 
-void groups_driver_tick(struct control *control)
+void groups_driver_tick(struct groups_driver *driver)
 {
-    struct groups_driver *driver = &control->groups;
-    const struct key_groups *groups = node_groups(control->node);
+    const struct key_groups *groups = node_groups(driver->thread->node);
     take_posted(driver);
     if (driver->first == NULL) {
-        take_config_line(control);
+        take_config_line(driver);
     }
-    if (control->quorum == NULL || (groups == NULL && driver->first == NULL)) {
+    if (driver->thread->quorum == NULL || (groups == NULL && driver->first == NULL)) {
         return;
     }
     const uint64_t now_ms = clock_monotonic_ms();
     if (groups != NULL && groups->version != driver->seen_version) {
-        note_version(control, groups, now_ms);
+        note_version(driver, groups, now_ms);
     }
-    free_old_versions(control, key_groups_version(groups));
+    free_old_versions(driver, key_groups_version(groups));
     enum key_groups_failure failure = GROUPS_NO_FAILURE;
-    if (groups != NULL && (has_ended_step(control, groups, &failure) ||
-                           (driver->first == NULL && past_is_due(control, groups, now_ms)))) {
-        wish_for(control, key_groups_next(groups, failure), now_ms);
+    if (groups != NULL && (has_ended_step(driver, groups, &failure) ||
+                           (driver->first == NULL && past_is_due(driver, groups, now_ms)))) {
+        wish_for(driver, key_groups_next(groups, failure), now_ms);
     }
     if (driver->first != NULL) {
-        serve_first(control, groups, now_ms);
+        serve_first(driver, groups, now_ms);
     }
 }
 
-void groups_driver_stop(struct control *control)
+void groups_driver_stop(struct groups_driver *driver)
 {
-    take_posted(&control->groups);
-    while (control->groups.first != NULL) {
-        answer(control, "UNCERTAIN the change has not ended: ", "the node is stopping");
+    take_posted(driver);
+    while (driver->first != NULL) {
+        answer(driver, "UNCERTAIN the change has not ended: ", "the node is stopping");
     }
 }

@@ -13,10 +13,13 @@
 #include <stdint.h>
 
 struct call;
-struct control;
+struct control_thread;
 struct group_request;
+struct readiness;
 
 struct groups_driver {
+    struct control_thread *thread;
+    const struct readiness *readiness;
     struct mailbox posted;
     struct group_request *first; /* they are carried out one after the other */
     uint64_t seen_version, seen_ms;
@@ -27,9 +30,10 @@ struct groups_driver {
 };
 
 /* On a worker. The client gets its reply when the change has ended. */
-void groups_driver_post(struct control *control, struct call *call, const struct group_wish *wish);
-void groups_driver_tick(struct control *control);
+void groups_driver_post(struct groups_driver *driver, struct call *call,
+                        const struct group_wish *wish);
+void groups_driver_tick(struct groups_driver *driver);
 /* Answers the clients that still wait. */
-void groups_driver_stop(struct control *control);
+void groups_driver_stop(struct groups_driver *driver);
 
 #endif

@@ -1,10 +1,14 @@
 #include "node/control/views/quorum_driver.h"
 
 #include "base/error.h"
-#include "node/control/control.h"
+#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
+#include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
+#include "node/control/views/member_addresses.h"
 #include "node/control/views/member_meta.h"
+#include "node/control/views/settings_driver.h"
 #include "node/control/views/voter_report.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -18,16 +22,17 @@
 
 #define CONSIDER_PERIOD_MS 40
 #define REPORT_PERIOD_MS 10
-#define WRITE_AGAIN_MS 500 /* after a failed write */
-#define VOTE_WAIT_MS 500   /* two lease requests by default, should one be lost */
-#define INBOX_MAX 4096     /* messages; further ones are dropped, as if lost on the way */
+#define WRITE_AGAIN_MS 500     /* after a failed write */
+#define VOTE_WAIT_MS 500       /* two lease requests by default, should one be lost */
+#define PROPOSAL_LIMIT_MS 5000 /* a proposal that no view has accepted by then is dropped */
+#define INBOX_MAX 4096         /* messages; further ones are dropped, as if lost on the way */
 
 struct inbox_message {
     struct inbox_message *next;
     struct buf bytes;
 };
 
-int quorum_driver_post(struct control *control, struct bytes message)
+int quorum_driver_post(struct quorum_driver *driver, struct bytes message)
 {
     struct inbox_message *item = calloc(1, sizeof(*item));
     if (item == NULL) {
@@ -35,155 +40,270 @@ int quorum_driver_post(struct control *control, struct bytes message)
     }
     buf_append(&item->bytes, message.data, message.size);
     int result = item->bytes.failed ? TORC_ENOMEM : TORC_OK;
-    pthread_mutex_lock(&control->offer_lock);
-    if (result == TORC_OK && control->inbox_count >= INBOX_MAX) {
+    pthread_mutex_lock(&driver->lock);
+    if (result == TORC_OK && driver->inbox_count >= INBOX_MAX) {
         result = TORC_EOVERLOAD;
     }
     if (result == TORC_OK) {
-        *control->inbox_tail = item;
-        control->inbox_tail = &item->next;
-        control->inbox_count++;
+        *driver->inbox_tail = item;
+        driver->inbox_tail = &item->next;
+        driver->inbox_count++;
     }
-    pthread_mutex_unlock(&control->offer_lock);
+    pthread_mutex_unlock(&driver->lock);
     if (result != TORC_OK) {
         buf_deinit(&item->bytes);
         free(item);
         return result;
     }
-    node_wake_control(control->node);
+    node_wake_control(driver->thread->node);
     return TORC_OK;
+}
+
+void quorum_driver_propose(struct quorum_driver *driver, bool prefer, const struct node_id *forget)
+{
+    pthread_mutex_lock(&driver->lock);
+    driver->proposed.prefer = driver->proposed.prefer || prefer;
+    if (forget != NULL) {
+        driver->proposed.forget = *forget;
+    }
+    pthread_mutex_unlock(&driver->lock);
+    node_wake_control(driver->thread->node);
+}
+
+void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_wish *ring)
+{
+    pthread_mutex_lock(&driver->lock);
+    ring_wish_deinit(&driver->proposed.ring);
+    driver->proposed.ring = *ring;
+    pthread_mutex_unlock(&driver->lock);
+    *ring = (struct ring_wish){0};
+    node_wake_control(driver->thread->node);
 }
 
 /* ---- out ---- */
 
-static bool address_of(struct control *control, const struct node_id *id,
+static bool address_of(struct quorum_driver *driver, const struct node_id *id,
                        struct gossip_address *address)
 {
-    struct peer *peer = peers_find(control->node->peers, id);
+    struct peer *peer = peers_find(driver->thread->node->peers, id);
     return peer != NULL && peer_address(peer, address);
 }
 
-static void send_message(struct control *control, const struct quorum_message *message)
+static void send_message(struct quorum_driver *driver, const struct quorum_message *message)
 {
     struct gossip_address address;
     if (message->datagram) {
-        if (address_of(control, &message->to, &address)) {
-            datagrams_send(control->node->credentials, &address, &message->to,
+        if (address_of(driver, &message->to, &address)) {
+            datagrams_send(driver->thread->node->credentials, &address, &message->to,
                            buf_bytes(&message->bytes));
         }
         return;
     }
-    struct peer *peer = peers_get(control->node->peers, &message->to);
+    struct peer *peer = peers_get(driver->thread->node->peers, &message->to);
     if (peer != NULL) {
         struct bytes argv[] = {BYTES_LITERAL("torc.quorum"), buf_bytes(&message->bytes)};
-        control_request_send(control, peer, 2, argv, NULL);
+        control_request_send(driver->thread, peer, 2, argv, NULL, NULL);
     }
 }
 
-static void send_messages(struct control *control)
+static void send_messages(struct quorum_driver *driver)
 {
     struct quorum_message message;
-    while (quorum_take(control->quorum, &message)) {
-        send_message(control, &message);
+    while (quorum_take(driver->thread->quorum, &message)) {
+        send_message(driver, &message);
         buf_deinit(&message.bytes);
     }
 }
 
-/* ---- what must be on disk ---- */
+/* ---- views ---- */
 
-static void write_down(struct control *control)
+static const char *status_text(enum node_status status)
 {
-    uint64_t now_ms = clock_monotonic_ms();
-    bool wanted = quorum_must_write(control->quorum) || control->state_file.failing;
-    if (!wanted || control_serves_first(control, now_ms) || now_ms < control->write_at_ms) {
+    return status == NODE_UP ? "up" : status == NODE_SYNCING ? "syncing" : "down";
+}
+
+/* Logs what an operator wants to know of a new view: the nodes whose status has changed. */
+static void log_view(struct node *node, const struct view *before, const struct view *view)
+{
+    log_info(&node->log, "view %llu: %zu nodes%s", (unsigned long long)view->epoch,
+             view->node_count, view->changing ? ", slots are moving" : "");
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *at = &view->nodes[i];
+        int index = before == NULL ? -1 : view_find(before, &at->id);
+        if (index < 0 || before->nodes[index].status != at->status ||
+            before->nodes[index].leaving != at->leaving) {
+            log_info(&node->log, "view %llu: node %02x%02x%02x%02x is %s%s",
+                     (unsigned long long)view->epoch, at->id.bytes[0], at->id.bytes[1],
+                     at->id.bytes[2], at->id.bytes[3], status_text(at->status),
+                     at->leaving ? ", leaving" : "");
+        }
+    }
+}
+
+static void adopt_view(struct quorum_driver *driver, const struct view *view)
+{
+    struct node *node = driver->thread->node;
+    if (view->epoch <= atomic_load(&node->epoch)) {
         return;
     }
-    struct node_state state = {.id = control->node->id,
-                               .incarnation = control->node->incarnation,
-                               .view = quorum_view(control->quorum)};
-    quorum_encode(control->quorum, &state.quorum);
-    int result = state.quorum.failed
-                     ? TORC_ENOMEM
-                     : state_file_write(&control->state_file, &control->node->log, &state);
+    const struct view *before = node_view(node);
+    member_addresses_update(driver->thread, view);
+    settings_driver_install(driver->settings, view);
+    persistence_install(driver->thread->node->persistence, view);
+    bool installed_now =
+        view_install(node, &driver->thread->adapter, view, driver->thread->peers_of_view);
+    if (installed_now) {
+        log_view(node, before, view);
+    }
+    view_release(before);
+    if (!installed_now) {
+        return;
+    }
+    pthread_mutex_lock(&node->gossip_lock);
+    if (node->gossip != NULL && !driver->has_left) { /* see farewell.h */
+        gossip_set_epoch(node->gossip, view->epoch);
+    }
+    pthread_mutex_unlock(&node->gossip_lock);
+    int self = view_find(view, &node->id);
+    struct copy_view installed = {
+        .view = view, .self = self, .peers = driver->thread->peers_of_view};
+    voter_report_view_changed(driver->report);
+    takeover_driver_restart(driver->takeover, &installed);
+    takeover_driver_tick(driver->takeover, clock_monotonic_ms());
+    if (view_was_removed(view, &node->id)) {
+        log_error(&node->log,
+                  "this node was removed from the cluster: stopping. To have the machine "
+                  "join again, empty its --state-dir");
+        driver->thread->exit_code = TORC_EINVAL;
+        node_stop(node);
+    }
+}
+
+static void settle(struct quorum_driver *driver);
+
+static void on_view_fetched(void *context, struct bytes content)
+{
+    struct quorum_driver *driver = context;
+    struct view *view = NULL;
+    driver->fetching = false;
+    if (content.data != NULL &&
+        view_decode(&view, content, quorum_view(driver->thread->quorum)) == TORC_OK) {
+        if (quorum_offer(driver->thread->quorum, view, clock_lease_ms())) {
+            settle(driver);
+        }
+        view_release(view);
+    }
+}
+
+void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id *from)
+{
+    struct peer *peer = peers_get(driver->thread->node->peers, from);
+    struct gossip_address address;
+    if (peer == NULL || driver->fetching) {
+        return;
+    }
+    if (!peer_address(peer, &address)) {
+        bool known = false;
+        pthread_mutex_lock(&driver->thread->node->gossip_lock);
+        const struct gossip_member *member = gossip_find(driver->thread->node->gossip, from);
+        if (member != NULL) {
+            address = member->address;
+            known = true;
+        }
+        pthread_mutex_unlock(&driver->thread->node->gossip_lock);
+        if (!known) {
+            return;
+        }
+        peer_set_address(peer, &address);
+    }
+    struct bytes argv[] = {BYTES_LITERAL("torc.view")};
+    driver->fetching = true;
+    control_request_send(driver->thread, peer, 1, argv, on_view_fetched, driver);
+}
+
+/* ---- what must be on disk ---- */
+
+static void write_down(struct quorum_driver *driver)
+{
+    uint64_t now_ms = clock_monotonic_ms();
+    bool wanted = quorum_must_write(driver->thread->quorum) || driver->thread->state_file.failing;
+    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms) ||
+        now_ms < driver->write_at_ms) {
+        return;
+    }
+    struct node_state state = {.id = driver->thread->node->id,
+                               .incarnation = driver->thread->node->incarnation,
+                               .view = quorum_view(driver->thread->quorum)};
+    quorum_encode(driver->thread->quorum, &state.quorum);
+    int result = state.quorum.failed ? TORC_ENOMEM
+                                     : state_file_write(&driver->thread->state_file,
+                                                        &driver->thread->node->log, &state);
     buf_deinit(&state.quorum);
     if (result == TORC_OK) {
-        quorum_written(control->quorum);
+        quorum_written(driver->thread->quorum);
     } else {
-        control->write_at_ms = now_ms + WRITE_AGAIN_MS;
+        driver->write_at_ms = now_ms + WRITE_AGAIN_MS;
     }
 }
 
 /* Does everything that follows from new input of the quorum. */
-static void settle(struct control *control)
+static void settle(struct quorum_driver *driver)
 {
-    struct node *node = control->node;
-    if (quorum_view(control->quorum)->epoch > atomic_load(&node->epoch)) {
+    struct node *node = driver->thread->node;
+    if (quorum_view(driver->thread->quorum)->epoch > atomic_load(&node->epoch)) {
         /* The view is decided, whether or not it is on disk here, and slots wait for it. */
-        send_messages(control); /* so that others can install it meanwhile */
-        control_adopt_view(control, quorum_view(control->quorum));
+        send_messages(driver); /* so that others can install it meanwhile */
+        adopt_view(driver, quorum_view(driver->thread->quorum));
     }
-    write_down(control);
-    send_messages(control);
-    control_adopt_view(control, quorum_view(control->quorum)); /* perhaps just decided */
+    write_down(driver);
+    send_messages(driver);
+    adopt_view(driver, quorum_view(driver->thread->quorum)); /* perhaps just decided */
     /* Publish the lease last: it is valid only for the view that is installed now. */
-    atomic_store_explicit(&node->lease_until_ms, quorum_lease_until_ms(control->quorum),
+    atomic_store_explicit(&node->lease_until_ms, quorum_lease_until_ms(driver->thread->quorum),
                           memory_order_release);
     tracking_follow_lease(node, NULL);
     struct node_id ahead;
-    if (quorum_behind(control->quorum, &ahead)) {
-        control_fetch_view(control, &ahead);
+    if (quorum_behind(driver->thread->quorum, &ahead)) {
+        quorum_driver_fetch_view(driver, &ahead);
     }
 }
 
 /* ---- in ---- */
 
-static void receive(struct control *control, struct bytes message)
+static void receive(struct quorum_driver *driver, struct bytes message)
 {
-    int result = quorum_receive(control->quorum, message, clock_lease_ms());
-    if (result != TORC_OK && result != control->refused_last) {
-        log_warning(&control->node->log, "a quorum message is refused: %s", torc_strerror(result));
-        control->refused_last = result; /* each kind is logged once; all are counted */
+    int result = quorum_receive(driver->thread->quorum, message, clock_lease_ms());
+    if (result != TORC_OK && result != driver->refused_last) {
+        log_warning(&driver->thread->node->log, "a quorum message is refused: %s",
+                    torc_strerror(result));
+        driver->refused_last = result; /* each kind is logged once; all are counted */
     }
 }
 
-void quorum_driver_receive(struct control *control, struct bytes message)
+void quorum_driver_receive(struct quorum_driver *driver, struct bytes message)
 {
-    if (control->quorum != NULL) {
-        receive(control, message);
-        settle(control);
+    if (driver->thread->quorum != NULL) {
+        receive(driver, message);
+        settle(driver);
     }
 }
 
-static void empty_inbox(struct control *control)
+static void empty_inbox(struct quorum_driver *driver)
 {
-    pthread_mutex_lock(&control->offer_lock);
-    struct inbox_message *item = control->inbox;
-    control->inbox = NULL;
-    control->inbox_tail = &control->inbox;
-    control->inbox_count = 0;
-    pthread_mutex_unlock(&control->offer_lock);
+    pthread_mutex_lock(&driver->lock);
+    struct inbox_message *item = driver->inbox;
+    driver->inbox = NULL;
+    driver->inbox_tail = &driver->inbox;
+    driver->inbox_count = 0;
+    pthread_mutex_unlock(&driver->lock);
     while (item != NULL) {
         struct inbox_message *next = item->next;
-        if (control->quorum != NULL) {
-            receive(control, buf_bytes(&item->bytes));
+        if (driver->thread->quorum != NULL) {
+            receive(driver, buf_bytes(&item->bytes));
         }
         buf_deinit(&item->bytes);
         free(item);
         item = next;
-    }
-}
-
-void quorum_driver_stop(struct control *control)
-{
-    quorum_destroy(control->quorum);
-    control->quorum = NULL;
-    empty_inbox(control); /* without a quorum this only frees the messages */
-}
-
-void quorum_driver_offer(struct control *control, const struct view *view)
-{
-    if (control->quorum != NULL && quorum_offer(control->quorum, view, clock_lease_ms())) {
-        settle(control);
     }
 }
 
@@ -220,9 +340,9 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
     return true;
 }
 
-static void consider(struct control *control)
+static void consider(struct quorum_driver *driver)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     size_t count = 0;
     pthread_mutex_lock(&node->gossip_lock);
     size_t members = gossip_member_count(node->gossip);
@@ -233,84 +353,108 @@ static void consider(struct control *control)
     pthread_mutex_unlock(&node->gossip_lock);
     if (facts != NULL) {
         qsort(facts, count, sizeof(*facts), compare_facts);
-        old_members_tell(&control->old_members, quorum_view(control->quorum), facts, count,
+        old_members_tell(&driver->old_members, quorum_view(driver->thread->quorum), facts, count,
                          &node->log);
-        quorum_consider(control->quorum, facts, count, clock_lease_ms());
+        quorum_consider(driver->thread->quorum, facts, count, clock_lease_ms());
     }
     free(facts);
 }
 
 /* ---- regularly ---- */
 
-static void pass_on_wishes(struct control *control)
+static void pass_on_proposals(struct quorum_driver *driver)
 {
-    pthread_mutex_lock(&control->offer_lock);
-    bool prefer = control->wish_prefer;
-    struct node_id forget = control->wish_forget;
-    struct ring_wish ring = control->wish_ring;
-    control->wish_prefer = false;
-    control->wish_forget = (struct node_id){0};
-    control->wish_ring = (struct ring_wish){0};
-    pthread_mutex_unlock(&control->offer_lock);
+    pthread_mutex_lock(&driver->lock);
+    bool prefer = driver->proposed.prefer;
+    struct node_id forget = driver->proposed.forget;
+    struct ring_wish ring = driver->proposed.ring;
+    driver->proposed.prefer = false;
+    driver->proposed.forget = (struct node_id){0};
+    driver->proposed.ring = (struct ring_wish){0};
+    pthread_mutex_unlock(&driver->lock);
     if (prefer || !node_id_is_zero(&forget) || ring.tag != 0) {
-        struct quorum_wish wish = {.prefer = prefer ? &control->node->id : NULL,
+        struct quorum_wish wish = {.prefer = prefer ? &driver->thread->node->id : NULL,
                                    .forget = node_id_is_zero(&forget) ? NULL : &forget,
                                    .ring = ring.tag == 0 ? NULL : &ring};
-        if (quorum_wish(control->quorum, &wish, clock_lease_ms() + WISH_LIMIT_MS) != TORC_OK) {
-            log_warning(&control->node->log, "out of memory for a requested change of the cluster");
+        if (quorum_wish(driver->thread->quorum, &wish, clock_lease_ms() + PROPOSAL_LIMIT_MS) !=
+            TORC_OK) {
+            log_warning(&driver->thread->node->log,
+                        "out of memory for a requested change of the cluster");
         }
     }
     ring_wish_deinit(&ring);
 }
 
-void quorum_driver_tick(struct control *control)
+void quorum_driver_consider_soon(struct quorum_driver *driver)
+{
+    driver->consider_at_ms = 0;
+}
+
+void quorum_driver_tick(struct quorum_driver *driver)
 {
     uint64_t now_ms = clock_monotonic_ms();
-    if (control->quorum == NULL) {
+    if (driver->thread->quorum == NULL) {
         return;
     }
-    empty_inbox(control);
-    pass_on_wishes(control);
-    if (now_ms >= control->report_at_ms) { /* this may look at every slot */
-        control->report_at_ms = now_ms + REPORT_PERIOD_MS;
-        voter_report_update(control, now_ms);
+    empty_inbox(driver);
+    pass_on_proposals(driver);
+    if (now_ms >= driver->report_at_ms) { /* this may look at every slot */
+        driver->report_at_ms = now_ms + REPORT_PERIOD_MS;
+        voter_report_update(driver->report, now_ms);
     }
-    quorum_tick(control->quorum, clock_lease_ms());
-    if (now_ms >= control->consider_at_ms &&
+    quorum_tick(driver->thread->quorum, clock_lease_ms());
+    if (now_ms >= driver->consider_at_ms &&
         /* It would have to accept its own proposal, and could not write that to disk. */
-        !control->state_file.failing &&
-        view_is_voter(quorum_view(control->quorum), &control->node->id)) {
-        control->consider_at_ms = now_ms + CONSIDER_PERIOD_MS;
-        consider(control);
-        quorum_tick(control->quorum, clock_lease_ms());
+        !driver->thread->state_file.failing &&
+        view_is_voter(quorum_view(driver->thread->quorum), &driver->thread->node->id)) {
+        driver->consider_at_ms = now_ms + CONSIDER_PERIOD_MS;
+        consider(driver);
+        quorum_tick(driver->thread->quorum, clock_lease_ms());
     }
-    settle(control);
+    settle(driver);
 }
 
-void quorum_driver_leave(struct control *control)
+void quorum_driver_leave(struct quorum_driver *driver)
 {
-    if (control->quorum != NULL) {
-        atomic_store(&control->node->lease_until_ms, 0); /* before others hear of it */
-        quorum_leave(control->quorum, clock_lease_ms());
-        send_messages(control);
+    if (driver->thread->quorum != NULL) {
+        atomic_store(&driver->thread->node->lease_until_ms, 0); /* before others hear of it */
+        driver->has_left = true;
+        quorum_leave(driver->thread->quorum, clock_lease_ms());
+        send_messages(driver);
     }
 }
 
-int quorum_driver_start(struct control *control, const struct view *view, struct bytes durable)
+int quorum_driver_start(struct quorum_driver *driver, const struct view *view, struct bytes durable)
 {
-    struct node *node = control->node;
+    struct node *node = driver->thread->node;
     struct quorum_options options = {.self = node->id,
                                      .incarnation = node->incarnation,
                                      .level = FEATURE_LEVEL,
-                                     .seed = prng_next(&control->prng),
+                                     .seed = prng_next(&driver->thread->prng),
                                      .vote_wait_ms = VOTE_WAIT_MS,
                                      .replace_after_ms =
                                          (uint64_t)node->config.replace_after_s * 1000};
-    control->quorum = quorum_create(&options, view, durable, clock_lease_ms());
-    if (control->quorum == NULL) {
+    driver->thread->quorum = quorum_create(&options, view, durable, clock_lease_ms());
+    if (driver->thread->quorum == NULL) {
         log_error(&node->log, "out of memory for the quorum");
         return TORC_ENOMEM;
     }
-    settle(control);
+    settle(driver);
     return TORC_OK;
+}
+
+void quorum_driver_init(struct quorum_driver *driver)
+{
+    pthread_mutex_init(&driver->lock, NULL);
+    driver->inbox_tail = &driver->inbox;
+}
+
+void quorum_driver_deinit(struct quorum_driver *driver)
+{
+    quorum_destroy(driver->thread->quorum);
+    driver->thread->quorum = NULL;
+    empty_inbox(driver); /* without a quorum this only frees the messages */
+    ring_wish_deinit(&driver->proposed.ring);
+    old_members_deinit(&driver->old_members);
+    pthread_mutex_destroy(&driver->lock);
 }

@@ -8,29 +8,77 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "node/control/views/old_members.h"
+#include "ring/ring_wish.h"
 #include "ring/view.h"
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
+struct inbox_message;
+struct settings_driver;
+struct takeover_driver;
+struct voter_report;
+
+/* Changes of the view that clients have asked for, and that the quorum has not been given yet. */
+struct view_proposals {
+    bool prefer;           /* this node is to lead every slot that it owns */
+    struct node_id forget; /* the node to remove; zero = none */
+    struct ring_wish ring; /* owned */
+};
+
+struct quorum_driver {
+    /* constant */
+    struct control_thread *thread;
+    struct takeover_driver *takeover;
+    struct settings_driver *settings;
+    struct voter_report *report;
+
+    /* any thread, under `lock` */
+    pthread_mutex_t lock;
+    struct inbox_message *inbox; /* messages of the quorum */
+    struct inbox_message **inbox_tail;
+    size_t inbox_count;
+    struct view_proposals proposed;
+
+    /* control thread; times are monotonic */
+    uint64_t write_at_ms; /* the state file is not written before */
+    uint64_t consider_at_ms;
+    uint64_t report_at_ms;
+    struct old_members old_members;
+    int refused_last; /* the last error for which a quorum message was refused */
+    bool fetching;    /* a request for a view is in flight */
+    bool has_left;    /* quorum_driver_leave was called */
+};
+
+/* The caller has set the constant fields, and zeroed the others. */
+void quorum_driver_init(struct quorum_driver *driver);
+/* Also frees the quorum. */
+void quorum_driver_deinit(struct quorum_driver *driver);
 
 /* Starts with that view, and with the promises made before a restart. TORC_E..., logged. */
-int quorum_driver_start(struct control *control, const struct view *view,
+int quorum_driver_start(struct quorum_driver *driver, const struct view *view,
                         struct bytes durable) TORC_MUST_USE;
 /* Handles a message that came as a datagram. */
-void quorum_driver_receive(struct control *control, struct bytes message);
-/* Handles a view that came from another node. */
-void quorum_driver_offer(struct control *control, const struct view *view);
+void quorum_driver_receive(struct quorum_driver *driver, struct bytes message);
+/* Requests a node's view, and installs the view if it is newer. */
+void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id *from);
+/* Gossip has news of a member: the next tick checks whether the view must change. */
+void quorum_driver_consider_soon(struct quorum_driver *driver);
 /* Does what is due. Call it at every tick. */
-void quorum_driver_tick(struct control *control);
-/* When the node ends: frees the quorum and the messages for it. */
-void quorum_driver_stop(struct control *control);
+void quorum_driver_tick(struct quorum_driver *driver);
 /* Tells the voters that this node has stopped serving. */
-void quorum_driver_leave(struct control *control);
+void quorum_driver_leave(struct quorum_driver *driver);
 
 /* Any thread. Queues a message of the quorum that came over the bus. TORC_ENOMEM,
  * TORC_EOVERLOAD. */
-int quorum_driver_post(struct control *control, struct bytes message) TORC_MUST_USE;
+int quorum_driver_post(struct quorum_driver *driver, struct bytes message) TORC_MUST_USE;
+/* Any thread. Asks the voters for a change of the view. `prefer`: this node becomes primary of
+ * every slot that it owns. `forget`: that node is removed, if it is down; NULL = none. */
+void quorum_driver_propose(struct quorum_driver *driver, bool prefer, const struct node_id *forget);
+/* Any thread. Asks the voters for a change of the ring. Moves *ring, and leaves it empty. */
+void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_wish *ring);
 
 #endif

@@ -4,8 +4,9 @@
 #include "base/limits.h"
 #include "node/access/access.h"
 #include "node/config/config_shared.h"
-#include "node/control/control.h"
+#include "node/control/slots/takeover_driver.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/control_thread.h"
 #include "node/control/views/settings_file.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -24,7 +25,9 @@
 #define INBOX_BYTES_MAX (4 * SETTINGS_BYTES_MAX) /* more are treated as lost messages */
 
 struct settings_driver {
+    struct control_thread *thread;
     struct node *node;
+    const struct takeover_driver *takeover;
 
     /* any thread */
     struct mailbox messages; /* struct letter */
@@ -51,9 +54,8 @@ struct letter {
 
 /* ---- what other threads post ---- */
 
-int settings_post_message(struct control *control, struct bytes message)
+int settings_post_message(struct settings_driver *driver, struct bytes message)
 {
-    struct settings_driver *driver = control->settings;
     if (atomic_load(&driver->message_bytes) > INBOX_BYTES_MAX) {
         return TORC_EOVERLOAD;
     }
@@ -68,7 +70,7 @@ int settings_post_message(struct control *control, struct bytes message)
     }
     atomic_fetch_add(&driver->message_bytes, message.size);
     mailbox_post(&driver->messages, &letter->mail);
-    node_wake_control(control->node);
+    node_wake_control(driver->node);
     return TORC_OK;
 }
 
@@ -190,11 +192,11 @@ static void apply(struct settings_driver *driver)
     apply_options(driver, settings);
 }
 
-static void write_down(struct control *control, struct settings_driver *driver)
+static void write_down(struct settings_driver *driver)
 {
     uint64_t now_ms = clock_monotonic_ms();
     bool wanted = settings_agreement_must_write(driver->agreement) || driver->file.failing;
-    if (!wanted || control_serves_first(control, now_ms)) {
+    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms)) {
         return;
     }
     const struct settings *settings = settings_agreement_settings(driver->agreement);
@@ -206,14 +208,14 @@ static void write_down(struct control *control, struct settings_driver *driver)
     settings_agreement_written(driver->agreement, settings->number, now_ms);
 }
 
-static void send_messages(struct control *control, struct settings_driver *driver)
+static void send_messages(struct settings_driver *driver)
 {
     struct settings_message message;
     while (settings_agreement_take(driver->agreement, &message)) {
         struct peer *peer = peers_get(driver->node->peers, &message.to);
         if (peer != NULL) {
             struct bytes argv[] = {BYTES_LITERAL("torc.settings"), buf_bytes(&message.bytes)};
-            control_request_send(control, peer, 2, argv, NULL);
+            control_request_send(driver->thread, peer, 2, argv, NULL, NULL);
         }
         buf_deinit(&message.bytes);
     }
@@ -256,13 +258,13 @@ static void tell_workers(struct settings_driver *driver)
 }
 
 /* Everything that follows from what the agreement has just been told. */
-static void settle(struct control *control, struct settings_driver *driver)
+static void settle(struct settings_driver *driver)
 {
-    send_messages(control, driver); /* others can write while this node does */
+    send_messages(driver); /* others can write while this node does */
     apply(driver);
     tell_access(driver); /* before this node confirms that it has the set */
-    write_down(control, driver);
-    send_messages(control, driver);
+    write_down(driver);
+    send_messages(driver);
     tell_workers(driver);
     end_changes(driver);
 }
@@ -309,9 +311,8 @@ static bool is_connected(const struct settings_driver *driver)
     return driver->syncing || node_has_lease(driver->node);
 }
 
-void settings_driver_tick(struct control *control)
+void settings_driver_tick(struct settings_driver *driver)
 {
-    struct settings_driver *driver = control->settings;
     if (driver->agreement != NULL) {
         /* First, as changes are made only while the node is connected: its lease may have ended
          * while this process stood still. */
@@ -320,7 +321,7 @@ void settings_driver_tick(struct control *control)
     take_messages(driver);
     take_changes(driver);
     if (driver->agreement != NULL) {
-        settle(control, driver);
+        settle(driver);
     }
 }
 
@@ -350,9 +351,8 @@ static void offer_own_options(struct settings_driver *driver, bool founds)
     }
 }
 
-void settings_driver_install(struct control *control, const struct view *view)
+void settings_driver_install(struct settings_driver *driver, const struct view *view)
 {
-    struct settings_driver *driver = control->settings;
     bool shared = level_has(view->level, FEATURE_SHARED_SETTINGS);
     if (driver->agreement == NULL) {
         return;
@@ -373,27 +373,29 @@ void settings_driver_install(struct control *control, const struct view *view)
 
 /* ---- life ---- */
 
-struct settings_driver *settings_driver_create(struct node *node)
+struct settings_driver *settings_driver_create(struct control_thread *thread,
+                                               const struct takeover_driver *takeover)
 {
     struct settings_driver *driver = calloc(1, sizeof(*driver));
     if (driver != NULL) {
-        driver->node = node;
-        config_shared_init(&driver->options, &node->config);
+        driver->thread = thread;
+        driver->node = thread->node;
+        driver->takeover = takeover;
+        config_shared_init(&driver->options, &thread->node->config);
     }
     return driver;
 }
 
-int settings_driver_open(struct control *control, bool joins)
+int settings_driver_open(struct settings_driver *driver, struct settings_start start)
 {
-    struct settings_driver *driver = control->settings;
     struct node *node = driver->node;
-    atomic_store(&node->forwarding, joins ? FORWARD_LATER : FORWARD_ALWAYS);
+    atomic_store(&node->forwarding, start.joins ? FORWARD_LATER : FORWARD_ALWAYS);
     const int result = settings_file_open(&driver->file, node->config.state_dir, &node->log,
                                           &driver->cluster_id, &driver->remembered);
-    driver->was_member = control->remembers_cluster;
+    driver->was_member = start.was_member;
     /* A node that waits to join another cluster logs in there as its options say. */
     const bool own_users =
-        driver->was_member && !(control->lone.state == LONE_WAITS && node->access->options.given);
+        driver->was_member && !(start.may_give_up && node->access->options.given);
     const struct access_news news = {.settings = own_users ? driver->remembered : NULL,
                                      .shared = true,
                                      .was_member = driver->was_member};
@@ -401,14 +403,13 @@ int settings_driver_open(struct control *control, bool joins)
     return result;
 }
 
-const char *settings_driver_path(const struct control *control)
+const char *settings_driver_path(const struct settings_driver *driver)
 {
-    return control->settings->file.path;
+    return driver->file.path;
 }
 
-int settings_driver_start(struct control *control, const struct view *view)
+int settings_driver_start(struct settings_driver *driver, const struct view *view)
 {
-    struct settings_driver *driver = control->settings;
     struct node *node = driver->node;
     if (driver->remembered != NULL && !node_id_equal(&driver->cluster_id, &view->cluster_id)) {
         log_info(&node->log, "%s has the settings of another cluster: ignored", driver->file.path);
@@ -428,9 +429,8 @@ int settings_driver_start(struct control *control, const struct view *view)
     return TORC_OK;
 }
 
-void settings_driver_stop(struct control *control)
+void settings_driver_stop(struct settings_driver *driver)
 {
-    struct settings_driver *driver = control->settings;
     settings_agreement_destroy(driver->agreement);
     driver->agreement = NULL;
     take_messages(driver);

@@ -11,29 +11,36 @@
 
 #include <stdbool.h>
 
-struct control;
-struct node;
+struct control_thread;
 struct settings_driver;
+struct takeover_driver;
+
+/* What the node knows about its cluster when it starts. */
+struct settings_start {
+    bool joins;       /* the node will not found a cluster */
+    bool was_member;  /* its state file has a view */
+    bool may_give_up; /* it has been alone, and waits to join another cluster: see lone_node.h */
+};
 
 /* Any thread. A message of the agreement came over the bus. TORC_ENOMEM, TORC_EOVERLOAD. */
-int settings_post_message(struct control *control, struct bytes message) TORC_MUST_USE;
+int settings_post_message(struct settings_driver *driver, struct bytes message) TORC_MUST_USE;
 
 /* NULL without memory. */
-struct settings_driver *settings_driver_create(struct node *node);
+struct settings_driver *settings_driver_create(struct control_thread *thread,
+                                               const struct takeover_driver *takeover);
 /* Once no thread runs any more, and no worker is left. */
 void settings_driver_destroy(struct settings_driver *driver);
-/* Before the threads start: reads the file. `joins`: the node will not found a cluster. TORC_E...,
- * logged. */
-int settings_driver_open(struct control *control, bool joins) TORC_MUST_USE;
+/* Before the threads start: reads the file. TORC_E..., logged. */
+int settings_driver_open(struct settings_driver *driver, struct settings_start start) TORC_MUST_USE;
 /* Of that file. */
-const char *settings_driver_path(const struct control *control);
+const char *settings_driver_path(const struct settings_driver *driver);
 /* Begins, once the cluster is known. TORC_ENOMEM, logged. */
-int settings_driver_start(struct control *control, const struct view *view) TORC_MUST_USE;
+int settings_driver_start(struct settings_driver *driver, const struct view *view) TORC_MUST_USE;
 /* The node is about to install that view. */
-void settings_driver_install(struct control *control, const struct view *view);
+void settings_driver_install(struct settings_driver *driver, const struct view *view);
 /* Does what is due: call every tick, and when it was woken. */
-void settings_driver_tick(struct control *control);
+void settings_driver_tick(struct settings_driver *driver);
 /* At the end, while the workers are there: gives an error to everybody who still waits. */
-void settings_driver_stop(struct control *control);
+void settings_driver_stop(struct settings_driver *driver);
 
 #endif

@@ -1,12 +1,11 @@
 #include "node/control/views/voter_report.h"
 
 #include "base/error.h"
-#include "node/control/control.h"
 #include "node/control/health/readiness.h"
-#include "node/control/membership/gossip_driver.h"
 #include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
+#include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
@@ -48,10 +47,9 @@ static bool follow_groups(const struct node *node)
     return all;
 }
 
-static void look(struct control *control, uint64_t now_ms)
+static void look(struct voter_report *report, uint64_t now_ms)
 {
-    struct node *node = control->node;
-    struct voter_report *report = &control->report;
+    struct node *node = report->thread->node;
     uint64_t epoch = atomic_load(&node->epoch);
     bool complete = report->complete_epoch == epoch;
     if (now_ms < report->look_at_ms || (complete && node_rests(node))) {
@@ -69,14 +67,14 @@ static void look(struct control *control, uint64_t now_ms)
     } else if (!complete && state.unready + state.busy == 0 && follow_groups(node) &&
                !trunks_replace_bare(node, atomic_load(&node->bare_links) > 0) &&
                atomic_load(&node->forwarding) != FORWARD_LATER &&
-               persistence_may_complete(control)) {
+               persistence_may_complete(report->thread->node->persistence)) {
         report->complete_epoch = epoch;
         log_info(&node->log, "view %llu is applied", (unsigned long long)epoch);
     }
     if (report->complete_epoch == epoch) {
         report->look_at_ms = now_ms + WELL_PERIOD_MS;
     }
-    readiness_update(control, report->complete_epoch == epoch);
+    readiness_update(report->readiness, report->complete_epoch == epoch);
 }
 
 /* ---- which slots may move? ---- */
@@ -86,18 +84,19 @@ struct move_count {
     uint32_t ready;   /* those whose new owners have caught up */
 };
 
-static struct move_count look_at_moves(struct control *control)
+static struct move_count look_at_moves(struct voter_report *report)
 {
     struct move_count count = {0};
-    uint8_t *ready = control->report.ready;
-    memset(ready, 0, sizeof(control->report.ready));
+    uint8_t *ready = report->ready;
+    memset(ready, 0, sizeof(report->ready));
     for (unsigned i = 0; i < SLOT_COUNT / 64; i++) {
-        for (uint64_t left = control->node->handovers.movable[i]; left != 0; left &= left - 1) {
+        for (uint64_t left = report->thread->node->handovers.movable[i]; left != 0;
+             left &= left - 1) {
             unsigned at = i * 64 + (unsigned)__builtin_ctzll(left);
-            struct slot *slot = &control->node->slots[at];
+            struct slot *slot = &report->thread->node->slots[at];
             bool can_move = slot_try_lock(slot);
             if (can_move) {
-                can_move = copy_can_move(&slot->copy, &control->adapter.copies);
+                can_move = copy_can_move(&slot->copy, &report->thread->adapter.copies);
                 slot_unlock(slot);
             }
             ready[at / 8] |= (uint8_t)(can_move << (at % 8));
@@ -129,15 +128,15 @@ static bool lacks_credit(struct node *node, uint64_t now_ms)
 }
 
 /* Keeps those of the ready slots that the disks of their new owners have. True if there are any. */
-static bool keep_those_on_disk(struct control *control)
+static bool keep_those_on_disk(struct voter_report *report)
 {
-    struct voter_report *report = &control->report;
     uint8_t any = 0;
     if (!report->is_syncing && memcmp(report->ready, report->on_disk, sizeof(report->ready)) != 0) {
         memcpy(report->syncing, report->ready, sizeof(report->ready));
         report->is_syncing = true;
     }
-    if (report->is_syncing && persistence_lets_move(control, &report->sync_count)) {
+    if (report->is_syncing &&
+        persistence_lets_move(report->thread->node->persistence, &report->sync_count)) {
         memcpy(report->on_disk, report->syncing, sizeof(report->ready));
         report->is_syncing = false;
         report->sync_count = 0;
@@ -151,40 +150,41 @@ static bool keep_those_on_disk(struct control *control)
 
 /* Decides whether to report the slots that may move. Each view costs every node some milliseconds,
  * so slots that are ready wait a while, to move together with others. */
-static void update_moves(struct control *control, uint64_t now_ms)
+static void update_moves(struct voter_report *report, uint64_t now_ms)
 {
-    struct voter_report *report = &control->report;
-    if (!quorum_view(control->quorum)->changing) {
-        atomic_store(&control->node->handovers.slots_waiting, 0);
+    if (!quorum_view(report->thread->quorum)->changing) {
+        atomic_store(&report->thread->node->handovers.slots_waiting, 0);
         report->any_ready = false;
         return;
     }
-    uint64_t due_ms = report->moves_at_ms + (is_refilling(control->node) ? REFILLING_REST_MS : 0);
+    uint64_t due_ms =
+        report->moves_at_ms + (is_refilling(report->thread->node) ? REFILLING_REST_MS : 0);
     if (now_ms < due_ms) {
         return;
     }
     uint64_t began_us = clock_monotonic_us();
-    struct move_count count = look_at_moves(control);
+    struct move_count count = look_at_moves(report);
     report->moves_at_ms = now_ms + rest_after(began_us);
-    atomic_store(&control->node->handovers.slots_waiting, count.waiting);
+    atomic_store(&report->thread->node->handovers.slots_waiting, count.waiting);
     if (count.ready == 0 || report->ready_since_ms == 0) {
         report->ready_since_ms = count.ready == 0 ? 0 : now_ms;
     }
-    report->any_ready = count.ready > 0 &&
-                        (count.ready == count.waiting || lacks_credit(control->node, now_ms) ||
-                         now_ms >= report->ready_since_ms + BATCH_WAIT_MS) &&
-                        keep_those_on_disk(control);
+    report->any_ready =
+        count.ready > 0 &&
+        (count.ready == count.waiting || lacks_credit(report->thread->node, now_ms) ||
+         now_ms >= report->ready_since_ms + BATCH_WAIT_MS) &&
+        keep_those_on_disk(report);
 }
 
 /* ---- who holds up writes? ---- */
 
 /* True if writes wait for the peer, and nothing has been heard of it in that matter for the length
  * of some leases. */
-static bool is_slow(struct control *control, struct peer *peer, uint64_t now_ms)
+static bool is_slow(struct voter_report *report, struct peer *peer, uint64_t now_ms)
 {
-    struct node *node = control->node;
-    struct peer_progress *progress = &control->report.progress[peer->index];
-    uint64_t heard = takeover_driver_answers(control->takeover, peer->index);
+    struct node *node = report->thread->node;
+    struct peer_progress *progress = &report->progress[peer->index];
+    uint64_t heard = takeover_driver_answers(report->takeover, peer->index);
     uint64_t backlog = 0;
     for (unsigned shard = 0; shard < node->worker_count; shard++) {
         const struct replica_stream *stream = atomic_load(&peer->streams[shard]);
@@ -194,21 +194,21 @@ static bool is_slow(struct control *control, struct peer *peer, uint64_t now_ms)
             backlog += atomic_load_explicit(&stream->backlog_size, memory_order_relaxed);
         }
     }
-    bool waits = backlog > 0 || takeover_driver_waits_for(control->takeover, peer->index);
+    bool waits = backlog > 0 || takeover_driver_waits_for(report->takeover, peer->index);
     if (!waits || heard != progress->heard || progress->since_ms == 0) {
         progress->since_ms = now_ms;
     }
     progress->heard = heard;
-    return now_ms >=
-           progress->since_ms + SLOW_LEASES * (uint64_t)quorum_view(control->quorum)->lease_ms;
+    return now_ms >= progress->since_ms +
+                         SLOW_LEASES * (uint64_t)quorum_view(report->thread->quorum)->lease_ms;
 }
 
 /* True if a slot has not been served for a lease, because the peer has no memory for its refill.
  * Once the peer is taken out, its old copy no longer counts, and it can use that memory. */
-static bool keeps_refusing(struct control *control, const struct peer *peer, uint64_t now_ms)
+static bool keeps_refusing(struct voter_report *report, const struct peer *peer, uint64_t now_ms)
 {
-    struct peer_progress *progress = &control->report.progress[peer->index];
-    const uint64_t lease_ms = quorum_view(control->quorum)->lease_ms;
+    struct peer_progress *progress = &report->progress[peer->index];
+    const uint64_t lease_ms = quorum_view(report->thread->quorum)->lease_ms;
     const uint64_t refused_ms = atomic_load(&peer->room.refused_ms);
     if (refused_ms == 0 || now_ms > refused_ms + lease_ms / 2) {
         progress->refuses_since_ms = 0;
@@ -237,27 +237,26 @@ static bool is_waited_for(struct node *node, enum node_status status, uint16_t p
     return waited_for;
 }
 
-static void find_slow(struct control *control, uint64_t now_ms)
+static void find_slow(struct voter_report *report, uint64_t now_ms)
 {
-    struct node *node = control->node;
-    struct voter_report *report = &control->report;
+    struct node *node = report->thread->node;
     if (now_ms < report->slow_at_ms) {
         return;
     }
     report->slow_at_ms = now_ms + SLOW_PERIOD_MS;
     report->slow_count = 0;
-    if (persistence_steps_down(control)) {
+    if (persistence_steps_down(report->thread->node->persistence)) {
         report->slow[report->slow_count++] = node->id;
     }
-    const struct view *view = quorum_view(control->quorum);
+    const struct view *view = quorum_view(report->thread->quorum);
     const size_t peer_count = atomic_load(&node->peers->count);
     for (size_t i = 0; i < peer_count; i++) {
         struct peer *peer = peers_at(node->peers, (uint16_t)i);
         const int index = view_find(view, &peer->id);
         if (index >= 0 && !node_id_equal(&peer->id, &node->id) &&
-            ((is_slow(control, peer, now_ms) &&
+            ((is_slow(report, peer, now_ms) &&
               is_waited_for(node, view->nodes[index].status, peer->index)) ||
-             keeps_refusing(control, peer, now_ms)) &&
+             keeps_refusing(report, peer, now_ms)) &&
             report->slow_count < REPORT_SLOW_MAX) {
             report->slow[report->slow_count++] = peer->id;
         }
@@ -266,27 +265,26 @@ static void find_slow(struct control *control, uint64_t now_ms)
 
 /* ---- all of it ---- */
 
-void voter_report_update(struct control *control, uint64_t now_ms)
+void voter_report_update(struct voter_report *report, uint64_t now_ms)
 {
-    struct voter_report *report = &control->report;
-    look(control, now_ms);
-    update_moves(control, now_ms);
-    find_slow(control, now_ms);
+    look(report, now_ms);
+    update_moves(report, now_ms);
+    find_slow(report, now_ms);
     struct quorum_report told = {.complete_epoch = report->complete_epoch,
                                  .ready = report->any_ready ? report->ready : NULL,
                                  .slow = report->slow,
                                  .slow_count = report->slow_count,
-                                 .leaving = atomic_load(&control->node->leaving),
-                                 .capacity = memory_capacity(control->node)};
-    told.capacity.files_are_needed = persistence_files_are_needed(control);
-    if (quorum_set_report(control->quorum, &told) != TORC_OK) {
-        log_warning(&control->node->log, "out of memory for the report to the voters");
+                                 .leaving = atomic_load(&report->thread->node->leaving),
+                                 .capacity = memory_capacity(report->thread->node)};
+    told.capacity.files_are_needed =
+        persistence_files_are_needed(report->thread->node->persistence);
+    if (quorum_set_report(report->thread->quorum, &told) != TORC_OK) {
+        log_warning(&report->thread->node->log, "out of memory for the report to the voters");
     }
 }
 
-void voter_report_view_changed(struct control *control)
+void voter_report_view_changed(struct voter_report *report)
 {
-    struct voter_report *report = &control->report;
     memset(report->watched, 0xff, sizeof(report->watched));
     report->look_at_ms = 0;
     report->any_ready = false;

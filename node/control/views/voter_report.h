@@ -11,7 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct control;
+struct control_thread;
+struct readiness;
+struct takeover_driver;
 
 #define REPORT_SLOW_MAX 32
 
@@ -23,6 +25,10 @@ struct peer_progress {
 };
 
 struct voter_report {
+    struct control_thread *thread;
+    const struct takeover_driver *takeover;
+    struct readiness *readiness;
+
     _Atomic uint64_t complete_epoch; /* of the view that is carried out; any thread may read it */
     uint64_t look_at_ms;             /* when to check next: the view */
     uint64_t moves_at_ms;            /* when to check next: the moves */
@@ -41,8 +47,8 @@ struct voter_report {
 };
 
 /* Does the checks that are due, and passes the result to the quorum. */
-void voter_report_update(struct control *control, uint64_t now_ms);
+void voter_report_update(struct voter_report *report, uint64_t now_ms);
 /* A view was installed: forgets the results that belong to the old one. */
-void voter_report_view_changed(struct control *control);
+void voter_report_view_changed(struct voter_report *report);
 
 #endif

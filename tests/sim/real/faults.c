@@ -42,7 +42,7 @@ static bool may_lose_a_node(void)
         }
         whole = whole && view->nodes[view_find(view, &host_at(i)->node->id)].incarnation ==
                              host_at(i)->node->incarnation;
-        const struct quorum *quorum = whole ? host_at(i)->node->control->quorum : NULL;
+        const struct quorum *quorum = whole ? host_at(i)->node->control->thread.quorum : NULL;
         whole = quorum != NULL && quorum_pending_view(quorum) == NULL;
     }
     return whole;

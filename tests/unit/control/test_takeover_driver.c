@@ -301,11 +301,11 @@ static struct takeover_driver *begin_taking(uint64_t epoch, enum node_status oth
 {
     struct fake_view view = {.epoch = epoch, .copies = 3, .status = {NODE_UP, others, others}};
     ck_assert(fake_node_install(fake, &view));
-    fake->control.takeover = takeover_driver_create(&fake->control);
+    fake->control.takeover = takeover_driver_create(&fake->control.thread);
     ck_assert_ptr_nonnull(fake->control.takeover);
     struct copy_view installed = {.view = fake->node.view,
                                   .self = view_find(fake->node.view, &fake->node.id),
-                                  .peers = fake->control.peers_of_view};
+                                  .peers = fake->control.thread.peers_of_view};
     takeover_driver_restart(fake->control.takeover, &installed);
     atomic_store(&fake->worker.view_came, false);
     (void)fake_marked(fake);
@@ -348,11 +348,11 @@ START_TEST(test_take_waits)
 {
     struct takeover_driver *taking = begin_taking(EPOCH + 1, NODE_UP);
     size_t asking = count_stage(COPY_ASKING);
-    fake->control.loop = ev_loop_new(EVFLAG_AUTO);
-    fake->node.control_loop = fake->control.loop;
-    fake->control.transports.loop = fake->control.loop;
-    fake->control.links =
-        (struct links){.trunks = {.node = &fake->node, .transports = &fake->control.transports}};
+    fake->control.thread.loop = ev_loop_new(EVFLAG_AUTO);
+    fake->node.control_loop = fake->control.thread.loop;
+    fake->control.thread.transports.loop = fake->control.thread.loop;
+    fake->control.thread.links = (struct links){
+        .trunks = {.node = &fake->node, .transports = &fake->control.thread.transports}};
     for (uint64_t now_ms = 1000; now_ms < 60000; now_ms += 1000) {
         takeover_driver_tick(taking,
                              now_ms); /* their addresses are not known: no connection comes about */
@@ -365,14 +365,15 @@ START_TEST(test_take_waits)
     struct fake_view view = {
         .epoch = EPOCH + 2, .copies = 3, .status = {NODE_UP, NODE_DOWN, NODE_DOWN}};
     ck_assert(fake_node_install(fake, &view));
-    struct copy_view installed = {.view = fake->node.view, .peers = fake->control.peers_of_view};
+    struct copy_view installed = {.view = fake->node.view,
+                                  .peers = fake->control.thread.peers_of_view};
     takeover_driver_restart(taking, &installed);
     takeover_driver_tick(taking, 60000);
     ck_assert(!takeover_driver_waits_for(taking, fake_peer(fake, 1)));
     ck_assert_uint_eq(count_stage(COPY_ASKING), 0);
-    links_close(&fake->control.links);
+    links_close(&fake->control.thread.links);
     takeover_driver_destroy(taking);
-    ev_loop_destroy(fake->control.loop);
+    ev_loop_destroy(fake->control.thread.loop);
 }
 END_TEST
 

@@ -96,9 +96,9 @@ START_TEST(test_first_view)
     ck_assert_uint_eq(count_served(fake), 0);
     ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), led);
     expect_state(fake, led + followed, led);
-    ck_assert_uint_eq(fake->control.peers_of_view[FAKE_SELF], PEER_NONE);
+    ck_assert_uint_eq(fake->control.thread.peers_of_view[FAKE_SELF], PEER_NONE);
     for (size_t i = 1; i < FAKE_NODES; i++) {
-        ck_assert_uint_eq(fake->control.peers_of_view[i], fake_peer(fake, i));
+        ck_assert_uint_eq(fake->control.thread.peers_of_view[i], fake_peer(fake, i));
         ck_assert_ptr_nonnull(fake_stream(fake, i));
     }
     /* The workers are told: what they hold may go on, and members are to be attached. */
@@ -341,7 +341,8 @@ static unsigned first_led(const struct fake_node *fake)
 
 static void install_late(struct fake_node *fake)
 {
-    view_install_late(&fake->node, &fake->control.adapter, fake->control.peers_of_view);
+    view_install_late(&fake->node, &fake->control.thread.adapter,
+                      fake->control.thread.peers_of_view);
 }
 
 /* A long command keeps a slot from a view, and the view from nothing else. Between the command and

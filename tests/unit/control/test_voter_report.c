@@ -32,10 +32,9 @@ static void begin(const struct fake_view *described)
     struct view *view = fake_view_create(described);
     struct quorum_options options = {.self = fake_id(FAKE_SELF), .incarnation = 1, .seed = 1};
     ck_assert(fake_node_install(fake, described));
-    control->quorum = quorum_create(&options, view, (struct bytes){NULL, 0}, now_ms);
-    control->takeover = takeover_driver_create(control);
-    ck_assert(control->quorum != NULL && control->takeover != NULL);
-    voter_report_view_changed(control);
+    control->thread.quorum = quorum_create(&options, view, (struct bytes){NULL, 0}, now_ms);
+    ck_assert_ptr_nonnull(control->thread.quorum);
+    voter_report_view_changed(&control->report);
     view_release(view);
 }
 
@@ -43,23 +42,28 @@ static void setup(void)
 {
     fake = fake_node_create();
     control = &fake->control;
-    control->loop = ev_loop_new(EVFLAG_AUTO);
-    ck_assert_int_eq(persistence_create(control), TORC_OK);
+    control->thread.loop = ev_loop_new(EVFLAG_AUTO);
+    control->takeover = takeover_driver_create(&control->thread);
+    ck_assert_ptr_nonnull(control->takeover);
+    ck_assert_int_eq(persistence_create(&control->thread, control->takeover), TORC_OK);
+    control->readiness.thread = &control->thread;
+    control->report = (struct voter_report){.thread = &control->thread,
+                                            .takeover = control->takeover,
+                                            .readiness = &control->readiness};
     now_ms = START_MS;
 }
 
 static void teardown(void)
 {
-    quorum_destroy(control->quorum);
     takeover_driver_destroy(control->takeover);
-    persistence_destroy(control);
-    ev_loop_destroy(control->loop);
+    persistence_destroy(fake->node.persistence);
+    ev_loop_destroy(control->thread.loop);
     fake_node_destroy(fake);
 }
 
 static void update(void)
 {
-    voter_report_update(control, now_ms);
+    voter_report_update(&control->report, now_ms);
 }
 
 static void update_after(uint64_t ms)
@@ -73,8 +77,8 @@ static bool told(enum quorum_kind kind, struct quorum_wire *out)
 {
     struct quorum_message message;
     bool found = false;
-    quorum_tick(control->quorum, now_ms);
-    while (quorum_take(control->quorum, &message)) {
+    quorum_tick(control->thread.quorum, now_ms);
+    while (quorum_take(control->thread.quorum, &message)) {
         struct quorum_wire wire;
         ck_assert_int_eq(quorum_wire_decode(&wire, buf_bytes(&message.bytes), NULL), TORC_OK);
         if (wire.kind == kind) {
@@ -104,7 +108,7 @@ START_TEST(test_complete)
     fake_node_settle(fake);
     update_after(LOOK_MS);
     ck_assert_uint_eq(control->report.complete_epoch, 5);
-    ck_assert(!atomic_load(&control->ready)); /* three should vote, and one does */
+    ck_assert(!atomic_load(&control->readiness.ready)); /* three should vote, and one does */
     ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), 0);
     ck_assert(told(QUORUM_LEASE_REQUEST, &wire)); /* at once */
     ck_assert_uint_eq(wire.complete_epoch, 5);
@@ -140,7 +144,7 @@ START_TEST(test_complete_no_more)
     next.epoch = 6;
     copy->stage = COPY_JOINING;
     ck_assert(fake_node_install(fake, &next));
-    voter_report_view_changed(control);
+    voter_report_view_changed(&control->report);
     copy->stage = COPY_JOINING;
     update_after(LOOK_MS);
     ck_assert_uint_eq(control->report.complete_epoch, 5);
@@ -149,7 +153,7 @@ START_TEST(test_complete_no_more)
     ck_assert_uint_eq(control->report.complete_epoch, 6);
     next.epoch = 7; /* nothing has to be done for this one */
     ck_assert(fake_node_install(fake, &next));
-    voter_report_view_changed(control);
+    voter_report_view_changed(&control->report);
     update_after(LOOK_MS);
     ck_assert_uint_eq(control->report.complete_epoch, 7);
 }
@@ -240,7 +244,7 @@ START_TEST(test_slots_go_together)
     ck_assert(!is_ready(late));
     ck_assert(is_ready(late + 1) || !is_movable(late + 1));
     ck_assert(told(QUORUM_REPORT, &wire));
-    voter_report_view_changed(control); /* what was said counted under the view before */
+    voter_report_view_changed(&control->report); /* what was said counted under the view before */
     ck_assert(!control->report.any_ready);
     update();
     ck_assert(!control->report.any_ready); /* and they wait anew */
@@ -375,7 +379,7 @@ START_TEST(test_slow_to_answer)
     begin(&all_up);
     struct copy_view installed = {.view = fake->node.view,
                                   .self = view_find(fake->node.view, &fake->node.id),
-                                  .peers = control->peers_of_view};
+                                  .peers = control->thread.peers_of_view};
     takeover_driver_restart(control->takeover, &installed);
     update();
     update_after(SLOW_MS);

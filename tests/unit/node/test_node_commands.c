@@ -661,14 +661,14 @@ START_TEST(test_cluster_gossip)
 }
 END_TEST
 
-/* What is wished for, which the control thread passes on: taken back so that the next is seen. */
-static bool take_wish(struct fixture *fixture, bool *prefer, struct node_id *forget)
+/* Takes the proposal that waits for the control thread, so that the next one can be seen. */
+static bool take_proposal(struct fixture *fixture, bool *prefer, struct node_id *forget)
 {
-    struct control *control = &fixture->control;
-    *prefer = control->wish_prefer;
-    *forget = control->wish_forget;
-    control->wish_prefer = false;
-    control->wish_forget = (struct node_id){0};
+    struct view_proposals *proposed = &fixture->control.quorum_driver.proposed;
+    *prefer = proposed->prefer;
+    *forget = proposed->forget;
+    proposed->prefer = false;
+    proposed->forget = (struct node_id){0};
     return *prefer || !node_id_is_zero(forget);
 }
 
@@ -688,18 +688,18 @@ START_TEST(test_cluster_failover)
     copy->role = COPY_FOLLOWER;
     copy->owner = false; /* is to become one: it holds nothing as yet */
     expect_part(fixture, "CLUSTER FAILOVER", "-ERR You should send CLUSTER FAILOVER to a replica");
-    ck_assert(!take_wish(fixture, &prefer, &forget));
+    ck_assert(!take_proposal(fixture, &prefer, &forget));
 
     copy->owner = true;
     static const char *const forms[] = {"CLUSTER FAILOVER", "CLUSTER FAILOVER force",
                                         "CLUSTER FAILOVER TAKEOVER"};
     for (size_t i = 0; i < 3; i++) {
         EXPECT(forms[i], "+OK\r\n");
-        ck_assert(take_wish(fixture, &prefer, &forget));
+        ck_assert(take_proposal(fixture, &prefer, &forget));
         ck_assert(prefer && node_id_is_zero(&forget));
     }
     EXPECT("CLUSTER FAILOVER now", SYNTAX);
-    ck_assert(!take_wish(fixture, &prefer, &forget));
+    ck_assert(!take_proposal(fixture, &prefer, &forget));
     fixture_destroy(fixture);
 }
 END_TEST
@@ -717,9 +717,9 @@ START_TEST(test_cluster_forget)
            "-ERR I tried hard but I can't forget myself...\r\n");
     expect_part(fixture, "CLUSTER FORGET 0202020202020202020202020202020202020202",
                 "-ERR the node is not down: stop it first");
-    ck_assert(!take_wish(fixture, &prefer, &forget));
+    ck_assert(!take_proposal(fixture, &prefer, &forget));
     EXPECT("CLUSTER FORGET 0303030303030303030303030303030303030303", "+OK\r\n");
-    ck_assert(take_wish(fixture, &prefer, &forget));
+    ck_assert(take_proposal(fixture, &prefer, &forget));
     ck_assert(!prefer && node_id_equal(&forget, &fixture->node.view->nodes[2].id));
     fixture_destroy(fixture);
 }

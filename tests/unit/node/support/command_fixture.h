@@ -81,18 +81,23 @@ static inline void make_threads(struct fixture *fixture)
     }
     node->workers = fixture->worker_list;
     node->worker_count = WORKERS;
-    fixture->control.node = node;
-    pthread_mutex_init(&fixture->control.offer_lock, NULL);
-    fixture->control.inbox_tail = &fixture->control.inbox;
-    fixture->control.loop = ev_loop_new(EVFLAG_AUTO);
-    ck_assert_ptr_nonnull(fixture->control.loop);
+    fixture->control.thread.node = node;
+    fixture->control.thread.id = pthread_self();
+    fixture->control.quorum_driver.thread = &fixture->control.thread;
+    quorum_driver_init(&fixture->control.quorum_driver);
+    fixture->control.thread.loop = ev_loop_new(EVFLAG_AUTO);
+    ck_assert_ptr_nonnull(fixture->control.thread.loop);
     ev_async_init(&node->control_wake, on_wake);
-    ev_async_start(fixture->control.loop, &node->control_wake);
-    node->control_loop = fixture->control.loop;
+    ev_async_start(fixture->control.thread.loop, &node->control_wake);
+    node->control_loop = fixture->control.thread.loop;
     node->listeners = node_listeners;
     node->filters = node_filters;
+    fixture->control.twins.thread = &fixture->control.thread;
+    fixture->control.groups.thread = &fixture->control.thread;
+    fixture->control.readiness = (struct readiness){.thread = &fixture->control.thread,
+                                                    .watchdog = &fixture->control.watchdog};
     node->control = &fixture->control;
-    ck_assert_int_eq(persistence_create(node->control), 0);
+    ck_assert_int_eq(persistence_create(&fixture->control.thread, NULL), 0);
 }
 
 static inline struct fixture *fixture_create(void)
@@ -149,10 +154,10 @@ static inline void fixture_destroy(struct fixture *fixture)
     session_registry_deinit(&node->sessions);
     pthread_mutex_destroy(&node->gossip_lock);
     pthread_mutex_destroy(&node->view_lock);
-    pthread_mutex_destroy(&fixture->control.offer_lock);
-    ev_async_stop(fixture->control.loop, &node->control_wake);
-    ev_loop_destroy(fixture->control.loop);
-    persistence_destroy(node->control);
+    quorum_driver_deinit(&fixture->control.quorum_driver);
+    ev_async_stop(fixture->control.thread.loop, &node->control_wake);
+    ev_loop_destroy(fixture->control.thread.loop);
+    persistence_destroy(node->persistence);
     cluster_text_destroy(node->cluster_text);
     for (unsigned i = 0; i < WORKERS; i++) {
         command_stats_deinit(&fixture->workers[i].command_stats);

@@ -88,10 +88,11 @@ struct fake_node *fake_node_create(void)
     ck_assert_int_eq(access_create(node), TORC_OK);
     make_slots(node);
     make_worker(fake);
-    fake->control.node = node;
-    fake->control.inbox_tail = &fake->control.inbox;
-    pthread_mutex_init(&fake->control.offer_lock, NULL);
-    copy_adapter_init(&fake->control.adapter, node, NULL);
+    fake->control.thread.node = node;
+    fake->control.thread.id = pthread_self();
+    fake->control.quorum_driver.thread = &fake->control.thread;
+    quorum_driver_init(&fake->control.quorum_driver);
+    copy_adapter_init(&fake->control.thread.adapter, node, NULL);
     node->control = &fake->control;
     return fake;
 }
@@ -148,7 +149,7 @@ void fake_node_destroy(struct fake_node *fake)
     free(node->key_stats);
     command_table_destroy(node->commands);
     session_registry_deinit(&node->sessions);
-    pthread_mutex_destroy(&fake->control.offer_lock);
+    quorum_driver_deinit(&fake->control.quorum_driver);
     pthread_mutex_destroy(&node->gossip_lock);
     pthread_mutex_destroy(&node->view_lock);
     free(fake);
@@ -191,8 +192,8 @@ struct view *fake_view_create(const struct fake_view *described)
 bool fake_node_install(struct fake_node *fake, const struct fake_view *described)
 {
     struct view *view = fake_view_create(described);
-    bool newer =
-        view_install(&fake->node, &fake->control.adapter, view, fake->control.peers_of_view);
+    bool newer = view_install(&fake->node, &fake->control.thread.adapter, view,
+                              fake->control.thread.peers_of_view);
     view_release(view);
     return newer;
 }

@@ -1,0 +1,46 @@
+/*
+ * How a node leaves the cluster without losing data, after SIGTERM or SHUTDOWN. Control thread.
+ *
+ *      LEAVE_NOT_BEGUN ──► LEAVE_HANDING_OVER ──► LEAVE_SAID_GOODBYE ──► node_stop
+ *
+ * The node reports that it is leaving. The voters then give its slots to their other owners, or
+ * move the slots if they have none. The node says goodbye, so that nobody waits for its lease to
+ * end, once it leads no slot, its replicas are up to date, its clients have moved
+ * (sentinel/moving.h), and the nodes that replace it have answered (ring/farewell.h). It stops
+ * earlier if no node can take its slots.
+ */
+#ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
+#define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
+
+#include "ring/farewell.h"
+
+#include <stdint.h>
+
+struct control_thread;
+struct quorum_driver;
+struct twins;
+
+enum leave_state {
+    LEAVE_NOT_BEGUN,
+    LEAVE_HANDING_OVER, /* it still serves, for at most --leave-timeout */
+    LEAVE_SAID_GOODBYE, /* it has given up its lease, and waits for a view that has it as down */
+};
+
+/* Times are monotonic. */
+struct leave {
+    struct control_thread *thread;
+    struct quorum_driver *quorum_driver;
+    const struct twins *twins;
+    enum leave_state state;
+    uint64_t began_ms;
+    uint64_t until_ms;   /* when the present state ends at the latest */
+    uint64_t look_at_ms; /* when to check again */
+    uint64_t say_at_ms;  /* when to log again what is not handed over */
+    struct farewell farewell;
+};
+
+/* Once node_leave was called, checks how far the handover has come, and stops the node in the end.
+ */
+void leave_tick(struct leave *leave, uint64_t now_ms);
+
+#endif

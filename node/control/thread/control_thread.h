@@ -1,0 +1,45 @@
+/*
+ * What all modules of the control thread share: its event loop, its links to other nodes, the state
+ * file and the quorum. Each module points here, and keeps all other state in a struct of its own.
+ */
+#ifndef TORC_NODE_CONTROL_THREAD_CONTROL_THREAD_H
+#define TORC_NODE_CONTROL_THREAD_CONTROL_THREAD_H
+
+#include "base/prng.h"
+#include "node/bus/links.h"
+#include "node/control/thread/state_file.h"
+#include "node/replicas/copy_adapter.h"
+
+#include <ev.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+struct quorum;
+struct resolver;
+
+struct control_thread {
+    /* constant */
+    struct node *node;
+    struct ev_loop *loop;
+    pthread_t id;
+    struct resolver *resolver;
+
+    /* control thread */
+    struct prng prng;
+    struct transports transports;
+    struct links links; /* to the peers */
+    struct state_file state_file;
+    struct quorum *quorum; /* NULL until the node has joined or founded a cluster */
+    struct copy_adapter adapter;
+    uint16_t peers_of_view[NODES_MAX]; /* the peer index of each node of the installed view */
+    int exit_code;                     /* why the node has stopped itself; 0 = it has not */
+};
+
+static inline bool control_thread_is_current(const struct control_thread *thread)
+{
+    return pthread_equal(thread->id, pthread_self());
+}
+
+#endif
