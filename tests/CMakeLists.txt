@@ -12,6 +12,12 @@ if(TORC_HARDEN)
   set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")
 endif()
 
+# Where the seeds of random simulations and mutations begin. `./dev test --all` draws a new one for each run.
+set(first_seed 1)
+if(DEFINED ENV{TORC_SEED})
+  set(first_seed $ENV{TORC_SEED})
+endif()
+
 add_subdirectory(sim)
 add_subdirectory(unit)
 add_subdirectory(fuzz)

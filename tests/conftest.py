@@ -1,6 +1,7 @@
 """Fixtures for tests against real nodes: tests/cluster and tests/clients."""
 
 import fcntl
+import fnmatch
 import pathlib
 import shutil
 import subprocess
@@ -33,11 +34,20 @@ class EarlyFailures:
             terminal.write("\n".join(["", f"FAILED {report.nodeid}", *errors[:3], ""]), flush=True)
 
 
+def gate_patterns():
+    lines = pathlib.Path(__file__).with_name("gate.txt").read_text().splitlines()
+    return [line for line in lines if line and not line.startswith("#")]
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
 def pytest_collection_modifyitems(items):
     """The quick tier has the tests of tests/cluster that run on the shared nodes alone. They start no
-    cluster and wait for no lease. The marks `quick` and `slow` make exceptions."""
+    cluster and wait for no lease. The marks `quick` and `slow` make exceptions.
+    The mark `gate` comes from gate.txt."""
+    patterns = gate_patterns()
     for item in items:
+        if any(fnmatch.fnmatchcase(item.nodeid, pattern.replace("[", "[[]")) for pattern in patterns):
+            item.add_marker("gate")
         if (item.path.parent.name == "cluster" and "shared" in item.fixturenames
                 and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")
                 and not item.get_closest_marker("failover")):

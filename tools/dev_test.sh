@@ -3,7 +3,8 @@
 # build-results/STAGE.xml, and tools/test_totals.py decides from those whether the run has passed.
 #
 # Nobody lists tests here. The quick tier has the unit tests, the simulations that CMake labels `quick`, and the
-# tests in Python that tests/conftest.py marks `quick`. All others are in the slow tier.
+# tests in Python that tests/conftest.py marks `quick`. All others are in the slow tier. The gate is the quick tier
+# and a part of the slow one: the simulations with the label `gate`, and the tests in Python of tests/gate.txt.
 
 # g++ and make: users' projects that link libtorc. xz and zstd: traces.
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
@@ -13,8 +14,11 @@ PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, what
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
 
 PYTEST_FOLDERS=(tests/clients tests/deploy tests/cluster)
-# Most tests wait much of the time, so one more runs than there are cores. With many more, leases lapse.
+ANY='quick or not quick' # as marks for pytest
+# Most tests wait much of the time, so one more runs than there are cores.
 JOBS=${TORC_TEST_JOBS:-$((CORES < 8 ? CORES + 1 : 8))}
+# A test of failover has short leases, which lapse if its nodes wait for a core. So each has two cores to itself.
+FAILOVER_JOBS=$((CORES < 4 ? 1 : CORES < 16 ? CORES / 2 : 8))
 
 # Folders of tests/unit whose code deals with threads, sockets and slots.
 NODE_ROOMS='os|config|core|bus|replicas|memory|requests|tracking|transactions|scripts|observe|control|node'
@@ -23,7 +27,7 @@ CLIENT_THREADS='engine|get_or_load|near_cache|near_table|event_loop|subscribe|co
 # Files of tests/cluster that also run against nodes with sanitizers, by their names. In the first group
 # threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.
 SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|message|event|observer|track|block).*'
-SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|review_faults|round_trips|transport|trunks'
+SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|review_faults|round_trips|transport|trunks'
 SANITIZED_FAULTS='faults|formation|once|replication'
 
 STAGES=()             # that have run
@@ -66,9 +70,19 @@ run_ctest() {
 run_pytest() {
     local preset=$1
     shift
-    TORC_BUILD=$ROOT/$(build_dir "$preset") with_fixed_addresses timeout --kill-after=30 2400 \
+    TORC_BUILD=$ROOT/$(build_dir "$preset") with_fixed_addresses timeout --kill-after=30 3600 \
         "$PYTHON" -m pytest -q -p no:cacheprovider -n "$JOBS" --dist loadfile --max-worker-restart 0 \
         --durations 5 --junitxml "build-results/${STAGES[-1]}.xml" "$@"
+}
+
+# run_steady STAGE PRESET MARKS [PYTEST ARGUMENTS...]: the tests with these marks that test no failover.
+run_steady() {
+    stage "$1" run_pytest "$2" -m "($3) and not failover" "${@:4}"
+}
+
+# run_failover STAGE PRESET MARKS [PYTEST ARGUMENTS...]: the others.
+run_failover() {
+    JOBS=$FAILOVER_JOBS stage "$1" run_pytest "$2" -m "($3) and failover" "${@:4}"
 }
 
 # cluster_files REGEX: the files tests/cluster/test_NAME.py whose NAME matches. Not the comparisons with Redis
@@ -146,22 +160,26 @@ run_sanitized_units() {
     stage unit-tsan run_ctest tsan -R "^($(threaded_units))"
 }
 
-# shellcheck disable=SC2046 # lists of files
+# shellcheck disable=SC2207 # lists of files
 run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
-    # A sanitizer replaces jemalloc, so no node knows its resident size. Only that ends the loops of one test.
-    stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS") \
-        -k 'not a_loop_of_commands_ends_when_memory_is_full'
+    # A sanitizer replaces jemalloc, so no node knows its resident size. Two tests depend on that.
+    local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
+        -k 'not a_loop_of_commands_ends_when_memory_is_full and not past_the_limit_an_error')
+    run_steady nodes-asan debug "$ANY" "${tests[@]}"
+    run_failover failover-asan debug "$ANY" "${tests[@]}"
     TORC_TEST_OPTIONS+=' --io poll'
-    stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
-        tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command
+    tests=($(cluster_files "$SANITIZED_FAULTS")
+        tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command)
+    run_steady nodes-asan-poll debug "$ANY" "${tests[@]}"
+    run_failover failover-asan-poll debug "$ANY" "${tests[@]}"
 }
 
-# Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run, with long leases.
+# Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run.
 # shellcheck disable=SC2046 # a list of files
 run_nodes_under_tsan() {
     local -x TORC_TEST_PATIENCE=10
-    local -x TORC_TEST_OPTIONS='--threads 3 --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000'
+    local -x TORC_TEST_OPTIONS='--threads 3 --proxy-timeout-ms 60000'
     JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES") \
         -k 'not every_pair_of_kinds' # one client, and minutes under TSan
 }
@@ -175,12 +193,31 @@ run_with_newer_hiredis() {
     stage unit-hiredis1 run_ctest hiredis1 -R '^client/test_(near|reply|no_memory|subscribe)'
 }
 
+prepare_slow_tier() {
+    need_packages "${PACKAGES_RELEASED[@]}" "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_DEPLOY[@]}"
+    need_node_modules
+}
+
+# run_gate [--no-failover]: one thing at a time and with the same seeds, so that each run has the same verdict.
+run_gate() {
+    unset TORC_SEED
+    prepare_quick_tier
+    prepare_slow_tier
+    tools/build_released.sh || true # test_upgrade.py says why
+    run_quick_tier
+    JOBS=$CORES CTEST_SECONDS=2400 stage sim run_ctest release -R '^sim/' -L gate
+    run_steady nodes release 'gate and not quick' "${PYTEST_FOLDERS[@]}"
+    [ $# -gt 0 ] || run_failover failover release gate "${PYTEST_FOLDERS[@]}"
+}
+
 # Tests of real nodes wait much of the time, and each stage ends with one test on one core. The queue of idle jobs
 # lasts to the end, so that no core is ever without work.
 run_both_tiers() {
     trap 'jobs -pr | xargs -r kill' EXIT # a run that ends early drops the queue
+    export TORC_SEED=${TORC_SEED:-$((RANDOM * 32768 + RANDOM))}
+    say "== to repeat this run: TORC_SEED=$TORC_SEED ./dev test --all"
     prepare_quick_tier
-    need_packages "${PACKAGES_RELEASED[@]}"
+    prepare_slow_tier
     when_idle released tools/build_released.sh
     when_idle debug build debug
     when_idle tsan build_tsan
@@ -188,10 +225,9 @@ run_both_tiers() {
     when_idle sim run_long_simulations
     run_quick_tier
 
-    need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_DEPLOY[@]}"
-    need_node_modules
     wait "${IDLE_JOBS[released]}" || true # if it has failed, test_upgrade.py says why
-    stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -m 'not quick'
+    run_steady nodes release 'not quick' "${PYTEST_FOLDERS[@]}"
+    run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}"
     await_build debug
     run_nodes_under_asan
     await_build tsan
@@ -202,11 +238,18 @@ run_both_tiers() {
     wait "${IDLE_JOBS[sim]}" || true # its results say so
     STAGES+=(sim)
     cat build-results/sim.log
+    say "== the seed was TORC_SEED=$TORC_SEED"
+}
+
+# list_pytests MARKS PATTERN
+list_pytests() {
+    $PYTHON -m pytest -q -p no:cacheprovider --collect-only -m "$1" -k "$2" "${PYTEST_FOLDERS[@]}" </dev/null |
+        grep '::' || true
 }
 
 # Installs, builds and runs no more than the tests whose names match a pattern, in either tier.
 run_matching() {
-    local pattern=$1 programs pytests preset
+    local pattern=$1 programs steady failover pytests preset
     need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}" python3-jsonschema
     begin_results
     (build release help) >/dev/null # configures, builds nothing
@@ -217,8 +260,9 @@ run_matching() {
             stage "unit-$preset" run_ctest $preset -R "$pattern"
         done
     fi
-    pytests=$($PYTHON -m pytest -q -p no:cacheprovider --collect-only -k "$pattern" "${PYTEST_FOLDERS[@]}" \
-        </dev/null | grep '::' || true)
+    steady=$(list_pytests 'not failover' "$pattern")
+    failover=$(list_pytests failover "$pattern")
+    pytests=$steady$failover
     if [ -n "$pytests" ]; then
         need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_RELEASED[@]}"
         build release node/all client/all bench/all tests/programs/all
@@ -226,21 +270,23 @@ run_matching() {
         [[ $pytests != *deploy/* ]] || need_packages "${PACKAGES_DEPLOY[@]}"
         [[ ! $pytests =~ (test_containers|test_ioredis|test_examples|_programs) ]] || need_node_modules
         [[ $pytests != *test_upgrade* ]] || tools/build_released.sh || true # the test says why
-        stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -k "$pattern"
+        [ -z "$steady" ] || run_steady nodes release "$ANY" "${PYTEST_FOLDERS[@]}" -k "$pattern"
+        [ -z "$failover" ] || run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}" -k "$pattern"
     fi
     [ ${#STAGES[@]} -gt 0 ] || die "no test has a name that matches '$pattern'"
 }
 
 verb_test() {
-    [ $# -le 1 ] || die "test takes --all or one pattern"
+    [[ $# -le 1 || $* == '--gate --no-failover' ]] || die "test takes --gate [--no-failover], --all or one pattern"
     [[ $JOBS =~ ^[1-8]$ ]] || die "TORC_TEST_JOBS wants a number from 1 to 8, not '$JOBS'"
     case ${1:-} in
     '')
         prepare_quick_tier
         run_quick_tier
         ;;
+    --gate) run_gate "${@:2}" ;;
     --all) run_both_tiers ;;
-    -*) die "test: unknown argument '$1'; accepted: --all, a pattern" ;;
+    -*) die "test: unknown argument '$1'; accepted: --gate, --all, a pattern" ;;
     *) run_matching "$1" ;;
     esac
     $PYTHON tools/test_totals.py build-results "${STAGES[@]}"

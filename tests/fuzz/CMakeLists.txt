@@ -1,6 +1,6 @@
 # Each tests/fuzz/fuzz_<library>_<what>.c defines LLVMFuzzerTestOneInput. With TORC_FUZZ (clang) it is a
 # libFuzzer program; otherwise it is linked with smoke.c, which feeds it the seeds in corpus/<what> and
-# a fixed number of mutations from a fixed seed, and runs as a test with every compiler.
+# a fixed number of mutations from a given seed, and runs as a test with every compiler.
 file(GLOB sources CONFIGURE_DEPENDS fuzz_*.c)
 foreach(source ${sources})
   get_filename_component(target ${source} NAME_WE)
@@ -19,7 +19,7 @@ foreach(source ${sources})
       set(mutations 5000) # each of these takes a millisecond under a sanitizer
     endif()
     add_test(NAME fuzz-smoke/${what} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${what}
-                                             ${mutations})
+                                             ${mutations} ${first_seed})
   endif()
   target_link_libraries(${target} PRIVATE torc_${library} PkgConfig::HIREDIS PkgConfig::XXHASH m)
 endforeach()

@@ -1,6 +1,6 @@
 /*
  * Runs one fuzz target without libFuzzer: every seed of the corpus, then mutations of them from a
- * fixed seed, so that each build and compiler exercises the decoders as part of the tests.
+ * given seed, so that each build and compiler exercises the decoders as part of the tests.
  */
 #include "base/prng.h"
 
@@ -95,9 +95,9 @@ static size_t mutate(struct prng *prng, const struct seed *seeds, size_t count, 
 int main(int argc, char **argv)
 {
     static struct seed seeds[SEEDS_MAX];
-    int mutations = argc == 3 ? atoi(argv[2]) : MUTATIONS_DEFAULT;
-    if (argc < 2 || argc > 3 || mutations <= 0) {
-        fprintf(stderr, "usage: %s CORPUS-FOLDER [MUTATIONS]\n", argv[0]);
+    int mutations = argc >= 3 ? atoi(argv[2]) : MUTATIONS_DEFAULT;
+    if (argc < 2 || argc > 4 || mutations <= 0) {
+        fprintf(stderr, "usage: %s CORPUS-FOLDER [MUTATIONS [SEED]]\n", argv[0]);
         return 2;
     }
     size_t count = load_corpus(argv[1], seeds);
@@ -109,7 +109,7 @@ int main(int argc, char **argv)
         LLVMFuzzerTestOneInput(seeds[i].data, seeds[i].size);
     }
     struct prng prng;
-    prng_init(&prng, 1);
+    prng_init(&prng, argc == 4 ? strtoull(argv[3], NULL, 10) : 1);
     static uint8_t scratch[INPUT_SIZE_MAX + 1];
     for (int i = 0; i < mutations; i++) {
         size_t size = mutate(&prng, seeds, count, scratch);

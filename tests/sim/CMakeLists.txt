@@ -1,6 +1,7 @@
 # Simulations: whole clusters in one thread and virtual time, from a seed. Each test_*.c is a Check
 # program; a failing seed is repeated with TORC_SIM_SEED. `./dev sim --seeds 1000` runs many of them.
-# Tests with the label `quick` are in the quick tier: a few seconds each. All others are in the slow one.
+# Tests with the label `quick` are in the quick tier: a few seconds each. All others are in the slow one,
+# and continuous integration runs those of them with the label `gate`.
 add_library(torc_sim_gossip STATIC gossip_network.c gossip_network_check.c)
 target_link_libraries(torc_sim_gossip PUBLIC torc_ring torc_base)
 
@@ -12,8 +13,9 @@ foreach(source ${sources})
   add_test(NAME sim/${name} COMMAND sim_${name})
 endforeach()
 if(NOT TORC_SANITIZE)
-  add_test(NAME sim/gossip_join_seeds COMMAND sim_test_gossip_join --seeds 20)
-  add_test(NAME sim/gossip_faults_seeds COMMAND sim_test_gossip_faults --seeds 5 --from 32)
+  add_test(NAME sim/gossip_join_seeds COMMAND sim_test_gossip_join --seeds 20 --from ${first_seed})
+  math(EXPR from "${first_seed} + 31")
+  add_test(NAME sim/gossip_faults_seeds COMMAND sim_test_gossip_faults --seeds 5 --from ${from})
   # All pings to a suspect were lost.
   add_test(NAME sim/gossip_lost_pings COMMAND sim_test_gossip_faults --seeds 1 --from 365)
 endif()
@@ -66,7 +68,7 @@ if(TORC_SANITIZE)
   set(transaction_seeds 12)
 endif()
 foreach(shard 0 1)
-  math(EXPR from "1 + ${shard} * ${cluster_seeds}")
+  math(EXPR from "${first_seed} + ${shard} * ${cluster_seeds}")
   add_test(NAME sim/cluster_${shard}
            COMMAND sim_cluster --seeds ${cluster_seeds} --from ${from})
 endforeach()
@@ -88,24 +90,25 @@ foreach(name moved_out_of_reach woken_with_the_last_copy moved_to_a_leaving_node
   set_tests_properties(sim/cluster_${name} PROPERTIES LABELS quick)
 endforeach()
 # Copies that are compared all the time never differ, whatever fails.
-add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compare_seeds})
+add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compare_seeds} --from ${first_seed})
 # Slots moved to a node that was about to leave.
 add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --compare --seed 130)
 # A node without memory for a refill gives up only copies that nothing relies on.
-add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds})
+add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds} --from ${first_seed})
 # A copy that catches up becomes equal to its primary, also in the middle of transactions.
-add_test(NAME sim/cluster_histories COMMAND sim_cluster --histories --seeds ${settings_seeds})
+add_test(NAME sim/cluster_histories COMMAND sim_cluster --histories --seeds ${settings_seeds} --from ${first_seed})
 add_test(NAME sim/cluster_histories_compared
-         COMMAND sim_cluster --histories --transactions --compare --refusals --seeds ${compare_seeds})
+         COMMAND sim_cluster --histories --transactions --compare --refusals --seeds ${compare_seeds}
+                 --from ${first_seed})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
-add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds})
+add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.
 add_test(NAME sim/cluster_settings_in_a_change COMMAND sim_cluster --settings --seed 2323)
 # The first leader left before there were settings, and the next one waited for a node that was down.
 add_test(NAME sim/cluster_settings_second_leader COMMAND sim_cluster --settings --seed 9657)
 # Transactions over several slots happen as if one after the other, whatever fails.
 add_test(NAME sim/cluster_transactions
-         COMMAND sim_cluster --transactions --seeds ${transaction_seeds})
+         COMMAND sim_cluster --transactions --seeds ${transaction_seeds} --from ${first_seed})
 if(NOT TORC_SANITIZE)
   # Every deliberate mistake is seen by some checker within the seeds above. variants.txt remembers
   # where; after a change of what is drawn make it anew:
