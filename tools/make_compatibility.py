@@ -76,7 +76,7 @@ class Redis:
 
 
 def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
-    if route.startswith("ROUTE_SPLIT") and "SCRIPT" not in flags and "KEY_STREAMS" not in flags:
+    if route == "ROUTE_SPLIT" and "SCRIPT" not in flags and "KEY_STREAMS" not in flags:
         return Scope.SPLIT
     passed_on = (name in ("swapdb", "monitor", "slowlog|get", "clusterscan")  # by their handlers
                  or handler in ("hotkeys_command", "commandlog_get_command"))

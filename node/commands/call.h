@@ -88,11 +88,10 @@ struct call {
     const struct command *command; /* the subcommand, if there is one */
     const struct bytes *argv;      /* borrowed: copy what must last; argv[0] is the name as sent */
     size_t argc;
-    uint64_t now_ms;       /* wall clock; replies and effects get it from call_time_ms */
-    uint64_t now_us;       /* the same, for call_time_us */
-    struct keyspace *keys; /* of the command's slot in its database, locked; NULL for ROUTE_LOCAL
-                              and ROUTE_ALL */
-    uint64_t hash;         /* key_hash of the first key */
+    uint64_t now_ms;            /* wall clock; replies and effects get it from call_time_ms */
+    uint64_t now_us;            /* the same, for call_time_us */
+    struct keyspace *keys;      /* of the slot in its database, locked; NULL if there is no slot */
+    uint64_t hash;              /* key_hash of the first key */
     struct reply_writer *reply; /* takes exactly one reply */
     struct session *session;    /* who asks; NULL while a replica applies an effect */
     struct worker *worker;      /* for node-wide commands; NULL in unit tests */

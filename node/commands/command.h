@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 struct call;
+struct reply_merge;
 
 /* Executes the command: reads call->argv, and writes exactly one reply to call->reply. */
 typedef void command_handler(struct call *call);
@@ -56,29 +57,13 @@ enum command_flag {
 
 /* Which nodes execute a command. */
 enum command_route {
-    ROUTE_LOCAL,       /* the node that was asked; no slot */
-    ROUTE_SLOT,        /* the primary of the keys' slot; several slots: -CROSSSLOT */
-    ROUTE_SPLIT_ARRAY, /* MGET: slot by slot; arrays, whose elements are put in order */
-    ROUTE_SPLIT_SUM,   /* DEL: slot by slot; integers, added up */
-    ROUTE_SPLIT_OK,    /* MSET: slot by slot; +OK once all are done */
-    ROUTE_ALL_SUM,     /* DBSIZE: all nodes; integers, added up */
-    ROUTE_ALL_CONCAT,  /* KEYS: all nodes; arrays, joined */
-    ROUTE_ALL_OK,      /* FLUSHALL: all nodes */
-    ROUTE_ALL_PICK, /* RANDOMKEY: all nodes; one reply is chosen, weighted by the numbers of keys */
-    ROUTE_ALL_SCAN, /* SCAN: see requests/commands/scan_commands.c */
-    ROUTE_ALL_TEXT, /* CLIENT LIST: all nodes; texts, joined */
-    ROUTE_ALL_ANY,  /* CLIENT KILL: all nodes; integers, added up, or +OK if one says so. An error
-                       counts only if nobody says anything else, as in the next one above */
-    ROUTE_ALL_MAX,  /* SCRIPT EXISTS: all nodes; arrays of integers, of which the largest count */
-    ROUTE_ALL_FIRST,  /* all nodes; the first string that one has, or null */
-    ROUTE_ALL_UNION,  /* PUBSUB CHANNELS: all nodes; arrays of strings, joined, each string once */
-    ROUTE_ALL_COUNTS, /* PUBSUB NUMSUB: all nodes; names with integers, which are added up */
+    ROUTE_LOCAL, /* the node that was asked; no slot */
+    ROUTE_SLOT,  /* the primary of the keys' slot; several slots: -CROSSSLOT */
+    /* With the following routes a command has several parts, whose replies `merge` combines. */
+    ROUTE_SPLIT,     /* MGET: each slot's primary gets the keys of that slot */
+    ROUTE_ALL_SLOTS, /* DBSIZE: each node answers for its slots; any error fails the command */
+    ROUTE_ALL_NODES, /* CLIENT LIST: each node answers for itself; fails only if all nodes fail */
 };
-
-static inline bool route_is_split(enum command_route route)
-{
-    return route == ROUTE_SPLIT_ARRAY || route == ROUTE_SPLIT_SUM || route == ROUTE_SPLIT_OK;
-}
 
 /* COMMAND DOCS groups; also the ACL category of the same name. */
 enum command_group {
@@ -128,9 +113,11 @@ struct command {
      * the table, for each place where the keys may be, with and without BLOCK. */
     const struct command *subcommands;
     const char *syntax; /* of its arguments: see admin/command_syntax.h; NULL if it has none */
-    uint16_t level;     /* the feature level that the cluster needs before a node forwards it */
-    uint16_t number;    /* given by the table, for counters; below COMMANDS_MAX */
-    uint8_t rank;       /* given by the table: enum command_rank, if its keys need no transaction */
+    /* See requests/fanout/reply_merge.h. NULL for ROUTE_LOCAL and ROUTE_SLOT. */
+    const struct reply_merge *merge;
+    uint16_t level;  /* the feature level that the cluster needs before a node forwards it */
+    uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
+    uint8_t rank;    /* given by the table: enum command_rank, if its keys need no transaction */
 };
 
 #define COMMANDS_MAX 1024 /* with subcommands; a worker has counters for each */
@@ -162,8 +149,7 @@ size_t command_subcommand_count(const struct command *command);
 /* True if every node executes a part of the command, for the slots that it serves. */
 static inline bool command_is_node_wide(const struct command *command)
 {
-    return (command->flags & COMMAND_NODE_PART) != 0 ||
-           (command->route >= ROUTE_ALL_SUM && command->route <= ROUTE_ALL_SCAN);
+    return (command->flags & COMMAND_NODE_PART) != 0 || command->route == ROUTE_ALL_SLOTS;
 }
 /* True if commands with these flags may use keys of any slot. With key groups, the hash tag of a
  * pattern no longer tells. */
@@ -176,6 +162,12 @@ static inline bool command_leaves_slot(unsigned flags, const struct key_groups *
 static inline bool command_arity_ok(const struct command *command, size_t argc)
 {
     return command->arity > 0 ? argc == (size_t)command->arity : argc >= (size_t)-command->arity;
+}
+/* True for an MSET whose last key has no value. */
+static inline bool command_lacks_value(const struct command *command, size_t argc)
+{
+    return command->route == ROUTE_SPLIT && command->key_step > 1 &&
+           argc % (size_t)command->key_step != 1;
 }
 /* Index after the last key; 0 if the command has no keys. If the number of keys is invalid or
  * larger than the number of arguments, it counts as one: the handler then replies with the

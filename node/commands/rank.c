@@ -50,7 +50,7 @@ enum command_rank rank_of_row(const struct command *command)
     if (strstr(command->name, "|help") != NULL) {
         return RANK_READ;
     }
-    if (command->route != ROUTE_SLOT && !route_is_split(command->route)) {
+    if (command->route != ROUTE_SLOT && command->route != ROUTE_SPLIT) {
         return RANK_FENCE;
     }
     return (command->flags & COMMAND_WRITE) != 0 ? rank_of_write(command->group) : RANK_READ;

@@ -49,7 +49,7 @@ static const char *find_fault(const struct called_script *called, const struct c
     if (!command_arity_ok(command, argc)) {
         return "ERR Wrong number of args calling Redis command from script";
     }
-    if (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1) {
+    if (command_lacks_value(command, argc)) {
         return "ERR wrong number of arguments for 'mset' command";
     }
     if (!may_be_called(called->call, command)) {

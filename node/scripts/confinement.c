@@ -232,7 +232,7 @@ static bool command_is_confined(const struct command_table *commands,
     if (command == NULL) {
         return false;
     }
-    if (command->route != ROUTE_SLOT && !route_is_split(command->route)) {
+    if (command->route != ROUTE_SLOT && command->route != ROUTE_SPLIT) {
         return command->rank == RANK_READ; /* TIME */
     }
     const size_t first = (size_t)command->first_key;

@@ -24,8 +24,8 @@ const struct command monitoring_rows[] = {
     {"torc.figures", 1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      torc_figures_command, "Returns the node's figures for a dashboard.", "7.0.0", "O(1)", NULL,
      .level = 1},
-    {"torc.hotkeys", -2, COMMAND_INTERNAL, ROUTE_ALL_CONCAT, NO_KEY, GROUP_SERVER,
+    {"torc.hotkeys", -2, COMMAND_INTERNAL, ROUTE_ALL_SLOTS, NO_KEY, GROUP_SERVER,
      torc_hotkeys_command, "Executes one node's part of HOTKEYS.", "7.0.0", "O(1)", NULL,
-     .level = 1},
+     .level = 1, .merge = &merge_arrays},
     {0},
 };

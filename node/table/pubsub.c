@@ -5,20 +5,23 @@
 #define O_ALL_CHANNELS "O(N) where N is the number of channels that have subscribers."
 
 static const struct command pubsub_subcommands[] = {
-    {"pubsub|channels", -2, LOADING, ROUTE_ALL_UNION, NO_KEY, GROUP_PUBSUB, pubsub_channels_command,
-     "Lists the channels that have subscribers.", "2.8.0", O_ALL_CHANNELS, .syntax = "[pattern]"},
+    {"pubsub|channels", -2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB, pubsub_channels_command,
+     "Lists the channels that have subscribers.", "2.8.0", O_ALL_CHANNELS, .syntax = "[pattern]",
+     .merge = &merge_union},
     {"pubsub|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_PUBSUB, pubsub_help_command,
      "Lists the subcommands.", "6.2.0", "O(1)", NULL},
-    {"pubsub|numpat", 2, LOADING, ROUTE_ALL_ANY, NO_KEY, GROUP_PUBSUB, pubsub_numpat_command,
-     "Counts the patterns that have subscribers, at each node.", "2.8.0", "O(1)", NULL},
-    {"pubsub|numsub", -2, LOADING, ROUTE_ALL_COUNTS, NO_KEY, GROUP_PUBSUB, pubsub_numsub_command,
-     "Counts the subscribers of channels.", "2.8.0", O_N_CHANNELS, .syntax = "[channel ...]"},
-    {"pubsub|shardchannels", -2, LOADING, ROUTE_ALL_UNION, NO_KEY, GROUP_PUBSUB,
+    {"pubsub|numpat", 2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB, pubsub_numpat_command,
+     "Counts the patterns that have subscribers, at each node.", "2.8.0", "O(1)",
+     .merge = &merge_ok_or_sum},
+    {"pubsub|numsub", -2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB, pubsub_numsub_command,
+     "Counts the subscribers of channels.", "2.8.0", O_N_CHANNELS, .syntax = "[channel ...]",
+     .merge = &merge_counts},
+    {"pubsub|shardchannels", -2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB,
      pubsub_shardchannels_command, "Lists the shard channels that have subscribers.", "7.0.0",
-     O_ALL_CHANNELS, .syntax = "[pattern]"},
-    {"pubsub|shardnumsub", -2, LOADING, ROUTE_ALL_COUNTS, NO_KEY, GROUP_PUBSUB,
+     O_ALL_CHANNELS, .syntax = "[pattern]", .merge = &merge_union},
+    {"pubsub|shardnumsub", -2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB,
      pubsub_shardnumsub_command, "Counts the subscribers of shard channels.", "7.0.0", O_N_CHANNELS,
-     .syntax = "[shardchannel ...]"},
+     .syntax = "[shardchannel ...]", .merge = &merge_counts},
     {0},
 };
 

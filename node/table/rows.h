@@ -3,6 +3,7 @@
 #define TORC_NODE_TABLE_ROWS_H
 
 #include "node/commands/command.h"
+#include "node/requests/fanout/reply_merge.h"
 
 #define COMMAND_FAMILIES(X)                                                                        \
     X(string)                                                                                      \

@@ -9,6 +9,7 @@
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/read_keys.h"
+#include "node/requests/fanout/reply_merge.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
@@ -359,7 +360,7 @@ struct bytes plan_take(struct plan *plan, uint16_t slot)
 /* Joins the replies of a command that was divided. */
 static void join(struct plan *plan, const struct item *item)
 {
-    const enum command_route route = item->command->route;
+    const struct reply_merge *merge = item->command->merge;
     const size_t each = (size_t)item->command->key_step;
     struct buf joined = {0};
     struct bytes error = {NULL, 0};
@@ -372,16 +373,16 @@ static void join(struct plan *plan, const struct item *item)
         error = *reply.data == '-' ? reply : error;
         sum += number;
         count++;
-        if (route == ROUTE_SPLIT_ARRAY) {
+        if (merge == &merge_by_key) {
             buf_append_consuming(&joined, body.data, body.size);
         }
     }
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
     if (error.data != NULL) {
         buf_append(&plan->reply, error.data, error.size);
-    } else if (route == ROUTE_SPLIT_SUM) {
+    } else if (merge == &merge_sum) {
         reply_integer(&writer, sum);
-    } else if (route == ROUTE_SPLIT_ARRAY) {
+    } else if (merge == &merge_by_key) {
         reply_array(&writer, count);
         buf_append_consuming(&plan->reply, buf_head(&joined), buf_size(&joined));
     } else {
@@ -724,7 +725,7 @@ static enum plan_state make_round(struct plan *plan)
         }
         /* A script is never a step: it may use keys of other slots, declared or not. */
         if (!is_script && !is_for_all && !is_done_here(item.command) &&
-            (keyless || route_is_split(item.command->route) ||
+            (keyless || item.command->route == ROUTE_SPLIT ||
              is_in_one_slot(plan, item.command, item.argv, item.argc))) {
             result = add_item(plan, &item);
             continue;

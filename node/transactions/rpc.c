@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/fanout/gather.h"
+#include "node/requests/fanout/reply_merge.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/coverage.h"
 #include "node/requests/machine/join.h"
@@ -132,7 +133,7 @@ bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct comm
     const struct gather_wrapper wrapper = {
         .command = command_find(worker->node->commands, bytes_of(rpc->command)),
         .argument = buf_bytes(&child->text),
-        .route = command_flushes(command) ? ROUTE_ALL_CONCAT : command->route,
+        .merge = command_flushes(command) ? &merge_arrays : command->merge,
         .only_here = only_here};
     const struct execution execution = {.command = command,
                                         .argv = rpc->argv,

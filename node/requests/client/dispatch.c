@@ -65,7 +65,7 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
 
 static bool is_node_wide(enum command_route route)
 {
-    return route != ROUTE_LOCAL && route != ROUTE_SLOT && !route_is_split(route);
+    return route != ROUTE_LOCAL && route != ROUTE_SLOT && route != ROUTE_SPLIT;
 }
 
 /* EVAL and its kin are counted before they turn into a command for a slot. Whoever sees the reply
@@ -265,17 +265,11 @@ static inline bool is_public(const struct command *command)
     return command != NULL && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
-/* True for an MSET whose last key has no value. */
-static inline bool lacks_value(const struct command *command, size_t argc)
-{
-    return command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1;
-}
-
 static inline bool is_lawful(const struct connection *connection, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
     return prepared_is_lawful(prepared) && is_public(command) &&
-           !lacks_value(command, prepared->request.count) &&
+           !command_lacks_value(command, prepared->request.count) &&
            ((command->flags & COMMAND_LOADING) != 0 || worker_view(connection->worker) != NULL);
 }
 
@@ -295,7 +289,7 @@ static void refuse_unlawful(struct connection *connection, const struct prepared
         reply_unknown_command(&writer, argv, argc);
     } else if (command->handler == NULL && argc >= 2) {
         reply_unknown_subcommand(&writer, command, argv, argc);
-    } else if (!prepared_is_lawful(prepared) || lacks_value(command, argc)) {
+    } else if (!prepared_is_lawful(prepared) || command_lacks_value(command, argc)) {
         reply_wrong_arity(&writer, command);
     } else {
         reply_error(&writer, CALL_NOT_JOINED);
@@ -364,7 +358,7 @@ static void wait_for_keys(struct connection *connection, const struct execution 
 static bool means_this_node(const struct session *session, const struct execution *execution)
 {
     return (session->access == ACCESS_DIRECT && !execution->is_rewritten) ||
-           (session->counts_nodes && execution->command->route == ROUTE_ALL_SUM);
+           (session->counts_nodes && execution->command->handler == dbsize_command);
 }
 
 /* True if the reply repeats a large argument, which would stall the worker. A subscriber's PING has
@@ -487,10 +481,10 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         carry_out_large(connection, execution, NULL);
         return;
     }
-    if (!single_key && (route_is_split(route) || route == ROUTE_SLOT) &&
+    if (!single_key && (route == ROUTE_SPLIT || route == ROUTE_SLOT) &&
         !keys_in_one_slot(connection->worker->groups.now, execution->command, execution->argv,
                           execution->argc, execution->slot)) {
-        if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
+        if (route == ROUTE_SPLIT && connection->session.access == ACCESS_ANY &&
             execution->write_name == NULL) {
             carry_out_by_slot(connection, execution);
         } else {

@@ -134,7 +134,6 @@ static void all_replied(void *owner)
 {
     struct gather *gather = owner;
     struct worker *worker = gather->join.worker;
-    const enum command_route route = gather->parts.route;
     /* A slot gets another primary only when this node has the view that says so. A view that
      * deposes this node changes its term first. */
     if (gather->command != NULL && !gather->failed &&
@@ -147,8 +146,7 @@ static void all_replied(void *owner)
         gather->work.task = (struct task){.done = take_turn};
         atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
                                              : helpers_yield(worker, &gather->work.task);
-    } else if (gather->reply_bytes >= LARGE_COPY_SIZE_MIN &&
-               (route == ROUTE_SPLIT_ARRAY || route == ROUTE_ALL_CONCAT) &&
+    } else if (gather->reply_bytes >= LARGE_COPY_SIZE_MIN && gather->parts.merge->may_take_long &&
                helpers_are_free(worker->node->helpers)) {
         gather->work =
             (struct offload){.request = gather->request, .run = merge_on_helper, .done = finish};
@@ -186,15 +184,18 @@ static void take_reply(void *owner, struct request *child)
 /* ---- parts ---- */
 
 /* NULL without memory. */
-static struct gather *gather_create(struct worker *worker, enum command_route route,
+static struct gather *gather_create(struct worker *worker, const struct command *command,
                                     size_t part_count)
 {
     struct gather *gather = calloc(1, sizeof(*gather) + part_count * sizeof(*gather->items));
     if (gather != NULL) {
         gather->join = (struct join){
             .worker = worker, .owner = gather, .take_reply = take_reply, .done = all_replied};
-        gather->parts = (struct part_replies){
-            .route = route, .items = gather->items, .count = part_count, .prng = &worker->prng};
+        gather->parts = (struct part_replies){.route = command->route,
+                                              .merge = command->merge,
+                                              .items = gather->items,
+                                              .count = part_count,
+                                              .prng = &worker->prng};
     }
     return gather;
 }
@@ -250,7 +251,7 @@ static struct gather *create_by_slot(struct worker *worker, const struct key_gro
 {
     struct split split;
     struct gather *gather = split_init(&split, groups, command, argv, argc)
-                                ? gather_create(worker, command->route, split.part_count)
+                                ? gather_create(worker, command, split.part_count)
                                 : NULL;
     if (gather == NULL) {
         split_deinit(&split);
@@ -469,8 +470,7 @@ void gather_in_turns(struct gather *gather)
 /* NULL without memory. */
 static struct gather *create_by_node(struct request *request, const struct view *view)
 {
-    struct gather *gather =
-        gather_create(request->worker, request->command->route, view->node_count);
+    struct gather *gather = gather_create(request->worker, request->command, view->node_count);
     if (gather != NULL) {
         gather->request = request;
     }
@@ -519,7 +519,7 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
         }
         return;
     }
-    if (parts->route == ROUTE_ALL_PICK) {
+    if (parts->merge->needs_weights) {
         parts->weights = calloc(view->node_count, sizeof(*parts->weights));
     }
     struct recipients all = {.node = node, .view = view, .scope = TO_ALL_UP};
@@ -570,7 +570,6 @@ static void begin_next_round(struct gather *last)
     const struct view *view = view_retain(worker_view(worker));
     struct gather *gather = create_by_node(request, view);
     if (gather != NULL) {
-        gather->parts.route = last->parts.route;
         gather->command = last->command;
         gather->text = last->text;
         buf_init(&last->text);
@@ -609,7 +608,7 @@ void gather_nodes(struct request *request, const struct execution *execution,
     struct scan_request scan;
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
     /* Nodes are asked with torc.scan, whose reply says how far they got. */
-    if (execution->command->route == ROUTE_ALL_SCAN &&
+    if (execution->command->merge == &merge_scan &&
         !scan_request_build(&scan, worker->node->commands, request->groups, execution, &part,
                             &writer)) {
         request_finish(request);
@@ -622,7 +621,7 @@ void gather_nodes(struct request *request, const struct execution *execution,
     struct gather *gather =
         wrapper != NULL && wrapped == NULL ? NULL : create_by_node(request, view);
     if (gather != NULL && wrapper != NULL) {
-        gather->parts.route = wrapper->route;
+        gather->parts.merge = wrapper->merge;
     }
     if (gather != NULL && wrapper != NULL && wrapper->only_here) {
         gather->parts.count = 1;

@@ -20,7 +20,7 @@ struct gather;
 struct request;
 struct worker;
 
-/* Splits a client's command by the slots of its keys (ROUTE_SPLIT_...), and executes in one pass
+/* Splits a client's command by the slots of its keys (ROUTE_SPLIT), and executes in one pass
  * all parts that need not wait. NULL: there is no memory, and nothing was executed. Give the result
  * to one of the next three functions at once: it borrows the arguments. */
 struct gather *gather_execute(struct connection *connection,
@@ -35,11 +35,11 @@ void gather_destroy(struct gather *gather); /* NULL is allowed */
 struct gather_wrapper {
     const struct command *command;
     struct bytes argument;
-    enum command_route route; /* by which the replies are merged */
-    bool only_here;           /* no other node gets a part */
+    const struct reply_merge *merge; /* in place of that of the wrapped command */
+    bool only_here;                  /* no other node gets a part */
 };
-/* The same for a command that goes to every node that is up (ROUTE_ALL_...). `wrapper` may be NULL.
- * With one, the request needs no client. */
+/* Sends a command to every node that is up (ROUTE_ALL_...), and later finishes `request`. `wrapper`
+ * may be NULL. With a wrapper, the request needs no client. */
 void gather_nodes(struct request *request, const struct execution *execution,
                   const struct gather_wrapper *wrapper);
 

@@ -92,7 +92,7 @@ static const char *route(struct large_route *self, struct worker *helper)
     if (!headroom_await(helper, arguments_size(argv, argc), 0)) {
         return HEADROOM_ERROR;
     }
-    if (crosses && route_is_split(command->route)) {
+    if (crosses && command->route == ROUTE_SPLIT) {
         self->gather = gather_split(request, argv, argc);
         return self->gather != NULL ? NULL : NO_MEMORY;
     }

@@ -4,7 +4,6 @@
 #include "node/requests/fanout/scan_merge.h"
 #include "node/resp/element.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,7 +35,18 @@ static int64_t take_sum(const struct part_replies *parts)
     return sum;
 }
 
-static void merge_arrays(const struct part_replies *parts, struct reply_writer *writer)
+static void write_ok(const struct part_replies *parts, struct reply_writer *writer)
+{
+    (void)parts;
+    reply_ok(writer);
+}
+
+static void write_sum(const struct part_replies *parts, struct reply_writer *writer)
+{
+    reply_integer(writer, take_sum(parts));
+}
+
+static void write_arrays(const struct part_replies *parts, struct reply_writer *writer)
 {
     reply_array(writer, (size_t)take_sum(parts));
     for (size_t i = 0; i < parts->count; i++) {
@@ -45,7 +55,7 @@ static void merge_arrays(const struct part_replies *parts, struct reply_writer *
 }
 
 /* Each part has the strings of its keys, in their order. */
-static void merge_by_key(const struct part_replies *parts, struct reply_writer *writer)
+static void write_by_key(const struct part_replies *parts, struct reply_writer *writer)
 {
     const size_t one = strlen("*1\r\n");
     reply_array(writer, parts->key_count);
@@ -66,8 +76,7 @@ static void merge_by_key(const struct part_replies *parts, struct reply_writer *
     }
 }
 
-/* Bulk or verbatim strings. */
-static void merge_texts(const struct part_replies *parts, struct reply_writer *writer)
+static void write_texts(const struct part_replies *parts, struct reply_writer *writer)
 {
     struct buf text = {0};
     for (size_t i = 0; i < parts->count; i++) {
@@ -86,7 +95,7 @@ static void merge_texts(const struct part_replies *parts, struct reply_writer *w
     buf_deinit(&text);
 }
 
-static void merge_any(const struct part_replies *parts, struct reply_writer *writer)
+static void write_ok_or_sum(const struct part_replies *parts, struct reply_writer *writer)
 {
     for (size_t i = 0; i < parts->count; i++) {
         if (begins_with(&parts->items[i], "+")) {
@@ -107,8 +116,7 @@ static int64_t take_largest(const struct part_replies *parts)
     return largest;
 }
 
-/* Arrays of integers: the largest at each place. */
-static void merge_largest(const struct part_replies *parts, struct reply_writer *writer)
+static void write_largest(const struct part_replies *parts, struct reply_writer *writer)
 {
     const size_t count = (size_t)take_largest(parts);
     reply_array(writer, count);
@@ -131,8 +139,7 @@ static int compare(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* Arrays of strings: each string once, in order. */
-static void merge_union(const struct part_replies *parts, struct reply_writer *writer)
+static void write_union(const struct part_replies *parts, struct reply_writer *writer)
 {
     const int64_t sum = take_sum(parts);
     const size_t announced = sum > 0 ? (size_t)sum : 0;
@@ -161,8 +168,8 @@ static void merge_union(const struct part_replies *parts, struct reply_writer *w
     free(names);
 }
 
-/* Arrays of the same names, each with an integer behind it: adds up the integers. */
-static void merge_counts(const struct part_replies *parts, struct reply_writer *writer)
+/* Each part has the same names in the same order, each followed by an integer. */
+static void write_counts(const struct part_replies *parts, struct reply_writer *writer)
 {
     const size_t count = (size_t)take_largest(parts) / 2;
     reply_array(writer, 2 * count);
@@ -176,9 +183,9 @@ static void merge_counts(const struct part_replies *parts, struct reply_writer *
     }
 }
 
-/* One of the replies that are strings: the first, or one at random. Nodes with more keys are picked
- * more often. */
-static void pick_string(const struct part_replies *parts, struct reply_writer *writer)
+/* Picks one of the replies that are strings. `prng` NULL: the first. */
+static void pick_string(const struct part_replies *parts, struct prng *prng,
+                        struct reply_writer *writer)
 {
     const struct buf *picked = NULL;
     uint64_t sum = 0;
@@ -187,8 +194,7 @@ static void pick_string(const struct part_replies *parts, struct reply_writer *w
         if (begins_with(part, "$") && !begins_with(part, "$-")) {
             const uint64_t weight = parts->weights == NULL ? 1 : parts->weights[i] + 1;
             sum += weight;
-            if (picked == NULL ||
-                (parts->route == ROUTE_ALL_PICK && prng_below(parts->prng, sum) < weight)) {
+            if (picked == NULL || (prng != NULL && prng_below(prng, sum) < weight)) {
                 picked = part;
             }
         }
@@ -196,22 +202,46 @@ static void pick_string(const struct part_replies *parts, struct reply_writer *w
     picked == NULL ? reply_null(writer) : append(writer, picked);
 }
 
+static void write_first(const struct part_replies *parts, struct reply_writer *writer)
+{
+    pick_string(parts, NULL, writer);
+}
+
+static void write_random(const struct part_replies *parts, struct reply_writer *writer)
+{
+    pick_string(parts, parts->prng, writer);
+}
+
+static void write_scan(const struct part_replies *parts, struct reply_writer *writer)
+{
+    scan_merge(parts->groups, parts->items, parts->count, writer);
+}
+
+const struct reply_merge merge_ok = {.write = write_ok};
+const struct reply_merge merge_sum = {.write = write_sum};
+const struct reply_merge merge_ok_or_sum = {.write = write_ok_or_sum};
+const struct reply_merge merge_by_key = {.write = write_by_key, .may_take_long = true};
+const struct reply_merge merge_arrays = {.write = write_arrays, .may_take_long = true};
+const struct reply_merge merge_union = {.write = write_union};
+const struct reply_merge merge_largest = {.write = write_largest};
+const struct reply_merge merge_counts = {.write = write_counts};
+const struct reply_merge merge_texts = {.write = write_texts};
+const struct reply_merge merge_first = {.write = write_first};
+const struct reply_merge merge_random = {.write = write_random, .needs_weights = true};
+const struct reply_merge merge_scan = {.write = write_scan};
+
 /* The error that is the reply to the whole command; NULL: there is none. */
 static const struct buf *find_error(const struct part_replies *parts)
 {
-    const enum command_route route = parts->route;
-    const bool one_is_enough = route == ROUTE_ALL_TEXT || route == ROUTE_ALL_ANY ||
-                               route == ROUTE_ALL_MAX || route == ROUTE_ALL_FIRST ||
-                               route == ROUTE_ALL_UNION || route == ROUTE_ALL_COUNTS;
     const struct buf *error = NULL;
     for (size_t i = 0; i < parts->count; i++) {
         const struct buf *part = &parts->items[(parts->own + i) % parts->count];
         if (!part_is_error(part)) {
-            if (one_is_enough) {
+            if (parts->route == ROUTE_ALL_NODES) {
                 return NULL;
             }
-        } else if (error == NULL || (route == ROUTE_ALL_ANY && begins_with(error, "-NOTBUSY"))) {
-            error = part; /* any other error says more than that no script runs at a node */
+        } else if (error == NULL || begins_with(error, "-NOTBUSY")) {
+            error = part; /* for SCRIPT KILL, any other error says more than -NOTBUSY */
         }
     }
     return error;
@@ -224,22 +254,5 @@ void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
         buf_size(error) == 0 ? reply_error(writer, "ERR out of memory") : append(writer, error);
         return;
     }
-    switch (parts->route) {
-    case ROUTE_SPLIT_SUM:
-    case ROUTE_ALL_SUM: reply_integer(writer, take_sum(parts)); break;
-    case ROUTE_SPLIT_OK:
-    case ROUTE_ALL_OK: reply_ok(writer); break;
-    case ROUTE_SPLIT_ARRAY: merge_by_key(parts, writer); break;
-    case ROUTE_ALL_CONCAT: merge_arrays(parts, writer); break;
-    case ROUTE_ALL_PICK:
-    case ROUTE_ALL_FIRST: pick_string(parts, writer); break;
-    case ROUTE_ALL_TEXT: merge_texts(parts, writer); break;
-    case ROUTE_ALL_ANY: merge_any(parts, writer); break;
-    case ROUTE_ALL_MAX: merge_largest(parts, writer); break;
-    case ROUTE_ALL_UNION: merge_union(parts, writer); break;
-    case ROUTE_ALL_COUNTS: merge_counts(parts, writer); break;
-    case ROUTE_ALL_SCAN: scan_merge(parts->groups, parts->items, parts->count, writer); break;
-    case ROUTE_LOCAL:
-    case ROUTE_SLOT: assert(false); /* such a command has no parts */
-    }
+    parts->merge->write(parts, writer);
 }

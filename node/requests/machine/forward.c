@@ -35,7 +35,7 @@ static uint64_t make_origin(const struct request *request)
 static bool needs_name(const struct request *request)
 {
     return request->write_name.id == 0 && !asker_is_peer(request->asker) &&
-           (request->slot != FRAME_NO_SLOT || route_is_split(request->command->route)) &&
+           (request->slot != FRAME_NO_SLOT || request->command->route == ROUTE_SPLIT) &&
            (request->command->flags & COMMAND_WRITE) != 0;
 }
 

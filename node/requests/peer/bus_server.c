@@ -581,7 +581,7 @@ static bool serve_bundle(struct bus_connection *bus, struct frame frame)
         request_head_take(&frame, &fields) && bundle_table_decode(&frame.payload, &table) == TORC_OK
             ? parse_command(bus, &frame, &words, &argv, &argc)
             : NULL;
-    bool lawful = command != NULL && route_is_split(command->route) && frame.whole == NULL &&
+    bool lawful = command != NULL && command->route == ROUTE_SPLIT && frame.whole == NULL &&
                   !request_is_large(frame.payload.size) &&
                   bus_prefetch_bundle(bus->worker->node, &table, command, &words);
     struct bytes *next = words.items;

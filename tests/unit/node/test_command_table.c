@@ -33,8 +33,9 @@ static void check_command(const struct command *command)
         return; /* they have keys, for clients that route by them, and use them by another command
                  */
     }
-    bool keyed = command->route == ROUTE_SLOT || command->route == ROUTE_SPLIT_ARRAY ||
-                 command->route == ROUTE_SPLIT_SUM || command->route == ROUTE_SPLIT_OK;
+    bool keyed = command->route == ROUTE_SLOT || command->route == ROUTE_SPLIT;
+    const bool has_parts = command->route != ROUTE_LOCAL && command->route != ROUTE_SLOT;
+    ck_assert_msg(has_parts == (command->merge != NULL), "%s", command->name);
     ck_assert_msg(keyed == (command->first_key > 0), "%s", command->name);
     ck_assert_msg(keyed == (command->key_step > 0), "%s", command->name);
     ck_assert_msg(!keyed || ((command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0),

@@ -10,39 +10,51 @@
 
 struct example {
     enum command_route route;
+    const struct reply_merge *merge;
     const char *replies[PARTS];
     const char *merged;
 };
 
 static const struct example examples[] = {
-    {ROUTE_SPLIT_SUM, {":1\r\n", ":0\r\n", ":20\r\n"}, ":21\r\n"},
-    {ROUTE_SPLIT_OK, {"+OK\r\n", "+OK\r\n", "+OK\r\n"}, "+OK\r\n"},
-    {ROUTE_SPLIT_ARRAY,
+    {ROUTE_SPLIT, &merge_sum, {":1\r\n", ":0\r\n", ":20\r\n"}, ":21\r\n"},
+    {ROUTE_SPLIT, &merge_ok, {"+OK\r\n", "+OK\r\n", "+OK\r\n"}, "+OK\r\n"},
+    {ROUTE_SPLIT,
+     &merge_by_key,
      {"*2\r\n$2\r\n\r\n\r\n$-1\r\n", "*1\r\n_\r\n", "*1\r\n$0\r\n\r\n"},
      "*4\r\n$0\r\n\r\n$2\r\n\r\n\r\n_\r\n$-1\r\n"},
-    {ROUTE_ALL_CONCAT,
+    {ROUTE_ALL_SLOTS,
+     &merge_arrays,
      {"*1\r\n$1\r\na\r\n", "*0\r\n", "*1\r\n$1\r\nb\r\n"},
      "*2\r\n$1\r\na\r\n$1\r\nb\r\n"},
     /* These need every part, so the first error is the reply. */
-    {ROUTE_ALL_SUM, {":1\r\n", "-ERR one\r\n", "-ERR two\r\n"}, "-ERR one\r\n"},
-    {ROUTE_SPLIT_OK, {"+OK\r\n", "", "+OK\r\n"}, "-ERR out of memory\r\n"},
-    {ROUTE_ALL_PICK, {"$1\r\na\r\n", "-ERR no\r\n", "$-1\r\n"}, "-ERR no\r\n"},
+    {ROUTE_ALL_SLOTS, &merge_sum, {":1\r\n", "-ERR one\r\n", "-ERR two\r\n"}, "-ERR one\r\n"},
+    {ROUTE_SPLIT, &merge_ok, {"+OK\r\n", "", "+OK\r\n"}, "-ERR out of memory\r\n"},
+    {ROUTE_ALL_SLOTS, &merge_random, {"$1\r\na\r\n", "-ERR no\r\n", "$-1\r\n"}, "-ERR no\r\n"},
     /* For these one part is enough. */
-    {ROUTE_ALL_TEXT, {"$2\r\na\n\r\n", "-ERR no\r\n", "=6\r\ntxt:b\n\r\n"}, "$4\r\na\nb\n\r\n"},
-    {ROUTE_ALL_TEXT, {"-ERR one\r\n", "-ERR two\r\n", ""}, "-ERR one\r\n"},
-    {ROUTE_ALL_ANY, {":2\r\n", "-1 error\r\n", ":3\r\n"}, ":5\r\n"},
-    {ROUTE_ALL_ANY, {"-NOTBUSY\r\n", "+OK\r\n", "-NOTBUSY\r\n"}, "+OK\r\n"},
-    {ROUTE_ALL_ANY, {"-NOTBUSY\r\n", "-UNKILLABLE\r\n", "-NOTBUSY\r\n"}, "-UNKILLABLE\r\n"},
-    {ROUTE_ALL_MAX,
+    {ROUTE_ALL_NODES,
+     &merge_texts,
+     {"$2\r\na\n\r\n", "-ERR no\r\n", "=6\r\ntxt:b\n\r\n"},
+     "$4\r\na\nb\n\r\n"},
+    {ROUTE_ALL_NODES, &merge_texts, {"-ERR one\r\n", "-ERR two\r\n", ""}, "-ERR one\r\n"},
+    {ROUTE_ALL_NODES, &merge_ok_or_sum, {":2\r\n", "-1 error\r\n", ":3\r\n"}, ":5\r\n"},
+    {ROUTE_ALL_NODES, &merge_ok_or_sum, {"-NOTBUSY\r\n", "+OK\r\n", "-NOTBUSY\r\n"}, "+OK\r\n"},
+    {ROUTE_ALL_NODES,
+     &merge_ok_or_sum,
+     {"-NOTBUSY\r\n", "-UNKILLABLE\r\n", "-NOTBUSY\r\n"},
+     "-UNKILLABLE\r\n"},
+    {ROUTE_ALL_NODES,
+     &merge_largest,
      {"*2\r\n:0\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n", "-ERR no\r\n"},
      "*2\r\n:1\r\n:1\r\n"},
-    {ROUTE_ALL_FIRST, {"$-1\r\n", "$1\r\na\r\n", "$1\r\nb\r\n"}, "$1\r\na\r\n"},
-    {ROUTE_ALL_FIRST, {"$-1\r\n", "-ERR no\r\n", "_\r\n"}, "$-1\r\n"},
-    {ROUTE_ALL_UNION,
+    {ROUTE_ALL_NODES, &merge_first, {"$-1\r\n", "$1\r\na\r\n", "$1\r\nb\r\n"}, "$1\r\na\r\n"},
+    {ROUTE_ALL_NODES, &merge_first, {"$-1\r\n", "-ERR no\r\n", "_\r\n"}, "$-1\r\n"},
+    {ROUTE_ALL_NODES,
+     &merge_union,
      {"*2\r\n$1\r\nb\r\n$0\r\n\r\n", "-ERR no\r\n", "*2\r\n$2\r\nab\r\n$1\r\nb\r\n"},
      "*3\r\n$0\r\n\r\n$2\r\nab\r\n$1\r\nb\r\n"},
-    {ROUTE_ALL_UNION, {"*0\r\n", "*0\r\n", ""}, "*0\r\n"},
-    {ROUTE_ALL_COUNTS,
+    {ROUTE_ALL_NODES, &merge_union, {"*0\r\n", "*0\r\n", ""}, "*0\r\n"},
+    {ROUTE_ALL_NODES,
+     &merge_counts,
      {"*4\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n:0\r\n", "-ERR no\r\n",
       "*4\r\n$1\r\na\r\n:20\r\n$1\r\nb\r\n:5\r\n"},
      "*4\r\n$1\r\na\r\n:21\r\n$1\r\nb\r\n:5\r\n"},
@@ -56,6 +68,7 @@ static char *merge(const struct example *example, uint64_t *weights, struct prng
     struct reply_writer writer = {.out = &out, .protocol = 2};
     uint32_t part_of[] = {2, 0, 1, 0};
     struct part_replies parts = {.route = example->route,
+                                 .merge = example->merge,
                                  .items = items,
                                  .count = PARTS,
                                  .part_of = part_of,
@@ -73,7 +86,7 @@ static char *merge(const struct example *example, uint64_t *weights, struct prng
     return out.data;
 }
 
-START_TEST(each_route_has_its_rule)
+START_TEST(each_merge_has_its_rule)
 {
     char *merged = merge(&examples[_i], NULL, NULL);
     ck_assert_str_eq(merged, examples[_i].merged);
@@ -86,7 +99,8 @@ START_TEST(what_is_whole_counts_however_a_reply_is_cut)
     char text[] = "*2\r\n$3\r\nabc\r\n$1\r\nd\r\n";
     for (size_t size = sizeof(text) - 2; size > 0; size--) {
         text[size] = '\0';
-        const struct example cut = {ROUTE_ALL_UNION, {text, "*0\r\n", "*0\r\n"}, NULL};
+        const struct example cut = {
+            ROUTE_ALL_NODES, &merge_union, {text, "*0\r\n", "*0\r\n"}, NULL};
         char *merged = merge(&cut, NULL, NULL);
         ck_assert_str_eq(merged,
                          strstr(text, "abc\r\n") != NULL ? "*1\r\n$3\r\nabc\r\n" : "*0\r\n");
@@ -97,7 +111,8 @@ END_TEST
 
 START_TEST(a_random_key_comes_more_often_from_a_fuller_node)
 {
-    const struct example keys = {ROUTE_ALL_PICK, {"$1\r\na\r\n", "$-1\r\n", "$1\r\nb\r\n"}, NULL};
+    const struct example keys = {
+        ROUTE_ALL_SLOTS, &merge_random, {"$1\r\na\r\n", "$-1\r\n", "$1\r\nb\r\n"}, NULL};
     uint64_t weights[PARTS] = {99, 1000, 899};
     struct prng prng;
     unsigned from_first = 0;
@@ -117,7 +132,7 @@ int main(void)
 {
     Suite *suite = suite_create("requests/reply_merge");
     TCase *cases = tcase_create("all");
-    tcase_add_loop_test(cases, each_route_has_its_rule, 0, sizeof(examples) / sizeof(examples[0]));
+    tcase_add_loop_test(cases, each_merge_has_its_rule, 0, sizeof(examples) / sizeof(examples[0]));
     tcase_add_test(cases, what_is_whole_counts_however_a_reply_is_cut);
     tcase_add_test(cases, a_random_key_comes_more_often_from_a_fuller_node);
     suite_add_tcase(suite, cases);
