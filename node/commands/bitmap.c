@@ -9,9 +9,8 @@
 
 #include <stdlib.h>
 
-#define SCAN_SPEEDUP                                                                               \
-    8 /* scanning bytes is about this much faster than copying them to a client                    \
-       */
+/* Scanning bytes is about this much faster than copying them to a client. */
+#define SCAN_SPEEDUP 8
 
 bool bitmap_extend(struct call *call, uint64_t bits, struct bytes *map, bool *grown)
 {
@@ -236,7 +235,7 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
     const struct bytes key = call->argv[2];
     const size_t count = call->argc - FIRST_SOURCE;
     size_t size = 0;
-    size_t reused = 0;                      /* of a destination that is a source too */
+    size_t reused = 0;                      /* size of the destination, if it is also a source */
     (void)call_find(call, key, call->hash); /* deletes it if it has expired */
     for (size_t i = 0; i < count; i++) {
         if (!read_string(call, FIRST_SOURCE + i, scratch + i * OBJECT_SCRATCH_SIZE, &sources[i])) {

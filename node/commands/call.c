@@ -21,8 +21,9 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
                                                        struct bytes key, uint64_t hash)
 {
     const bool expired = object_expired_at(keyspace_expire_at_ms(call->keys, object), call->now_ms);
-    /* A transaction that has seen it alive must have reached the replicas first. And handlers rely
-     * on it that expired fields are removed. */
+    /* A read of a slot that a transaction has locked must wait here. The transaction may have seen
+     * the key alive, and must reach the replicas before anybody sees the key expired. Handlers also
+     * rely on expired fields having been removed, and such a read cannot remove them. */
     if (call->must_wait != NULL) {
         *call->must_wait = true;
     }
@@ -30,7 +31,8 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
     }
     if (!expired) {
-        call_depends_on_time(call, (call->now_ms + 1) * 1000); /* more fields may follow at once */
+        /* More fields may expire at any moment. */
+        call_depends_on_time(call, (call->now_ms + 1) * 1000);
         return expired_fields_remove(call, key, hash);
     }
     bool deleted = keyspace_delete(call->keys, key, hash);
@@ -190,7 +192,7 @@ void call_effect_delete(struct call *call, struct bytes key)
 void call_wait(struct call *call, size_t first, size_t count, enum object_type type)
 {
     assert(count > 0);
-    if (call->wait == NULL) { /* on a helper, and the value is gone: see request_returned */
+    if (call->wait == NULL) { /* a helper found the value gone: see request_returned */
         reply_null_array(call->reply);
         return;
     }

@@ -32,21 +32,22 @@ struct session;
 struct transaction_name;
 struct worker;
 
-/* How a handler has ended. With any but the first it has written no reply that counts. */
-/* Which call of a request without keys this is. Each but the last may end with CALL_WAITS. */
+/* How often the handler of a command without keys has been called for this request. Every attempt
+ * but the last may end with CALL_WAITS. */
 enum call_attempt { ATTEMPT_FIRST, ATTEMPT_AGAIN, ATTEMPT_LAST };
 
+/* How a handler has ended. With any outcome but CALL_REPLIED, what it has replied is dropped. */
 enum call_outcome {
     CALL_REPLIED,
-    CALL_BLOCKS,      /* it waits for a value: see call_wait */
-    CALL_TAKES_LONG,  /* a helper is to call it again: see call_defer */
+    CALL_BLOCKS,      /* the command waits for a value: see call_wait */
+    CALL_TAKES_LONG,  /* a helper thread must run the command: see call_defer */
     CALL_NEEDS_SLOTS, /* a script wants a key of another slot, and was undone */
-    CALL_WAITS,       /* for a slot that a transaction has locked: it is called again */
+    CALL_WAITS,       /* a transaction has locked a slot: the handler is called again */
     CALL_REWRITTEN,   /* another command is executed in its place: see requests/execute/rewrite.h */
     CALL_REPLIES_LATER, /* see requests/replies/async_reply.h */
 };
 
-/* What a client's command without keys goes on as, by its outcome. */
+/* How a client's command without keys continues. The outcome says which field is set. */
 union call_sequel {
     struct rewrite *rewrite; /* CALL_REWRITTEN */
     struct request *request; /* CALL_REPLIES_LATER */
@@ -58,8 +59,9 @@ struct call_wait {
     size_t first; /* index of the first key's argument */
     enum object_type type;
     bool if_gone; /* execute it also when a key holds another type, or nothing */
-    uint16_t
-        ticket; /* under which values are kept for it; 0 = none: see requests/machine/blocking.h */
+    /* Identifies the values that are reserved for this client; 0 = none. See
+     * requests/machine/blocking.h. */
+    uint16_t ticket;
 };
 
 /* What a call on a helper thread knows about large values. The replicas are sent one of them from
@@ -74,9 +76,9 @@ struct large_value {
 };
 
 /*
- * The clock of a transaction over several slots, in microseconds of wall time. Its commands run at
- * `now_us`, wherever and whenever they are executed. They would have done the same at any time
- * before `same_until_us`: see transactions/coordinator.h for who asks.
+ * The clock of a transaction over several slots, in microseconds of wall time. Its commands all see
+ * the time `now_us`, wherever and whenever they are executed. Their results would have been the
+ * same at any time before `same_until_us`; transactions/coordinator.h says what that is used for.
  */
 struct transaction_clock {
     uint64_t now_us;
@@ -89,7 +91,7 @@ struct call {
     const struct bytes *argv;      /* borrowed: copy what must last; argv[0] is the name as sent */
     size_t argc;
     uint64_t now_ms;            /* wall clock; replies and effects get it from call_time_ms */
-    uint64_t now_us;            /* the same, for call_time_us */
+    uint64_t now_us;            /* wall clock, for call_time_us */
     struct keyspace *keys;      /* of the slot in its database, locked; NULL if there is no slot */
     uint64_t hash;              /* key_hash of the first key */
     struct reply_writer *reply; /* takes exactly one reply */
@@ -99,71 +101,75 @@ struct call {
     struct buf *effects;        /* RESP commands for the replicas; NULL if there are no replicas */
     const struct key_events *events; /* NULL: nobody wants any */
     const struct copy *copy;         /* of the command's slot, locked; NULL if `keys` is */
-    struct key_log log;              /* without a buffer if nobody asks */
+    struct key_log log;              /* has no buffer if no listener needs the keys */
     uint64_t changes;                /* number of effects; if > 0, the slot's sequence grows */
     uint64_t hits, misses;           /* of keys that were looked up to be read */
     uint32_t expired;                /* keys that had expired and were deleted by this call */
     uint32_t expired_fields;         /* the same for fields of hashes */
     enum call_outcome outcome;
-    uint16_t database;   /* that the client has selected; only where `keys` is NULL */
-    bool applying;       /* a replica applies an effect: only the primary expires keys */
-    bool from_replica;   /* a replica is read: change nothing, not even expired keys */
-    bool for_primary;    /* a replica answers in its place: see requests/execute/replica_read.h */
-    bool paused;         /* CLIENT PAUSE: a read changes nothing, as at a replica */
-    bool no_touch;       /* CLIENT NO-TOUCH: reads do not count for eviction */
-    bool may_defer;      /* see call_defer */
-    bool under_pressure; /* the node is short of memory: see call_defer_copy */
-    bool inner;          /* part of another command: see requests/execute/inner_command.h */
-    bool may_cross;      /* that command is undone after CALL_NEEDS_SLOTS */
+    uint16_t database;      /* the client's selected database; set only if `keys` is NULL */
+    bool applying;          /* a replica applies an effect: only the primary expires keys */
+    bool from_replica;      /* a replica is read: change nothing, not even expired keys */
+    bool for_primary;       /* a replica answers for the primary: see replica_read.h */
+    bool paused;            /* CLIENT PAUSE: a read changes nothing, as at a replica */
+    bool no_touch;          /* CLIENT NO-TOUCH: reads do not count for eviction */
+    bool may_defer;         /* see call_defer */
+    bool under_pressure;    /* the node is short of memory: see call_defer_copy */
+    bool inner;             /* part of another command: see requests/execute/inner_command.h */
+    bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
     bool no_memory;         /* for COMMAND_SCRIPT: the node is over --memory */
-    bool lacks_replicas;    /* likewise: the slot has fewer than --min-replicas-to-write */
-    bool may_consume;       /* nobody needs its arguments again: see base/consume.h */
+    bool lacks_replicas;    /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
+    bool may_consume;       /* the arguments are not needed again: see base/consume.h */
     uint8_t attempt;        /* enum call_attempt */
-    bool *must_wait; /* NULL unless it reads a locked slot: see requests/execute/locked_read.h */
-    struct buf *used_keys;     /* `for_primary`: gets what it touches, for eviction; else NULL */
+    /* Set *must_wait if the read cannot be answered here and now. NULL except in the reads of
+     * locked_read.h and replica_read.h. */
+    bool *must_wait;
+    /* With `for_primary`: collects the keys that were read, for eviction; else NULL. */
+    struct buf *used_keys;
     struct call_wait *wait;    /* for blocking commands; otherwise NULL */
-    struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */
-    union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */
+    struct answer *answer;     /* if `keys` is NULL: what the reply has to wait for */
+    union call_sequel *sequel; /* if `keys` is NULL and the client is this node's; else NULL */
     struct large_value *large; /* NULL on a worker */
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
-    const struct transaction_name *transaction; /* that asks about all keys: see slot_visit.h */
+    /* The transaction that runs this command on all keys: see slot_visit.h. */
+    const struct transaction_name *transaction;
 };
 
-/* True if the handler has changed nothing, and is to be called again elsewhere. */
+/* True if the handler has changed nothing, and must be called again later or on another thread. */
 static inline bool call_is_deferred(const struct call *call)
 {
     return call->outcome == CALL_TAKES_LONG || call->outcome == CALL_NEEDS_SLOTS ||
            call->outcome == CALL_WAITS;
 }
 
-/* True if a read must leave the slot as it is: it deletes nothing that has expired, and caches
- * nothing. */
+/* True if this read must not change the slot, not even to delete an expired key or to cache a
+ * result. */
 bool call_may_not_tidy(const struct call *call);
 
-/* Makes the call a part of that transaction. */
+/* Makes the call use the clock of a transaction. */
 static inline void call_set_clock(struct call *call, struct transaction_clock *clock)
 {
     call->clock = clock;
     call->now_us = clock->now_us;
     call->now_ms = clock->now_us / 1000;
 }
-/* The result of the call may be another from that time on. */
+/* Records that the call's result might differ if it ran at `changes_at_us` or later. */
 static inline void call_depends_on_time(const struct call *call, uint64_t changes_at_us)
 {
     if (TORC_UNLIKELY(call->clock != NULL) && changes_at_us < call->clock->same_until_us) {
         call->clock->same_until_us = changes_at_us;
     }
 }
-/* Only the primary's clock counts. */
+/* Only the primary's clock counts, so a replica must not answer a read that needs the time. */
 static inline void call_needs_clock(const struct call *call)
 {
     if (TORC_UNLIKELY(call->for_primary)) {
         *call->must_wait = true;
     }
 }
-/* The time, for a handler whose reply or effect depends on it. It stands still during a script or a
- * transaction. */
+/* The time, for a handler whose reply or effect depends on it. The time stands still during a
+ * script or a transaction. */
 static inline uint64_t call_time_ms(const struct call *call)
 {
     call_needs_clock(call);
@@ -186,7 +192,7 @@ static inline bool call_has_expired(const struct call *call, uint64_t expire_at_
     return object_expired_at(expire_at_ms, call->now_ms);
 }
 
-/* The handler wanted to read that key, which is not there. */
+/* Counts a read of a key that does not exist. */
 static inline void call_miss(struct call *call, struct bytes key)
 {
     call->misses++;
@@ -232,9 +238,9 @@ static inline struct object *call_find_string(struct call *call, struct bytes ke
 
 /* Records the command as it was sent as the effect. */
 void call_effect_verbatim(struct call *call);
-/* Appends it to call->effects. Call call_effect. */
+/* Appends an effect to call->effects. Most handlers use call_effect instead. */
 void call_write_effect(struct call *call, size_t argc, const struct bytes *argv);
-/* Notes in call->log what it changes. Call call_effect. */
+/* Notes in call->log which keys an effect changes. Most handlers use call_effect instead. */
 void call_log_effect(struct call *call, size_t argc, const struct bytes *argv);
 /* Records this command as the effect. */
 static inline void call_effect(struct call *call, size_t argc, const struct bytes *argv)
@@ -262,7 +268,7 @@ static inline void call_event(const struct call *call, enum event_class class, c
 void call_effect_without_event(struct call *call, size_t argc, const struct bytes *argv);
 /* Counts a change of one key, for a handler that calls call_write_effect and call_event itself. */
 void call_change(struct call *call, enum key_use use, struct bytes key);
-/* Records an effect that removes what has expired of the key argv[1]. It has no event. */
+/* Records an effect that deletes the expired key argv[1], or its expired fields. Sends no event. */
 void call_effect_expiry(struct call *call, size_t argc, const struct bytes *argv);
 /* Records DEL key as the effect. */
 void call_effect_delete(struct call *call, struct bytes key);
@@ -277,7 +283,7 @@ void call_wait(struct call *call, size_t first, size_t count, enum object_type t
  * handler returns at once, without a change, and is called again on another thread. What it has
  * replied so far is dropped.
  */
-#ifndef CALL_STEPS_MAX      /* the simulator gives helpers more to do */
+#ifndef CALL_STEPS_MAX      /* the simulator lowers the limit, so that helpers run more commands */
 #define CALL_STEPS_MAX 8192 /* about a millisecond */
 #endif
 #define CALL_STEP_BYTES 128
@@ -293,9 +299,9 @@ static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 {
     return call_defer(call, bytes / CALL_STEP_BYTES);
 }
-/* The same for bytes that it is about to copy, into the reply or another key. Only a helper can
- * wait for memory, so under pressure it gets shorter replies too. There, true means that --memory
- * has no room for them. */
+/* As call_defer, for bytes that the handler is about to copy into the reply or into another key.
+ * Only a helper can wait for memory, so when memory is short, even small replies are deferred to a
+ * helper. On a helper, true means that --memory has no room for the bytes. */
 #define CALL_REPLY_SMALL (16u * 1024)
 static inline bool call_defer_copy(struct call *call, uint64_t bytes)
 {
@@ -318,7 +324,7 @@ void call_reply_no_memory(struct call *call);    /* OOM ... */
 /* Replies with a text for people, and frees it. */
 void call_reply_text(struct call *call, struct buf *text);
 #define NO_MEMORY_ERROR "OOM command not allowed when used memory > 'maxmemory'."
-#define EXEC_ABORTED "EXECABORT Transaction discarded because of: " /* before another error */
+#define EXEC_ABORTED "EXECABORT Transaction discarded because of: " /* a prefix */
 #define CALL_NOT_JOINED "CLUSTERDOWN the node has not joined a cluster yet"
 
 /* True if argument `index` is this word, in any case. `word` is in lower case. */

@@ -42,7 +42,7 @@ enum command_flag {
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */
     COMMAND_KEY_STREAMS = 1 << 20, /* the keys follow the word STREAMS, and are half of what does */
     COMMAND_ECHOES = 1 << 21,      /* without a slot: a helper executes it if it is large */
-    COMMAND_SPREADS = 1 << 22,     /* changes no key, but a pause holds it like a write: PUBLISH */
+    COMMAND_SPREADS = 1 << 22,     /* changes no key, but CLIENT PAUSE WRITE holds it: PUBLISH */
 
     COMMAND_ALL_ACKS = 1 << 23,   /* its reply waits for the replicas also with --acks primary */
     COMMAND_AT_PRIMARY = 1 << 24, /* a read whose reply may differ between copies */
@@ -85,15 +85,16 @@ enum command_group {
     GROUP_CLUSTER,
 };
 
-/* What a command waits for in a pipeline, apart from earlier commands in its own slot: data first,
- * then what refers to it, then messages. See "Order on a connection" in docs/guarantees.md. */
+/* Which earlier commands of a pipeline a command waits for, besides those in its own slot. Data is
+ * written first, then references to the data, then messages. See "Order on a connection" in
+ * docs/guarantees.md. */
 enum command_rank {
     RANK_READ,      /* waits for no other rank, and holds up only fences */
     RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and fences */
     RANK_DATA,      /* writes to strings and hashes; DEL */
     RANK_REFERENCE, /* writes to lists, sets, sorted sets and streams: waits for data */
     RANK_MESSAGE,   /* PUBLISH: waits for all writes */
-    RANK_FENCE,     /* waits for all before it, and all after it wait for it */
+    RANK_FENCE,     /* waits for all earlier commands, and holds up all later commands */
 };
 
 struct command {
@@ -151,8 +152,8 @@ static inline bool command_is_node_wide(const struct command *command)
 {
     return (command->flags & COMMAND_NODE_PART) != 0 || command->route == ROUTE_ALL_SLOTS;
 }
-/* True if commands with these flags may use keys of any slot. With key groups, the hash tag of a
- * pattern no longer tells. */
+/* True if commands with these flags may use keys of any slot. Once key groups exist, the hash tag
+ * of a SORT pattern no longer determines the slot. */
 static inline bool command_leaves_slot(unsigned flags, const struct key_groups *groups)
 {
     return (flags & COMMAND_ANY_SLOT) != 0 ||

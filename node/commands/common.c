@@ -143,7 +143,7 @@ bool string_growth_ok(struct call *call, const struct object *string, size_t siz
 {
     /* Growth into the spare room of the allocation moves nothing, and only writes the new bytes. */
     const bool fits = string != NULL && size <= object_string_capacity(string);
-    /* A large string that moves is not held twice, so only the new bytes need room. */
+    /* A large string is reallocated without a second copy, so only the new bytes need room. */
     return (fits || (allocation_ok(call, size) && !call_defer_bytes(call, size))) &&
            !call_defer_copy(call, size - (string == NULL ? 0 : object_string_size(string)));
 }

@@ -31,7 +31,7 @@ bool read_string(struct call *call, size_t index, char scratch[OBJECT_SCRATCH_SI
                  struct bytes *out) TORC_MUST_USE;
 /* Counts a hit or miss, but does not note the access: for commands that only inspect a key. */
 struct object *find_unnoticed(struct call *call, struct bytes key, uint64_t hash);
-/* The same, but a miss has no keyspace event: for OBJECT and its like. */
+/* As find_unnoticed, but a miss has no keyspace event: for OBJECT and similar commands. */
 struct object *find_without_event(struct call *call, struct bytes key, uint64_t hash);
 
 /* Records the effect SET key value [PXAT expire_at_ms]; 0 = no expiry. */

@@ -1,5 +1,5 @@
 /*
- * DUMP and RESTORE: a value as bytes that another server takes, be it Torc, Redis or Valkey.
+ * DUMP and RESTORE: serialize a value so that Torc, Redis or Valkey can restore it.
  */
 #include "base/error.h"
 #include "node/commands/command.h"
@@ -27,7 +27,7 @@ void dump_command(struct call *call)
     }
     struct buf dump = {0};
     if (call->copy != NULL && !level_has(call->copy->level, FEATURE_RDB_DUMPS)) {
-        object_dump(object, &dump); /* released nodes restore only the portable form */
+        object_dump(object, &dump); /* older nodes can restore only Torc's own format */
     } else {
         rdb_write_dump(object, &dump);
     }
@@ -156,7 +156,7 @@ void restore_command(struct call *call)
     if (!restore_options_parse(call, &options)) {
         return;
     }
-    /* The look also deletes a key that has expired, which is not for a replica to do. */
+    /* call_find also deletes a key that has expired, which a replica must not do. */
     if (!(call->applying && options.replace) &&
         call_find(call, call->argv[1], call->hash) != NULL && !options.replace) {
         reply_error(call->reply, "BUSYKEY Target key name already exists.");

@@ -204,7 +204,8 @@ void hgetex_command(struct call *call)
     struct field_options options = {0};
     struct object *object;
     if (find_hash(call, false, &object) && field_options_parse(call, SYNTAX_HGETEX, &options)) {
-        if (object != NULL && !call->no_touch) { /* a use, although Redis counts no hit */
+        /* Counts for eviction, but as in Redis not as a hit. */
+        if (object != NULL && !call->no_touch) {
             keyspace_touch(call->keys, object, call->now_ms);
         }
         change_fields(call, object, action_of(call, &options), &options, true);

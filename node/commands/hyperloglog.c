@@ -163,7 +163,7 @@ static void count_one(struct call *call)
     }
     int64_t count = text.size == 0 ? 0 : hll_cache_get(text.data);
     if (count < 0 && call->for_primary && !call->inner) {
-        *call->must_wait = true; /* the primary counts, and keeps the count for all copies */
+        *call->must_wait = true; /* the primary must count, so that all copies cache the result */
     } else if (count < 0) {
         struct hll_registers registers = {{0}};
         if (!intact(call, hll_merge(&registers, text))) {

@@ -16,7 +16,8 @@ struct access {
     unsigned first, rest; /* rest 0: like the first */
 };
 
-/* As Redis 7.4 has it. Commands that are missing read, or read and update, by their flags. */
+/* How commands access their keys, as in Redis 7.4. A command that is not listed reads its keys, or
+ * reads and updates them, depending on its flags. */
 static const struct access accesses[] = {
     {"msetnx setnx", OW | KEY_INSERT, 0},
     {"mset psetex setex restore restore-asking", OW | KEY_UPDATE, 0},

@@ -223,7 +223,8 @@ static bool add_common(const struct call *call, size_t argc, const struct bytes 
     return true;
 }
 
-/* The effect is RESTORE or DEL of one key of a command on several slots. */
+/* A command over several slots writes each key back with RESTORE or DEL. Adds the event of the
+ * original command for such an effect. */
 static void add_written_back(const struct call *call, const struct bytes *argv)
 {
     const struct command *origin = call->events->origin;

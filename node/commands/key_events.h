@@ -21,8 +21,8 @@ struct key_watch;
 struct key_events {
     uint32_t classes;     /* that are wanted: enum event_class */
     struct buf *messages; /* where they go: see messages.h */
-    /* The command whose result is written with RESTORE or DEL, and which names the event. NULL:
-     * the command that is executed does. */
+    /* The command whose result is being written back with RESTORE or DEL; events are named after
+     * it. NULL: events are named after the command that is executed. */
     const struct command *origin;
     struct key_watch *watch; /* of the command that is executed; may be NULL: see key_watch.h */
 };
@@ -33,10 +33,10 @@ void key_event_add(const struct key_events *events, unsigned database, enum even
 /* The same for a command, which has events. */
 void key_event_of(const struct call *call, enum event_class class, const char *event,
                   struct bytes key);
-/* The command wanted to read a key that is not there. */
+/* Reports that the command has read a key that does not exist. */
 void key_event_miss(const struct call *call, struct bytes key);
-/* True if a key that the command writes is new even if there was one: RENAME, COPY and RESTORE
- * delete that first. */
+/* True if the command's target counts as a new key even if it existed: RENAME, COPY and RESTORE
+ * delete the old key first. */
 bool key_event_is_always_new(const struct call *call);
 /* The command has had this effect. */
 void key_event_effect(const struct call *call, size_t argc, const struct bytes *argv);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In front of each key. */
+/* Stands before each key in the log's buffer. */
 struct head {
     uint32_t key_size;
     uint16_t database;
@@ -65,7 +65,7 @@ static bool is(struct bytes word, const char *lower)
     return bytes_equal_nocase(word, lower);
 }
 
-/* The command has accepted the number. */
+/* The handler has already validated the number. */
 static unsigned database_of(struct bytes text)
 {
     int64_t number = 0;

@@ -1,7 +1,8 @@
 /*
- * The keys that a call has read and changed, in that order, each with its database. It is the only
- * source of what listeners hear of a command (core/listener.h). Changes follow from effects, so a
- * key that a command only names is not among them. One thread.
+ * A log of the keys that a call has read and changed, in order, each with its database. Listeners
+ * (core/listener.h) learn about a command only from this log. Changes are derived from the
+ * command's effects, so a key that the command names but leaves unchanged is not logged as changed.
+ * One thread.
  */
 #ifndef TORC_NODE_COMMANDS_KEY_LOG_H
 #define TORC_NODE_COMMANDS_KEY_LOG_H
@@ -17,12 +18,12 @@
 struct command;
 
 enum key_use {
-    KEY_USE_READ,   /* by a read-only command: a client may cache the reply */
-    KEY_USE_NAMED,  /* by any other command, whatever that has done to it */
+    KEY_USE_READ,   /* read by a read-only command: a client may cache the reply */
+    KEY_USE_NAMED,  /* named by any other command, whether changed or not */
     KEY_USE_CHANGE, /* its value or its expiry time has changed */
-    KEY_USE_GROUPS, /* of a stream: its groups or its counters have changed, and no entry */
+    KEY_USE_GROUPS, /* a stream's groups or counters have changed, but not its entries */
     KEY_USE_EXPIRY, /* the key or some of its fields had expired, and were removed */
-    KEY_USE_SWAP,   /* without a key: the database has got the keys of another one */
+    KEY_USE_SWAP,   /* SWAPDB has replaced the database's keys; the entry has no key */
 };
 
 struct key_log_entry {
@@ -34,17 +35,18 @@ struct key_log_entry {
 /* Assigning an earlier copy of this struct drops the entries that were added since. So a call that
  * is undone by restoring its struct is undone here too. */
 struct key_log {
-    struct buf *buffer; /* borrowed; NULL: nothing is logged. Without memory it is `failed` */
-    size_t size;        /* of the entries, which begin at its head */
-    bool lacks_reads;   /* more keys were read than it names */
+    struct buf *buffer; /* borrowed; NULL: nothing is logged. Lack of memory sets buffer->failed */
+    size_t size;        /* bytes of entries, from the head of the buffer */
+    bool lacks_reads;   /* the call has read keys that are not in the log */
 };
 
-/* These need a buffer. */
+/* The three functions that add entries need log->buffer. */
 void key_log_add(struct key_log *log, enum key_use use, unsigned database, struct bytes key);
-/* The keys of a command that executes no other commands, as read or as named. */
+/* Adds a command's keys as KEY_USE_READ or KEY_USE_NAMED. Not for commands that run other
+ * commands. */
 void key_log_add_command(struct key_log *log, unsigned database, const struct command *command,
                          const struct bytes *argv, size_t argc);
-/* What an effect changes. */
+/* Adds the keys that an effect changes. */
 void key_log_add_effect(struct key_log *log, unsigned database, size_t argc,
                         const struct bytes *argv);
 

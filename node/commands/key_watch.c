@@ -7,12 +7,12 @@
 #include <stdlib.h>
 
 struct absent_key {
-    struct bytes key; /* an argument */
+    struct bytes key; /* borrowed from the command's arguments */
     bool reported;
 };
 
 struct key_watch {
-    struct buf missed; /* keys, each behind its size */
+    struct buf missed; /* keys, each preceded by its size */
     struct buf absent; /* of struct absent_key: in order, each key once */
 };
 
@@ -58,7 +58,8 @@ static struct absent_key *absent_keys(const struct key_watch *watch, size_t *cou
     return (struct absent_key *)(void *)buf_head(&watch->absent);
 }
 
-/* A key that has expired is deleted here, as Redis does also before a plain SET. */
+/* Notes which of the command's keys do not exist. Deletes those that have expired, as Redis does
+ * even before a plain SET. */
 static void find_absent(struct call *call, struct key_watch *watch)
 {
     const struct command *command = call->command;
@@ -105,7 +106,7 @@ void key_watch_call(struct call *call)
 {
     const struct command *command = call->command;
     const struct key_events *outer = call->events;
-    /* Each command within a script or a batch comes here on its own. */
+    /* Scripts and batches are not watched: each command within them is. */
     if (command->first_key == 0 || (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0) {
         command->handler(call);
         return;
@@ -119,7 +120,7 @@ void key_watch_call(struct call *call)
         find_absent(call, &watch);
     }
     command->handler(call);
-    call->events = &events; /* a handler may have turned them off */
+    call->events = &events; /* the handler may have turned events off */
     if (!call_is_deferred(call)) {
         report_misses(call);
     }

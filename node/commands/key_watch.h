@@ -1,7 +1,8 @@
 /*
- * The keyspace events that do not follow from a command's effects: `new` needs to know which keys
- * were absent before, and `keymiss` must not leave for a call that is deferred and will look again.
- * So while one of these classes is on, handlers are called through here. Slot lock held.
+ * Produces the two keyspace events that cannot be derived from a command's effects. `new` needs to
+ * know which keys were absent before the command. `keymiss` must be held back until the handler
+ * ends, because a deferred call will look the key up again. While one of these event classes is on,
+ * handlers are called through this module. The caller holds the slot's lock.
  */
 #ifndef TORC_NODE_COMMANDS_KEY_WATCH_H
 #define TORC_NODE_COMMANDS_KEY_WATCH_H
@@ -13,10 +14,10 @@ static inline bool key_watch_is_wanted(const struct key_events *events)
     return TORC_UNLIKELY(events != NULL) && (events->classes & (EVENT_NEW | EVENT_MISS)) != 0;
 }
 
-/* Calls the handler, if key_watch_is_wanted. */
+/* Calls the command's handler. Use this only if key_watch_is_wanted. */
 void key_watch_call(struct call *call);
-/* Adds what comes before another event of that key: the misses so far, and `new` if the command has
- * created it. */
+/* Call this before adding another event for the key. Adds the misses so far, and `new` if the
+ * command has created the key. */
 void key_watch_catch_up(const struct call *call, struct bytes key);
 
 #endif

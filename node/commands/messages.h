@@ -1,8 +1,8 @@
 /*
- * Messages that commands send while they are part of something larger: PUBLISH in a script or a
- * transaction. They are collected in worker->messages. What is undone takes its messages back
- * (messages_cut). The others become part of the answer, and go where the reply goes: the client's
- * node publishes them, and then replies (pubsub/publish.h).
+ * Holds back the messages of a PUBLISH in a script or a transaction. They are collected in
+ * worker->messages. If the commands are undone, messages_cut drops their messages. Otherwise the
+ * messages travel with the reply to the client's node, which publishes them and then replies
+ * (pubsub/publish.h).
  */
 #ifndef TORC_NODE_COMMANDS_MESSAGES_H
 #define TORC_NODE_COMMANDS_MESSAGES_H
@@ -30,13 +30,14 @@ static inline void messages_cut(struct buf *messages, size_t size)
 {
     messages->end = messages->start + size;
 }
-/* Also true if there was no memory for the first one: messages_move must see that. */
+/* Also true if the first message was lost for lack of memory, so that messages_move notices
+ * that. */
 static inline bool messages_exist(const struct buf *messages)
 {
     return buf_size(messages) > 0 || messages->failed;
 }
-/* Moves what came after the first `size` bytes to the end of another list. Ends the process if
- * there was no memory: subscribers would miss messages without knowing it. */
+/* Moves the messages after the first `size` bytes to the end of another list. Aborts the process if
+ * memory has run out, because subscribers would miss messages without knowing it. */
 void messages_move(struct buf *messages, size_t size, struct buf *to);
 
 /* Between nodes, messages travel behind their reply: docs/internals/protocol.md, "Messages". */

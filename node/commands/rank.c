@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* What group and flags cannot tell. */
+/* Commands whose rank does not follow from their group and flags. */
 static const struct {
     const char *commands;
     enum command_rank rank;
@@ -33,7 +33,7 @@ static enum command_rank rank_of_write(enum command_group group)
     case GROUP_SORTED_SET:
     case GROUP_GEO:
     case GROUP_STREAM: return RANK_REFERENCE;
-    default: return RANK_FENCE; /* RENAME, for example, may bring data or a reference to it */
+    default: return RANK_FENCE; /* RENAME, for example, may move data or a reference */
     }
 }
 

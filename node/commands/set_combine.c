@@ -11,10 +11,10 @@
 
 #include <stdlib.h>
 
-#define SMALL_SHARE                                                                                \
-    32                 /* of the largest allocation: results of smaller sets need no reservation   \
-                        */
-#define COMPARED_MAX 8 /* sets with each other, to estimate a union */
+/* Sets that together are smaller than 1/32 of the largest allocation need no reservation. */
+#define SMALL_SHARE 32
+/* To estimate the size of a union, a set is compared with at most so many sets, itself included. */
+#define COMPARED_MAX 8
 
 /* The sets of the arguments first .. end-1, NULL where there is none; the caller frees them. NULL
  * after it has replied with an error, or after call_defer. */
@@ -53,14 +53,14 @@ static void count_member(void *context, struct bytes member, struct bytes value)
     ++*(size_t *)context;
 }
 
-/* About the size of the result. It takes as long as the combination itself. */
+/* Estimates the bytes of the result. Takes as long as computing the result. */
 static uint64_t result_memory(enum set_operation operation, const struct object **sets,
                               size_t count)
 {
     const bool unites = operation == SET_UNION;
     uint64_t bytes = 0;
     for (size_t i = 0; i < (unites ? count : 1); i++) {
-        /* Of a union, each set adds what the following ones lack. */
+        /* In a union, each set adds the members that the following sets lack. */
         const size_t compared = unites && count - i > COMPARED_MAX ? COMPARED_MAX : count - i;
         size_t found = 0;
         if (set_combine(unites ? SET_DIFFERENCE : operation, sets + i, compared, count_member,
@@ -72,7 +72,7 @@ static uint64_t result_memory(enum set_operation operation, const struct object 
     return bytes;
 }
 
-/* As find_sets, and waits for room for so many copies of the result. */
+/* As find_sets, and waits until memory has room for `copies` copies of the result. */
 static const struct object **find_sets_with_room(struct call *call, enum set_operation operation,
                                                  size_t first, unsigned copies)
 {

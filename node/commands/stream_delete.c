@@ -1,4 +1,4 @@
-/* XDELEX and XACKDEL. The replicas are told XACK for each group, and XDEL. */
+/* XDELEX and XACKDEL. Their effects are an XACK for each group, and an XDEL. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_references.h"
@@ -35,7 +35,7 @@ static bool deletion_parse(struct call *call, size_t i, struct deletion *out)
         out->count = (size_t)count;
         i += out->count;
     }
-    return true; /* the arity leaves room for more than a rule */
+    return true; /* by the arity a rule cannot be the only option, so IDS was given */
 }
 
 static void reply_none_found(struct call *call, const struct deletion *deletion)
@@ -62,7 +62,8 @@ static bool deletion_begin(struct call *call, const struct deletion *deletion, s
     return true;
 }
 
-/* Afterwards `ids` has those that were deleted. `outcomes` may be NULL. */
+/* Deletes the entries that the rule allows, and leaves only their ids in `ids`. `outcomes` may be
+ * NULL. */
 static void delete_entries(struct call *call, struct stream *stream, enum reference_rule rule,
                            struct id_list *ids, struct reply_writer *outcomes)
 {
@@ -116,8 +117,8 @@ void xdelex_command(struct call *call)
     id_list_deinit(&ids);
 }
 
-/* Replies for each id. Afterwards `ids` has those that were pending. Such an entry counts as
- * deleted also if it was gone before. */
+/* Acknowledges the entries and replies for each id. Leaves in `ids` only the ids that were pending.
+ * A pending entry is reported as deleted even if it had left the stream before. */
 static void acknowledge(struct call *call, const struct group_place *place,
                         enum reference_rule rule, struct id_list *ids)
 {

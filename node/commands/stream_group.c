@@ -13,7 +13,7 @@
 
 /* ---- finding ---- */
 
-/* As in Redis, all commands of groups but XGROUP count as reads of their key. */
+/* As in Redis, all consumer group commands except XGROUP count as reads of their key. */
 static bool is_read(const struct call *call)
 {
     return call->command->first_key != 2 || (call->command->flags & COMMAND_WRITE) == 0;

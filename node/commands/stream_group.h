@@ -62,7 +62,8 @@ bool group_deliver(struct call *call, const struct group_place *place, struct de
                    size_t mark);
 /* Acknowledges entries that were deleted, which nobody can get any more, and records the effect. */
 void group_forget(struct call *call, const struct group_place *place, const struct id_list *ids);
-/* The effect alone, for entries that the caller has acknowledged: at least one. */
+/* Records only the effect, for entries that the caller has acknowledged. `ids` must not be
+ * empty. */
 void group_effect_acknowledge(struct call *call, const struct group_place *place,
                               const struct id_list *ids);
 

@@ -103,7 +103,7 @@ static void read_sources(struct call *call, const struct reading *reading)
         }
     }
     for (size_t i = 0; i < options->count; i++) {
-        if (reading->sources[i].stream == NULL) { /* Redis looks twice */
+        if (reading->sources[i].stream == NULL) { /* Redis counts this miss twice */
             call_miss(call, call->argv[options->first + i]);
         }
     }

@@ -133,7 +133,7 @@ void awaited_group_write(struct buf *out, const struct awaited_group *awaited)
     buf_append(out, awaited->consumer.data, awaited->consumer.size);
 }
 
-/* What follows the prefix; data NULL: the word has another. */
+/* Returns the rest of the word after the prefix; data NULL if the word lacks the prefix. */
 static struct bytes behind(struct bytes word, struct bytes prefix)
 {
     return word.size >= prefix.size && memcmp(word.data, prefix.data, prefix.size) == 0

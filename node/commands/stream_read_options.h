@@ -27,10 +27,11 @@ struct stream_read_options {
 bool stream_read_options(struct call *call, bool of_group,
                          struct stream_read_options *out) TORC_MUST_USE;
 
-/* What torc.await waits for in the place of XREADGROUP: see docs/internals/protocol.md. */
+/* The group and consumer for which torc.await waits on behalf of a blocked XREADGROUP: see
+ * docs/internals/protocol.md. */
 struct awaited_group {
-    struct bytes group;    /* data NULL: it waits for something else */
-    struct bytes consumer; /* data NULL: none is named */
+    struct bytes group;    /* data NULL: the wait is not for a group */
+    struct bytes consumer; /* data NULL: no consumer is named */
 };
 void awaited_group_write(struct buf *out, const struct awaited_group *awaited);
 /* The result borrows from `word`. */
@@ -39,8 +40,8 @@ struct awaited_group awaited_group_read(struct bytes word);
 /* False: XREADGROUP has something to reply about that key, as new entries, or that there is no such
  * group. `object` may be NULL. */
 bool group_read_waits(const struct object *object, struct bytes group);
-/* Notes what XREADGROUP notes if it finds nothing, which needs no effect. The group must exist.
- * False: the consumer does not, so XREADGROUP has to create it. */
+/* Updates the consumer as an XREADGROUP that finds nothing does; that needs no effect. The group
+ * must exist. False: the consumer does not exist, so XREADGROUP has to create it. */
 bool group_note_asked(struct call *call, const struct object *object,
                       const struct awaited_group *awaited);
 

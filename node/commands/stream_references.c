@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#define BATCH_MAX 128 /* ids in one effect; a request may have so many also with tiny limits */
+#define BATCH_MAX 128 /* ids in one effect; fits a request even with tiny limits */
 
 bool reference_rule_parse(const struct call *call, size_t index, enum reference_rule *rule)
 {
@@ -49,7 +49,7 @@ uint64_t references_pending_count(const struct stream *stream)
 
 /* ---- dropping ---- */
 
-/* Ids that one group is about to forget. */
+/* Ids that are about to be acknowledged in one group. */
 struct batch {
     struct group_place place;
     struct id_list ids;
@@ -67,7 +67,7 @@ static void batch_begin(struct batch *batch, const struct call *call, struct str
     id_list_init(&batch->ids);
 }
 
-/* True if the group has forgotten the ids before this one, to make room for it. */
+/* Adds an id. True if the batch was full, so that its earlier ids were acknowledged first. */
 static bool batch_add(struct batch *batch, struct call *call, struct stream_id id)
 {
     if (batch->ids.count < BATCH_MAX && id_list_add(&batch->ids, id)) {

@@ -1,6 +1,7 @@
 /*
- * What becomes of an entry that a consumer group refers to, when XDELEX, XACKDEL or a trim is to
- * remove it. A group refers to the entries that it has pending, and to those that it has not read.
+ * KEEPREF, DELREF and ACKED: what XDELEX, XACKDEL and trims do with an entry that a consumer group
+ * still refers to. A group refers to its pending entries, and to the entries that it has not read
+ * yet.
  */
 #ifndef TORC_NODE_COMMANDS_STREAM_REFERENCES_H
 #define TORC_NODE_COMMANDS_STREAM_REFERENCES_H
@@ -10,11 +11,11 @@
 enum reference_rule {
     RULE_NOT_GIVEN, /* as RULE_KEEPREF */
     RULE_KEEPREF,   /* the entry is removed, and stays pending */
-    RULE_DELREF,    /* it is removed, and is no longer pending in any group */
-    RULE_ACKED,     /* it is not removed */
+    RULE_DELREF,    /* the entry is removed, also from every group's pending entries */
+    RULE_ACKED,     /* the entry is not removed */
 };
 
-/* True if the argument names a rule and none was given before. Then *rule is that. */
+/* If the argument names a rule and *rule is RULE_NOT_GIVEN, sets *rule and returns true. */
 bool reference_rule_parse(const struct call *call, size_t index, enum reference_rule *rule);
 static inline bool reference_rule_minds_groups(enum reference_rule rule)
 {
@@ -33,8 +34,9 @@ static inline bool references_exist(const struct stream *stream, struct stream_i
 /* Pending entries of all groups together. */
 uint64_t references_pending_count(const struct stream *stream);
 
-/* `stream` is that of the call's key. Both acknowledge entries in all groups, and record the
- * effects: those with these ids, or those in the stream up to `last`. They need no memory. */
+/* These two acknowledge entries in all groups, and record the effects. The first takes the entries
+ * with these ids, and the second the stream's entries up to `last`. `stream` is the value of the
+ * call's key. They need no memory. */
 void references_drop(struct call *call, struct stream *stream, const struct id_list *ids);
 void references_drop_up_to(struct call *call, struct stream *stream, struct stream_id last);
 

@@ -3,12 +3,13 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 
-/* Redis removes whole nodes of its tree, which are limited in entries and in bytes. */
+/* With "~", Redis removes only whole nodes of its radix tree, which are limited in entries and in
+ * bytes. Torc computes how many entries such nodes would have, so that it removes about as many. */
 #define NODE_BYTES_MAX 4096
 #define NODE_ENTRY_OVERHEAD 8 /* bytes, about */
 #define ROUGH_LIMIT_NODES 100
 #define ROUGH_LIMIT_MAX 1000000 /* entries */
-#define ROUGH_LIMIT_USUAL 10000 /* if nodes may have any number */
+#define ROUGH_LIMIT_USUAL 10000 /* if stream-node-max-entries is 0 */
 
 static bool threshold_parse(struct call *call, size_t index, struct trim *trim)
 {
@@ -78,21 +79,21 @@ bool trim_options_ok(struct call *call, const struct trim *trim)
            known_everywhere(call, FEATURE_STREAM_REFERENCES, "DELREF and ACKED");
 }
 
-/* How many of the stream's entries such a node would have. The stream is not empty. */
+/* How many of this stream's entries a node of Redis would hold. The stream must not be empty. */
 static uint64_t rough_step(const struct stream *stream, uint64_t most)
 {
     const uint64_t fitting = NODE_BYTES_MAX / (stream->size / stream->count + NODE_ENTRY_OVERHEAD);
     return fitting == 0 ? 1 : most == 0 || fitting < most ? fitting : most;
 }
 
-/* Rounds down to whole nodes. The first one lacks what was removed from it before. */
+/* Rounds `count` down to whole nodes. Earlier trims may have removed part of the first node. */
 static uint64_t whole_steps(const struct stream *stream, uint64_t step, uint64_t count)
 {
     const uint64_t beyond = ((stream->entries_added - stream->count) % step + count) % step;
     return count < beyond ? 0 : count - beyond;
 }
 
-/* Without LIMIT. */
+/* The most entries that a trim with "~" removes if the command has no LIMIT. */
 static uint64_t rough_limit(uint64_t step_max)
 {
     return step_max == 0                                    ? ROUGH_LIMIT_USUAL
@@ -121,7 +122,8 @@ uint64_t trim_count(const struct call *call, const struct stream *stream, const 
     return exact ? count : whole_steps(stream, step, count);
 }
 
-/* The largest id that RULE_ACKED may remove. A trim by id has an entry to remove. */
+/* The largest id that RULE_ACKED may remove. For a trim by id, the caller has checked that an entry
+ * lies below that id. */
 static struct stream_id last_removable(const struct stream *stream, const struct trim *trim)
 {
     struct stream_id last = trim->id_min;
@@ -131,7 +133,7 @@ static struct stream_id last_removable(const struct stream *stream, const struct
                : read;
 }
 
-/* About how often the groups are asked for an entry. */
+/* Estimates how many lookups in the groups' pending entries the trim needs. */
 static uint64_t reference_steps(const struct stream *stream, const struct trim *trim,
                                 uint64_t count)
 {
@@ -157,7 +159,7 @@ bool trim_defer(struct call *call, const struct object *object, const struct tri
 
 /* ---- by a rule ---- */
 
-/* Entries that follow each other. */
+/* A range of consecutive entries. */
 struct run {
     struct stream_id first, last;
     uint64_t count;
@@ -174,8 +176,8 @@ static void remove_run(struct call *call, const struct run *run)
     call_effect_without_event(call, 4, argv);
 }
 
-/* Finds the first entries without references among those that `within` describes: at most its
- * count. False if there are none. */
+/* Finds the first run of entries in `within` that no group has pending, of at most within->count
+ * entries. False if there is none. */
 static bool find_run(const struct stream *stream, const struct run *within, struct run *out)
 {
     struct stream_cursor cursor;
@@ -223,7 +225,7 @@ uint64_t trim_by_rule(struct call *call, struct stream *stream, const struct tri
     return count;
 }
 
-/* torc.xtrim key first last: the effect of such a trim. */
+/* torc.xtrim key first last: removes a range of entries. It is the effect of a trim by a rule. */
 void torc_xtrim_command(struct call *call)
 {
     struct stream_id first, last;

@@ -15,25 +15,25 @@ struct trim {
     uint64_t count_max; /* TRIM_BY_COUNT */
     struct stream_id id_min;
     int64_t limit; /* with `roughly`: at most so many are removed; 0 = no limit, -1 = not given */
-    enum reference_rule rule; /* if it minds groups, there are no steps but for the limit */
+    enum reference_rule rule; /* with DELREF or ACKED, "~" rounds only the limit */
 };
 
-/* Parses MAXLEN, MINID, LIMIT or a rule at argument *index, which then is the last one that belongs
- * to it. False after an error was replied. *known is false if the argument is something else. */
+/* Parses MAXLEN, MINID, LIMIT or a rule at argument *index, and moves *index to the option's last
+ * argument. False after an error reply. *known is false if the argument is none of these. */
 bool trim_option_parse(struct call *call, size_t *index, struct trim *trim,
                        bool *known) TORC_MUST_USE;
-/* Checks them together. False after an error was replied. */
+/* Checks that the options fit together. False after an error reply. */
 bool trim_options_ok(struct call *call, const struct trim *trim) TORC_MUST_USE;
 
-/* How many entries are to be removed: the first ones, unless the rule keeps some. */
+/* How many entries the trim removes. They are the oldest entries, unless the rule keeps some. */
 uint64_t trim_count(const struct call *call, const struct stream *stream, const struct trim *trim);
 /* For call_defer: entries are freed in blocks. */
 #define TRIM_STEPS(count) ((count) / 16)
 /* As call_defer, before so many entries of the stream are removed. */
 bool trim_defer(struct call *call, const struct object *object, const struct trim *trim,
                 uint64_t count);
-/* Trims the stream of the call's key by a rule that minds groups. `count` is from trim_count.
- * Records the effects and the event. Returns how many entries it has removed. */
+/* Trims the stream of the call's key with DELREF or ACKED. `count` is from trim_count. Records the
+ * effects and the event. Returns the number of removed entries. */
 uint64_t trim_by_rule(struct call *call, struct stream *stream, const struct trim *trim,
                       uint64_t count);
 

@@ -78,11 +78,11 @@ bool string_expiry_parse(struct call *call, size_t index, unsigned flag, uint64_
     }
     bool seconds = (flag & (STRING_EX | STRING_EXAT)) != 0;
     bool relative = (flag & STRING_EXPIRY_RELATIVE) != 0;
-    bool lawful = time > 0 && !(seconds && time > INT64_MAX / 1000);
-    if (lawful && seconds) {
+    bool valid = time > 0 && !(seconds && time > INT64_MAX / 1000);
+    if (valid && seconds) {
         time *= 1000;
     }
-    if (!lawful || (relative && time > INT64_MAX - (int64_t)call->now_ms)) {
+    if (!valid || (relative && time > INT64_MAX - (int64_t)call->now_ms)) {
         reply_error(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return false;
     }

@@ -17,7 +17,7 @@ struct add_options {
     bool increment;     /* INCR */
 };
 
-static bool add_options_lawful(struct call *call, const struct add_options *options)
+static bool add_options_are_valid(struct call *call, const struct add_options *options)
 {
     unsigned conditions = options->conditions;
     size_t arguments = call->argc - options->first;
@@ -60,7 +60,7 @@ static bool add_options_parse(struct call *call, struct add_options *out)
             break;
         }
     }
-    return add_options_lawful(call, out);
+    return add_options_are_valid(call, out);
 }
 
 /* ---- several scores ---- */

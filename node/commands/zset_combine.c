@@ -112,7 +112,7 @@ static double weighed(double score, double weight)
     return isnan(product) ? 0 : product; /* nothing of something infinite */
 }
 
-/* With COUNT only the weights are added up. */
+/* With AGGREGATE COUNT every score counts as 1, so that only the weights are added up. */
 static double counted(const struct combination *combination, double score)
 {
     return combination->aggregate == AGGREGATE_COUNT ? 1 : score;

@@ -1,4 +1,5 @@
-/* Rows of the command table: modules and replication as Redis has them. */
+/* Rows of the command table: Redis's commands for modules and replication, features that Torc does
+ * not have in that form. */
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 

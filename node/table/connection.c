@@ -2,7 +2,8 @@
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 
-/* What CLIENT KILL and CLIENT LIST have beyond Redis 7.4, with OR between the filters. */
+/* The filters of CLIENT KILL and CLIENT LIST that Redis 7.4 does not have. The macro's argument
+ * separates them. */
 #define NEWER_FILTERS(OR)                                                                          \
     "[NAME name]" OR "[IDLE seconds:int]" OR "[FLAGS flags]" OR "[LIB-NAME libname]" OR            \
     "[LIB-VER libver]" OR "[DB db:int]" OR "[CAPA capa]" OR "[IP ip]" OR                           \

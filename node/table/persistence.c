@@ -1,4 +1,4 @@
-/* Rows of the command table: the disk. */
+/* Rows of the command table: persistence. */
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 

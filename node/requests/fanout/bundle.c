@@ -13,25 +13,24 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Of a part. They keep a bundle small, and a larger part gains little from one. */
+/* Limits of one part. They keep a bundle small, and a larger part gains little from bundling. */
 #define PART_ARGUMENTS_MAX 64
 #define PART_BYTES_MAX 1024
-#define REPLY_BYTES_MAX                                                                            \
-    4096 /* a larger one gets a buffer of its own, so that it is copied once                       \
-          */
+/* A larger reply gets a buffer of its own, so that it is copied only once. */
+#define REPLY_BYTES_MAX 4096
 
 struct bundled_part {
-    uint32_t index;    /* among the owner's */
+    uint32_t index;    /* among all parts of the command */
     uint32_t text_end; /* of its arguments, in the text of the bundle's request */
     uint16_t slot, argc;
-    bool is_awaited; /* it counts as in flight to its slot */
+    bool is_awaited; /* the part counts as in flight to its slot */
 };
 
 struct bundle {
-    struct request *request; /* its text is the command with the keys of all parts */
+    struct request *request; /* has the command with the keys of all parts as its text */
     const struct bundle_owner *type;
     void *owner;
-    uint32_t name_begin, name_end; /* of the command, in that text */
+    uint32_t name_begin, name_end; /* of the command's name, in that text */
     size_t count, awaited;
     struct bundled_part parts[];
 };
@@ -50,7 +49,8 @@ uint16_t bundle_peer_for(const struct request *parent, const struct execution *p
 
 /* ---- responses ---- */
 
-/* The part as a request that was sent when the bundle was. NULL without memory. */
+/* Turns a part into a child request, in the state that it would have if it had been sent alone.
+ * NULL without memory. */
 static struct request *make_child(const struct bundle *bundle, size_t at)
 {
     const struct request *sent = bundle->request;
@@ -116,8 +116,8 @@ static void on_response(struct link_request *sent, int result, const struct fram
     if (result == TORC_OK) {
         end_part(bundle, bundle_part_of(sent->id, frame->id), result, frame);
     }
-    /* After a new view, the parts whose leader is the same go on waiting: if one of them were sent
-     * again, a later read of its key might be answered before it. */
+    /* After a new view, parts whose slot has kept its primary go on waiting. If such a part were
+     * sent again, a later read of its key might be answered first. */
     for (size_t at = 0; result != TORC_OK && at < bundle->count; at++) {
         if (result != TORC_EAGAIN || is_misplaced(bundle, at)) {
             end_part(bundle, at, result == TORC_EAGAIN ? TORC_ECLOSED : result, NULL);

@@ -1,8 +1,11 @@
 /*
- * The parts of a command on many keys that one other node leads. They are sent as one frame, for
- * which one child of the command waits, and each gets its own response. A part that gets anything
- * but a small reply becomes a child itself, as if it had been sent alone. So it keeps its place in
- * its slot's order, and is sent again as any request is. One thread: the worker.
+ * A command such as MGET is split into one part for each slot. A bundle sends all parts that go to
+ * the same node in one frame, which is cheaper than a request for each part. One child request
+ * waits for the whole bundle, but each part gets its own response.
+ *
+ * A part whose response is anything but a small reply becomes a child request, as if it had been
+ * sent alone. So the part keeps its place in its slot's order, and is retried like any request. One
+ * thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_BUNDLE_H
 #define TORC_NODE_REQUESTS_FANOUT_BUNDLE_H
@@ -21,21 +24,22 @@ struct worker;
 
 #define BUNDLE_ITSELF SIZE_MAX /* the `part` of the child that waits for a bundle */
 
-/* Who has split the command. */
+/* Callbacks of the module that has split the command. */
 struct bundle_owner {
-    /* Creates a child without its text, and does not start it. NULL without memory. */
+    /* Creates a child request without its text, and does not start it. NULL without memory. */
     struct request *(*add_child)(void *owner, size_t part, uint16_t slot);
-    /* The reply of a part that has needed no child. Borrowed. */
+    /* Takes the reply of a part that needed no child request. `reply` is borrowed. */
     void (*take_reply)(void *owner, size_t part, struct bytes reply);
 };
 
-/* The peer to which this part of a client's request may go in a bundle; PEER_NONE: none. */
+/* The peer to which this part may be sent in a bundle. PEER_NONE: the part must be sent alone. */
 uint16_t bundle_peer_for(const struct request *parent, const struct execution *part);
-/* Sends at most BUNDLE_PARTS_MAX such parts. False: they are still the caller's. */
+/* Sends up to BUNDLE_PARTS_MAX parts to the peer. False: nothing was sent, and the caller must send
+ * each part alone. */
 bool bundle_send(struct request *parent, const struct bundle_owner *type, void *owner,
                  struct split *split, const uint32_t *parts, size_t count,
                  uint16_t peer) TORC_MUST_USE;
-/* Call after a newer view came, as requests_follow_view. */
+/* Call this after a newer view has come, like requests_follow_view. */
 void bundles_follow_view(struct worker *worker);
 
 #endif

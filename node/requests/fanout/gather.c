@@ -30,9 +30,9 @@
 #include <string.h>
 
 #define TURN_BYTES (64u * 1024)  /* of requests: about a millisecond of work */
-#define REPLIES_BYTES_FIRST 1024 /* for the parts that are executed at once */
+#define REPLIES_BYTES_FIRST 1024 /* first allocation for the replies of local parts */
 #define OUTBOUND_MAX 256         /* parts that are sorted by node at a time */
-#define ROUNDS_MIN 3             /* of a command on all keys, however long each takes */
+#define ROUNDS_MIN 3             /* a command on all keys gets so many, whatever its deadline */
 
 struct gather {
     struct offload work; /* merges large replies, or waits for the next turn; must be first */
@@ -41,19 +41,21 @@ struct gather {
     struct part_replies parts;
     size_t reply_bytes; /* of all parts */
     bool failed;        /* the reply of a part is an error */
-    /* By slot. */
+    /* For a command that is split by slot. */
     struct split split;
-    struct answer here; /* of the parts that have needed no child */
+    struct answer here; /* replies of the parts that needed no child request */
     size_t missing;     /* parts that were not executed at once */
-    /* In turns. Until a part is started, its item has its request. */
+    /* For a command whose parts are started in turns. Until a part is started, its item holds its
+     * request. */
     size_t unstarted; /* parts */
-    /* On all keys. Parts fit together only under one view, so a newer one begins another round. */
+    /* For a command on all keys. The parts cover each slot exactly once only if all nodes use the
+     * same view. So a newer view starts another round. */
     const struct command *command; /* of each part; NULL = there is one round */
     struct buf text;               /* of each part */
     uint64_t epoch;                /* of this round */
     uint64_t until_ms;             /* no round begins later, after the first ROUNDS_MIN */
     unsigned rounds;
-    struct buf items[]; /* of `parts`. One without a capacity is a range of `here` */
+    struct buf items[]; /* the replies of `parts`. An item without capacity is a range of `here` */
 };
 
 static void free_replies(struct gather *gather)
@@ -110,7 +112,7 @@ static void merge_on_helper(struct offload *work, struct worker *helper, bool st
     (void)helper;
     (void)stopping;
     struct gather *gather = (struct gather *)work;
-    /* A failure stays noted in the buffer. */
+    /* If this fails, the buffer remembers the failure. */
     (void)!buf_reserve(&gather->request->answer.bytes, gather->reply_bytes);
     merge(gather);
     free_replies(gather);
@@ -134,14 +136,14 @@ static void all_replied(void *owner)
 {
     struct gather *gather = owner;
     struct worker *worker = gather->join.worker;
-    /* A slot gets another primary only when this node has the view that says so. A view that
-     * deposes this node changes its term first. */
+    /* Comparing epochs is enough: a slot gets another primary only once this node has the view that
+     * says so. A view that deposes this node changes its term first. */
     if (gather->command != NULL && !gather->failed &&
         worker_epoch_is_outdated(worker, gather->epoch)) {
         begin_next_round(gather);
         return;
     }
-    /* After an error the rest is left out: each turn might wait for a time-out. */
+    /* After an error the remaining parts are not started: each turn might wait for a time-out. */
     if (gather->unstarted > 0 && !gather->failed) {
         gather->work.task = (struct task){.done = take_turn};
         atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
@@ -175,7 +177,8 @@ static void take_reply(void *owner, struct request *child)
         return;
     }
     keep_reply(gather, child->part, &child->answer.bytes);
-    /* The part of a node that was deposed does not count, and the next round makes up for it. */
+    /* An error from a node that was deposed does not fail the command: the next round asks
+     * again. */
     if (gather->command != NULL && child->uncertain) {
         gather->failed = had_failed;
     }
@@ -200,7 +203,8 @@ static struct gather *gather_create(struct worker *worker, const struct command 
     return gather;
 }
 
-/* A child without its request. NULL: there is no memory, and the part's reply stays empty. */
+/* Creates a child request without its text. NULL: there is no memory, and the part's reply stays
+ * empty. */
 static struct request *add_child(void *owner, size_t index, uint16_t slot)
 {
     struct gather *gather = owner;
@@ -263,8 +267,8 @@ static struct gather *create_by_slot(struct worker *worker, const struct key_gro
     return gather;
 }
 
-/* Executes those of the parts from `first` on that need not wait, as many as are prefetched
- * together. Notes in their items where their replies are. Returns the next part. */
+/* Takes one prefetch batch of parts, from `first` on, and executes those that need not wait. Their
+ * items record where their replies are. Returns the index of the next part. */
 static size_t execute_batch(struct gather *gather, struct execution *part, size_t first,
                             bool is_first)
 {
@@ -317,7 +321,7 @@ struct gather *gather_execute(struct connection *connection, const struct execut
         next = execute_batch(gather, &part, next, connection->first == NULL);
     }
     if (TORC_UNLIKELY(replies->failed)) {
-        gather->missing = 0; /* it cannot tell which parts were executed */
+        gather->missing = 0; /* it is unknown which parts were executed, so none is repeated */
     }
     gather->reply_bytes = buf_size(replies);
     return gather;
@@ -494,7 +498,7 @@ static void begin_own_part(struct gather *gather, struct execution part, size_t 
     }
 }
 
-/* The number of keys that the node reports. */
+/* The number of keys that a node has reported by gossip. */
 static uint64_t key_count_of(struct node *node, const struct node_id *id)
 {
     pthread_mutex_lock(&node->gossip_lock);
@@ -513,7 +517,7 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
     if (coverage_is_lacking(gather->request->command, view)) {
         parts->count = 1;
         if (gather->command != NULL) {
-            start_child(gather, part, 0, PEER_NONE); /* it waits for the view of the next round */
+            start_child(gather, part, 0, PEER_NONE); /* the child waits for the next round's view */
         } else {
             buf_append_text(&parts->items[0], "-CLUSTERDOWN a node cannot be reached\r\n");
         }
@@ -532,7 +536,8 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
             start_child(gather, part, index, all.peer->index);
         } else if (node_id_equal(all.id, &node->id)) {
             parts->own = index;
-            /* As a child it waits for the lease by itself, before the round is judged. */
+            /* With rounds, the local part is a child request too. So it has waited for this node's
+             * lease by the time all_replied checks the epoch. */
             gather->command != NULL ? start_child(gather, part, index, PEER_NONE)
                                     : begin_own_part(gather, *part, index);
         } else {
@@ -541,7 +546,8 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
     }
 }
 
-/* A request with a huge pattern has only one round: to copy it would stall the worker. */
+/* Keeps the request's text for further rounds. A request with a huge pattern gets only one round,
+ * because copying it would stall the worker. */
 static void allow_rounds(struct gather *gather, const struct execution *part,
                          const struct view *view)
 {

@@ -1,8 +1,11 @@
 /*
- * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
- * join (join.h), or shares one with others (bundle.h). Their replies are merged into that of the
- * request (reply_merge.h), a request that stands in its client's queue. There is none if all parts
- * are executed at once. One thread: the request's worker.
+ * Runs a command that spans several slots (MGET) or all nodes (DBSIZE), by scatter and gather. The
+ * command is split into parts, one for each slot or node. A part is executed here at once, or
+ * becomes a child request (join.h), or is sent together with other parts (bundle.h).
+ *
+ * The replies of the parts are merged (reply_merge.h) into the reply of a parent request, which
+ * waits in its client's queue. If all parts are executed at once, no parent request is needed. One
+ * thread: the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_GATHER_H
 #define TORC_NODE_REQUESTS_FANOUT_GATHER_H
@@ -25,13 +28,14 @@ struct worker;
  * to one of the next three functions at once: it borrows the arguments. */
 struct gather *gather_execute(struct connection *connection,
                               const struct execution *execution) TORC_MUST_USE;
-/* True if no part is left, and the reply is in the execution's answer. Then the gather is gone. */
+/* If all parts were executed, merges their replies into the execution's answer, destroys the
+ * gather, and returns true. */
 bool gather_reply_at_once(struct gather *gather, const struct execution *execution) TORC_MUST_USE;
 /* Starts the parts that are left, and later finishes `request`. Takes the gather over. */
 void gather_keys(struct gather *gather, struct request *request, const struct execution *execution);
 void gather_destroy(struct gather *gather); /* NULL is allowed */
 
-/* Each node's part is sent as the arguments of another command: `command argument part ...`. */
+/* Wraps each node's part in another command: `command argument part ...`. */
 struct gather_wrapper {
     const struct command *command;
     struct bytes argument;
@@ -43,10 +47,11 @@ struct gather_wrapper {
 void gather_nodes(struct request *request, const struct execution *execution,
                   const struct gather_wrapper *wrapper);
 
-/* gather_keys for very many keys, in two steps. A helper writes the parts; NULL without memory. */
+/* As gather_keys, for very many keys, in two steps. First a helper calls this function to write the
+ * requests of the parts. NULL without memory. */
 struct gather *gather_split(struct request *request, const struct bytes *argv,
                             size_t argc) TORC_MUST_USE;
-/* Then the worker starts a few of them in each round of its loop. Takes the gather over. */
+/* Then the worker starts a few parts in each iteration of its event loop. Takes the gather over. */
 void gather_in_turns(struct gather *gather);
 
 /* Sends a command to every other node that is up. Nobody waits for the replies, so a node may miss

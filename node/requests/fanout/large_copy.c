@@ -21,14 +21,15 @@ struct gap {
 };
 
 struct large_copy {
-    struct offload work; /* for the first request; the others wait as it does */
+    struct offload work; /* belongs to the first request; the other requests wait too */
     struct buf gaps;     /* of struct gap */
     /* The owners of the arguments: */
     struct buf request;
     struct rewrite *rewrite;
 };
 
-/* False: there is nothing to leave to a helper, or no memory for that. */
+/* Reserves memory for the request's text and its gaps. False: the worker must copy the arguments
+ * itself, or there is no memory. */
 static bool reserve(struct connection *connection, struct request *request, size_t argc,
                     const struct bytes *argv)
 {

@@ -1,6 +1,7 @@
 /*
- * Some requests are rewritten before they are executed: EVAL, EXEC, MSET over several slots. The
- * worker leaves gaps for their huge arguments, and a helper fills those. The requests start
+ * Copies huge arguments on a helper thread, so that the worker does not stall. Some requests are
+ * rewritten before they are executed: EVAL, EXEC, MSET over several slots. The worker writes the
+ * new requests with gaps for the huge arguments, and a helper fills the gaps. The requests start
  * afterwards; until then the client's next requests wait.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_LARGE_COPY_H
@@ -14,12 +15,13 @@ struct connection;
 struct rewrite;
 struct request;
 
-/* Writes request->text. Huge arguments must lie in the client's large request, or belong to
- * the `rewrite` under way. */
+/* Writes request->text. Huge arguments must lie in the client's large request, or belong to the
+ * current `rewrite`. */
 void large_copy_write(struct connection *connection, struct request *request, size_t argc,
                       const struct bytes *argv);
-/* Call after a large request or a `rewrite` (else NULL) was carried out. Releases the `rewrite`,
- * now or later. If there are gaps, takes the large request from the connection. */
+/* Call this after a large request or a `rewrite` (else NULL) was dispatched. Releases the
+ * `rewrite`, now or later. If gaps were left, takes the large request from the connection, and
+ * starts the helper. */
 void large_copy_finish(struct connection *connection, struct rewrite *rewrite);
 /* Starts a request whose text a helper has written, or fails it with `error` unless that is NULL.
  */

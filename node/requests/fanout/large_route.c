@@ -27,7 +27,7 @@ struct large_route {
     /* The owners of the arguments: */
     struct buf request;
     struct argument_list arguments;
-    struct rewrite *rewrite; /* NULL: the request itself is carried out */
+    struct rewrite *rewrite; /* NULL: the request is executed as it was sent */
 };
 
 bool large_route_is_due(const struct worker *worker, size_t count)
@@ -51,7 +51,7 @@ static void write_request(struct request *request, const struct bytes *argv, siz
     const struct command *command = request->command;
     struct reply_writer writer = {.out = &request->text, .protocol = 2};
     const size_t wrapping = together ? argv[command->first_key].size : 0;
-    /* Growing would copy it. A failure stays noted. */
+    /* Reserve once, because growing would copy the text. The buffer remembers a failure. */
     (void)!buf_reserve(writer.out,
                        arguments_size(argv, argc) + wrapping + (argc + 3) * REPLY_FRAMING_MAX);
     reply_array(&writer, argc + (together ? 2 : 0));

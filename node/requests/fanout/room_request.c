@@ -41,8 +41,8 @@ static void ask_for_room(struct worker *worker, uint64_t now_ms)
     notify_other_nodes(worker, argv, 4);
 }
 
-/* While the slots that the node awaits may not fit, gives each other node an equal part of the
- * room. */
+/* While the slots that this node is about to receive may not fit, gives each other node an equal
+ * share of the free memory as its credit. */
 static void give_credit(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
@@ -54,7 +54,8 @@ static void give_credit(struct worker *worker, uint64_t now_ms)
         return;
     }
     const size_t nodes = worker_view(worker)->node_count;
-    /* Its overhead grows with the slots, and some are still on their way. */
+    /* A syncing node offers only half: its overhead grows with its slots, and some slots are still
+     * in transit. */
     const uint64_t parts = (nodes > 1 ? nodes - 1 : 1) * (is_syncing ? 2 : 1);
     char id[NODE_ID_TEXT_SIZE];
     char bytes[NUMBER_INT64_SIZE];

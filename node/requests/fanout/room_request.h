@@ -1,4 +1,5 @@
-/* Tells the other nodes how much room this one needs or has: see memory/replica_room.h. */
+/* Tells the other nodes how much memory this node needs, or has left, for its replicas of their
+ * slots: see memory/replica_room.h. */
 #ifndef TORC_NODE_REQUESTS_FANOUT_ROOM_REQUEST_H
 #define TORC_NODE_REQUESTS_FANOUT_ROOM_REQUEST_H
 
@@ -6,8 +7,8 @@
 
 struct worker;
 
-/* Sends node->room_request, and repeats it while memory is tight. Sends credits. Worker 0, at each
- * tick. */
+/* Sends node->room_request, and repeats it while memory is tight. Also sends credits. Worker 0
+ * calls this at each tick. */
 void room_request_tick(struct worker *worker, uint64_t now_ms);
 
 #endif

@@ -35,7 +35,7 @@ struct scan_position {
 
 #define SCAN_END ((struct scan_position){0, SLOT_COUNT})
 
-static inline bool scan_position_lawful(struct scan_position position)
+static inline bool scan_position_is_valid(struct scan_position position)
 {
     return position.slot < SLOT_COUNT ? position.place >> SCAN_PLACE_BITS == 0
                                       : position.slot == SLOT_COUNT && position.place == 0;
@@ -51,7 +51,7 @@ static inline bool scan_place_fits(uint64_t place)
  * release 0.1 stop at such places, and only with hundreds of millions of keys in one slot. */
 static inline uint64_t scan_cursor_encode(struct scan_position position)
 {
-    assert(scan_position_lawful(position));
+    assert(scan_position_is_valid(position));
     uint64_t place = position.place >> SCAN_PLACE_CUT_BITS;
     if (position.slot == SLOT_COUNT) {
         return 0;
@@ -69,7 +69,7 @@ static inline struct scan_position scan_cursor_decode(uint64_t cursor)
     if (cursor >> SCAN_CURSOR_BITS == 0 && (cursor & SCAN_WITHIN_SLOT) != 0) {
         position.place = cursor >> (SLOT_BITS + 1) << SCAN_PLACE_CUT_BITS;
     }
-    if (!scan_position_lawful(position)) {
+    if (!scan_position_is_valid(position)) {
         position.place = 0;
         position.slot++;
     }
@@ -77,9 +77,9 @@ static inline struct scan_position scan_cursor_decode(uint64_t cursor)
 }
 
 /*
- * A key that moves to or from a key group may get to a slot that a scan has passed. So a cursor
- * says how often keys had moved when it was given, and a scan begins anew if they have moved since.
- * That number takes the lowest bits of the place, which only a slot of 2^34 keys would use.
+ * A key that moves into or out of a key group may land in a slot that a scan has already passed. So
+ * a cursor carries a stamp, which counts those moves, and a scan starts again if the count has
+ * changed. The stamp takes the lowest bits of the place, which only a slot of 2^34 keys would use.
  */
 #define SCAN_STAMPS 16u
 #define SCAN_STAMP_SHIFT (SLOT_BITS + 1)
@@ -90,7 +90,7 @@ static inline uint64_t scan_stamp(const struct key_groups *groups)
     return (uint64_t)(groups->switches % SCAN_STAMPS) << SCAN_STAMP_SHIFT;
 }
 
-/* The cursor for a client. */
+/* The cursor that a client gets: the position with the current stamp. */
 static inline uint64_t scan_cursor_give(struct scan_position position,
                                         const struct key_groups *groups)
 {
@@ -100,7 +100,7 @@ static inline uint64_t scan_cursor_give(struct scan_position position,
                : (cursor & ~SCAN_STAMP_MASK) | SCAN_WITHIN_SLOT | scan_stamp(groups);
 }
 
-/* Where the client's scan goes on. */
+/* Where a client's scan goes on: at the cursor, or at the start if its stamp is outdated. */
 static inline struct scan_position scan_cursor_resume(uint64_t cursor,
                                                       const struct key_groups *groups)
 {

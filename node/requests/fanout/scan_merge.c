@@ -66,7 +66,7 @@ static bool in_range(const redisReply *reply, int64_t end)
     return reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0 && reply->integer < end;
 }
 
-static bool keys_lawful(const redisReply *keys)
+static bool keys_are_valid(const redisReply *keys)
 {
     if (keys->type != REDIS_REPLY_ARRAY) {
         return false;
@@ -86,15 +86,15 @@ static struct scan_position part_position(const redisReply *part)
 }
 
 /* True if the reply has the agreed format. */
-static bool part_lawful(const redisReply *part)
+static bool part_is_valid(const redisReply *part)
 {
     if (part == NULL || part->type != REDIS_REPLY_ARRAY || part->elements < 2 ||
         part->elements % 2 != 0 || !in_range(part->element[0], SLOT_COUNT + 1) ||
-        !in_range(part->element[1], INT64_MAX) || !scan_position_lawful(part_position(part))) {
+        !in_range(part->element[1], INT64_MAX) || !scan_position_is_valid(part_position(part))) {
         return false;
     }
     for (size_t i = 2; i < part->elements; i += 2) {
-        if (!in_range(part->element[i], SLOT_COUNT) || !keys_lawful(part->element[i + 1])) {
+        if (!in_range(part->element[i], SLOT_COUNT) || !keys_are_valid(part->element[i + 1])) {
             return false;
         }
     }
@@ -145,12 +145,12 @@ void scan_merge(const struct key_groups *groups, const struct buf *parts, size_t
         return;
     }
     redisReply **replies = calloc(part_count, sizeof(redisReply *));
-    bool lawful = replies != NULL;
-    for (size_t i = 0; lawful && i < part_count; i++) {
+    bool valid = replies != NULL;
+    for (size_t i = 0; valid && i < part_count; i++) {
         replies[i] = read_part(&parts[i]);
-        lawful = part_lawful(replies[i]);
+        valid = part_is_valid(replies[i]);
     }
-    if (lawful) {
+    if (valid) {
         write_merged(groups, replies, part_count, writer);
     } else {
         reply_error(writer, replies == NULL

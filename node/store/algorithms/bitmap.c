@@ -127,7 +127,7 @@ uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit)
 
 /* ---- combining ---- */
 
-/* All operations are made of these five. */
+/* Every BITOP operation is composed of these five. */
 #define APPLY(operation, a, b)                                                                     \
     ((operation) == BIT_AND    ? (a) & (b)                                                         \
      : (operation) == BIT_OR   ? (a) | (b)                                                         \
@@ -180,8 +180,8 @@ static void apply(enum vector_path path, enum bit_operation operation, const cha
     }
 }
 
-/* The same bytes of all sources. Only the last step on a block writes to the result, which may be a
- * source. */
+/* One range of bytes, taken from every source. Only the last step on a block writes to the result,
+ * because the result may also be a source. */
 struct block {
     enum vector_path path;
     const struct bytes *sources;
@@ -260,7 +260,7 @@ static void combine_block(struct block *block, enum bit_operation operation, cha
 void bitmap_combine(enum vector_path path, enum bit_operation operation,
                     const struct bytes *sources, size_t count, char *out, size_t size)
 {
-    struct block block; /* an initializer would clear its buffers */
+    struct block block; /* not zeroed: clearing its buffers takes time */
     block.path = path;
     block.sources = sources;
     block.count = count;

@@ -10,7 +10,7 @@
 #define LOOKED_MAX 32u
 #define PASSED_MAX                                                                                 \
     256u /* slots with keys; where few of them may go, what was found is good enough */
-#define SPARED_MAX 256u       /* keys of one slot, in one round */
+#define SPARED_MAX 256u       /* protected keys that a round looks at in one slot */
 #define SMALL_WINDOW_MAX 1024 /* keys over which the small queue's share is counted */
 #define SHARE_ONE ((int64_t)1 << 32)
 
@@ -202,8 +202,9 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
         next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
     }
     evictor->cursor = databases_cursor(keys, next);
-    /* A slot may have millions of keys that are spared. So the walk looks at a few of them, from a
-     * random place on: over the rounds it finds the others among them. */
+    /* A slot may hold millions of keys that must not be evicted. So each round looks at only a few
+     * keys of such a slot, starting at a random cursor. Over many rounds that finds the evictable
+     * keys among them. */
     if (evictor->cursor == 0 || evictor->spared >= SPARED_MAX) {
         evictor_skip(evictor);
     } else if (place == 0 && evictor->spared > 0 && keyspace_count(keys) > SPARED_MAX) {

@@ -44,11 +44,12 @@ struct evictor {
     unsigned best_count[2];
     struct evictor_candidate best[2][EVICTOR_BEST]; /* small queue, or all; main queue */
     struct evictor_candidate chosen;
-    /* True for a key that is no candidate; NULL = none is. Set by the caller. */
+    /* True for a key that must not be evicted. Set by the caller; NULL: no key is protected. */
     bool (*spares)(const void *context, struct bytes key);
     const void *context;
-    size_t spared; /* in the present slot */
-    bool is_dry;   /* a whole round has met only keys that must stay, and none since that may go */
+    size_t spared; /* protected keys that were seen in the current slot */
+    /* A whole round found only protected keys, and no evictable key was seen since. */
+    bool is_dry;
 };
 
 /* True for policies that evict only keys with an expiry. */

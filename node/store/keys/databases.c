@@ -25,8 +25,9 @@ static struct database *create(struct store *store, unsigned number)
         return NULL;
     }
     database_init(created, store, number);
-    /* First: a thread that finds the database must also reach it by keyspace_next. Otherwise a
-     * transaction that is undone would leave its writes and its journal there. */
+    /* Raise the count before publishing the database: a thread that finds the database must also
+     * reach it by keyspace_next. Otherwise undoing a transaction would miss this database, and
+     * leave the writes and the journal in it. */
     unsigned count = atomic_load(&store->database_count);
     while (count <= number &&
            !atomic_compare_exchange_weak(&store->database_count, &count, number + 1)) {

@@ -33,7 +33,7 @@ void digest_add_number(struct digest_part *part, uint64_t number)
     part->digest = digest_bytes((struct bytes){bytes, sizeof(bytes)}, part->digest);
 }
 
-/* A member's place is that of a key, wherever it is held. */
+/* A member's hash decides which part it belongs to, so small and large encodings agree. */
 void digest_add_member(struct digest_part *part, struct bytes member, struct bytes value,
                        uint64_t expire_at_ms)
 {

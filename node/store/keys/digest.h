@@ -1,14 +1,15 @@
 /*
- * What a type of value builds its digest from. Copies are compared by digests: see store.h.
- * Normative: docs/internals/protocol.md. Internal to the store.
+ * The functions with which a type of value computes its digest. A primary and its replicas compare
+ * their data by digests: see store.h. Source of the format: docs/internals/protocol.md. Internal to
+ * the store.
  */
 #ifndef TORC_NODE_STORE_KEYS_DIGEST_H
 #define TORC_NODE_STORE_KEYS_DIGEST_H
 
 #include "node/store/store.h"
 
-/* Some elements of a value, and their digest. A place is an index, or a cursor of the type's scan.
- */
+/* A range of a value's elements, and their digest. `from` and `to` are indexes, or cursors of the
+ * type's scan. */
 struct digest_part {
     uint64_t from;
     uint64_t to; /* not included; 0 = the end */
@@ -21,10 +22,11 @@ static inline bool digest_part_has(const struct digest_part *part, uint64_t plac
 }
 
 uint64_t digest_bytes(struct bytes bytes, uint64_t seed);
-/* The digest so far is the seed, so the order counts. */
+/* For ordered elements: the digest so far seeds the next hash, so the order matters. */
 void digest_add_number(struct digest_part *part, uint64_t number);
 
-/* Adds a member if it is in the part. The result is a sum, so the order does not count. */
+/* Adds a member if it lies in the part's range. The digests of members are summed, so their order
+ * does not matter. */
 void digest_add_member(struct digest_part *part, struct bytes member, struct bytes value,
                        uint64_t expire_at_ms);
 /* As keyspace_scan: calls digest_add_member for some members. */

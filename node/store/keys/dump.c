@@ -1,4 +1,5 @@
-/* The portable form of a value. Normative: docs/internals/protocol.md. */
+/* Torc's own serialization of a value, which nodes exchange and store. Source of the format:
+ * docs/internals/protocol.md. */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/store/keys/dump_value.h"

@@ -88,7 +88,8 @@ static void note_absence(struct keyspace *keys, struct bytes key, uint64_t hash)
     (void)add_note(keys, NOTE_DELETE, key, hash, NOTE_NOTHING, NOTE_NOTHING);
 }
 
-/* Moves the object at that place into a note, or a copy of it. False if there is none. */
+/* Saves the object at that place in a note: a copy if `stays`, else the object itself, which leaves
+ * the table. False if there is no object. */
 static bool put_aside(struct keyspace *keys, struct place place, uint64_t hash, bool stays)
 {
     struct object *object = place_object(place);
@@ -106,8 +107,8 @@ bool journal_replace(struct keyspace *keys, struct bytes key, uint64_t hash)
     if (is_covered(keys, key, hash)) {
         return false;
     }
-    /* A short string, such as a counter, stays: it is overwritten in place, and the table is not
-     * changed twice. */
+    /* A short string, such as a counter, is copied and stays in the table. The write then
+     * overwrites it in place, which is cheaper than a removal and an insertion. */
     const struct place place = keyspace_place(keys, key, hash);
     const struct object *old = place_object(place);
     const bool stays = old != NULL && object_type(old) == OBJECT_STRING &&

@@ -39,7 +39,7 @@ struct note {
         size_t from;
         struct object *object;
         struct table *table;
-        void *owned; /* until the type's release_note */
+        void *owned; /* freed by value_type.release_note */
     };
     char bytes[]; /* key, data, value */
 };
@@ -65,23 +65,24 @@ static inline struct bytes note_value(const struct note *note)
     return (struct bytes){note->bytes + note->key_size + note->data_size, note->value_size};
 }
 
-/* Call it before elements of a value change. Returns the object if they must be noted one by one.
- * NULL: the journal can already bring the whole key back. */
+/* Call this before elements of a value change. Returns the object if the caller must add a note for
+ * each change. NULL: the journal can already restore the whole key. */
 const struct object *journal_edit(struct keyspace *keys, struct bytes key, uint64_t hash);
 /* Adds a NOTE_EDIT with copies of `key`, `data` and `value`. The caller may set its unions. */
 struct note *journal_add_note(struct keyspace *keys, enum object_type type, unsigned step,
                               struct bytes key, uint64_t hash, struct bytes data,
                               struct bytes value);
-/* NULL if there is none. */
+/* The newest note; NULL if there is none. */
 struct note *journal_last(const struct keyspace *keys);
-/* True if one of the last few notes is such a step for the value that the key holds now. */
+/* True if one of the newest few notes has this type and step, and is about the key's current
+ * value. */
 bool journal_has_note(const struct keyspace *keys, enum object_type type, unsigned step,
                       struct bytes key, uint64_t hash);
 /* Counts memory that a note owns. */
 void journal_account(struct keyspace *keys, int64_t delta);
 
-/* These two stop the process without memory: a change could not be undone, so copies would differ.
- */
+/* These two functions abort the process if memory runs out. A change that cannot be undone would
+ * make the primary differ from its replicas. */
 static inline void *journal_must(void *allocated)
 {
     if (allocated == NULL) {

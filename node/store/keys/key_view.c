@@ -20,7 +20,7 @@ static struct viewed_key viewed(const struct object *object, uint64_t expire_at_
     return (struct viewed_key){object_key(object), object_type_name(object), expire_at_ms};
 }
 
-/* The entry of that key, or the unused one where it belongs. */
+/* Returns the key's entry, or the unused entry where the key belongs. */
 static struct changed_key *find_changed(const struct key_view *view, struct bytes name,
                                         uint64_t hash)
 {
@@ -39,7 +39,7 @@ static bool is_changed(const struct key_view *view, struct bytes name)
 
 /* ---- undoing the journal, in the view only ---- */
 
-/* The entry of that key. A new one begins with what the table has. */
+/* Returns the key's entry. A new entry starts with the key's current state in the table. */
 static struct viewed_key *edit(struct key_view *view, struct bytes name)
 {
     const uint64_t hash = key_hash(name);
@@ -83,7 +83,7 @@ static void undo(struct key_view *view, const struct note *note)
         view->table = note->table;
         view->count = table_count(note->table);
         break;
-    case NOTE_EDIT: break; /* it has changed only the value */
+    case NOTE_EDIT: break; /* an edit changes neither name, type nor expiry */
     }
 }
 
@@ -165,7 +165,7 @@ struct viewed_key key_view_random(const struct key_view *view, struct prng *prng
         }
     }
     const struct object *object;
-    do { /* the rank is that of an unchanged key, so there is one */
+    do { /* ends, because the drawn rank proves that an unchanged key exists */
         object = table_random(view->table, prng);
     } while (is_changed(view, object_key(object)));
     return viewed(object, table_expire_at_ms(view->table, object));

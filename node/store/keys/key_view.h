@@ -1,7 +1,7 @@
 /*
- * The names, types and expiry times of a keyspace's keys, for the commands on all keys. A view can
- * leave out the changes that the keyspace's journal could still undo. It is valid until the
- * keyspace changes. The caller holds the slot's lock.
+ * The names, types and expiry times of a keyspace's keys, for KEYS, SCAN, DBSIZE and RANDOMKEY. A
+ * view can hide the changes of an undecided transaction, which the keyspace's journal could still
+ * undo. A view is valid until the keyspace changes. The caller holds the slot's lock.
  */
 #ifndef TORC_NODE_STORE_KEYS_KEY_VIEW_H
 #define TORC_NODE_STORE_KEYS_KEY_VIEW_H
@@ -17,9 +17,9 @@ struct viewed_key {
     uint64_t expire_at_ms; /* 0 = never */
 };
 
-/* Zeroed = it has no keys. */
+/* Zeroed = a view without keys. */
 struct key_view {
-    size_t count; /* of keys, with expired ones */
+    size_t count; /* of keys, including expired keys */
     struct table *table;
     struct changed_key *changed; /* a hash table of keys that override `table`; NULL = none */
     size_t capacity;             /* of `changed` */
@@ -27,8 +27,8 @@ struct key_view {
 
 /* Views the keys as they are. */
 void key_view_init(struct key_view *view, struct keyspace *keys);
-/* Views them as they were when the journal began. Its time and memory grow with the journal.
- * 0 or TORC_ENOMEM. */
+/* Views the keys as they were when the journal began. Takes time and memory in proportion to the
+ * journal. 0 or TORC_ENOMEM. */
 int key_view_init_committed(struct key_view *view, struct keyspace *keys) TORC_MUST_USE;
 void key_view_deinit(struct key_view *view);
 
@@ -37,7 +37,7 @@ void key_view_deinit(struct key_view *view);
 typedef void viewed_key_visitor(void *context, const struct viewed_key *key);
 uint64_t key_view_scan(const struct key_view *view, uint64_t cursor, size_t budget,
                        viewed_key_visitor *visit, void *context);
-/* A random key; all are equally likely. The view must have one. */
+/* A random key; all are equally likely. The view must not be empty. */
 struct viewed_key key_view_random(const struct key_view *view, struct prng *prng);
 
 #endif

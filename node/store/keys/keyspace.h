@@ -80,12 +80,12 @@ static inline struct place keyspace_place(struct keyspace *keys, struct bytes ke
     return table_place(&keys->table, key, hash);
 }
 
-/* Of snapshot.c, for the two functions below. */
+/* Defined in snapshot.c. Call them only through the two functions below. */
 void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
 void snapshot_save_all(struct keyspace *keys);
 
-/* Whatever changes, creates or deletes a key calls this first, even before the journal. Places stay
- * valid. */
+/* Call this before a key is changed, created or deleted, and before the journal is told: a running
+ * snapshot may still need the old value. Any `struct place` stays valid. */
 static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     if (TORC_UNLIKELY(keys->has_snapshot)) {
@@ -93,7 +93,7 @@ static inline void keyspace_will_change(struct keyspace *keys, struct bytes key,
     }
 }
 
-/* The same for all keys at once. */
+/* As keyspace_will_change, before all keys are deleted. */
 static inline void keyspace_will_change_all(struct keyspace *keys)
 {
     if (TORC_UNLIKELY(keys->has_snapshot)) {

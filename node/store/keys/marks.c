@@ -5,8 +5,9 @@
 #define SHARE_START ((uint32_t)(0.10 * UINT32_MAX))
 #define SHARE_MIN ((uint32_t)(0.05 * UINT32_MAX))
 #define SHARE_MAX ((uint32_t)(0.50 * UINT32_MAX))
-/* Ghosts, in percent of the keys. S3-FIFO keeps as many as the main queue is long; with that many
- * for each queue, the share ran to its limits. */
+/* How many evicted keys each queue remembers, in percent of the live keys. S3-FIFO remembers as
+ * many as the main queue holds. With that many for both queues, the small queue's share drifts to
+ * its limits. */
 #define GHOSTS_SMALL 90u
 #define GHOSTS_MAIN 25u
 #define FINE_SHIFT 6u /* 64 ms */

@@ -11,8 +11,8 @@ struct keyspace_snapshot {
     struct keyspace *keys;
     struct snapshot_sink *sink;
     uint64_t cursor;      /* of keyspace_scan */
-    struct table handled; /* names ahead of the cursor: saved already, or created later */
-    uint64_t charged;     /* bytes that the sink knows of */
+    struct table handled; /* keys ahead of the cursor to skip: already saved, or created later */
+    uint64_t charged;     /* bytes that were reported to sink->charge */
 };
 
 static struct keyspace_snapshot **place_of(const struct keyspace *keys)
@@ -30,7 +30,7 @@ static void charge(struct keyspace_snapshot *snapshot, uint64_t bytes)
     snapshot->charged = bytes;
 }
 
-/* Call it last: it may end the snapshot. */
+/* Reports the snapshot's memory to the sink. May end the snapshot, so call this last. */
 static void settle(struct keyspace_snapshot *snapshot)
 {
     charge(snapshot, snapshot->handled.memory);
@@ -149,7 +149,7 @@ void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash)
 
 struct survey {
     struct keyspace_snapshot *snapshot;
-    const struct object *big; /* the first one that is pending */
+    const struct object *big; /* the first big object that is still to be saved */
     size_t bytes;
 };
 
@@ -177,7 +177,8 @@ static void scan_object(void *context, const struct object *object)
         save(snapshot, object);
         return;
     }
-    object_destroy(table_remove(&snapshot->handled, place)); /* the cursor is about to pass it */
+    /* The cursor is about to pass this key, so its entry is no longer needed. */
+    object_destroy(table_remove(&snapshot->handled, place));
     if (table_is_wasteful(&snapshot->handled, hash)) {
         table_give_room(&snapshot->handled, hash);
     }
@@ -205,6 +206,7 @@ const struct object *keyspace_snapshot_step(struct keyspace *keys, size_t *budge
 void snapshot_save_all(struct keyspace *keys)
 {
     while (keys->has_snapshot) {
-        scan(*place_of(keys), PIECE_OBJECT_MIN); /* in steps, so that a failure ends it */
+        /* In steps, so that a failure ends the loop early. */
+        scan(*place_of(keys), PIECE_OBJECT_MIN);
     }
 }

@@ -12,26 +12,28 @@
 
 #include "node/store/store.h"
 
-/* A callback that returns false ends the snapshot. Neither may change the keyspace. */
+/* Receives the keys. A callback that returns false ends the snapshot. Callbacks must not change the
+ * keyspace. */
 struct snapshot_sink {
     bool (*save)(struct snapshot_sink *sink, struct keyspace *keys, const struct object *object);
-    /* The snapshot takes so many more bytes, or fewer. In the end the sum is 0. */
+    /* The snapshot's memory has grown by `bytes`, which may be negative. All calls add up to 0. */
     bool (*charge)(struct snapshot_sink *sink, int64_t bytes);
     bool failed; /* a snapshot has ended for lack of memory, or because of a callback */
 };
 
-/* Begins one, unless the keyspace is empty. The sink is borrowed until it ends. */
+/* Begins a snapshot, unless the keyspace is empty. The sink is borrowed until the snapshot ends. */
 void keyspace_snapshot_begin(struct keyspace *keys, struct snapshot_sink *sink);
-/* Ends it, if there is one. Keys that are pending are not saved. */
+/* Ends the snapshot, if there is one. Keys that are still pending are not saved. */
 void keyspace_snapshot_end(struct keyspace *keys);
 /* False once all keys are saved. */
 bool keyspace_has_snapshot(const struct keyspace *keys);
-/* The object of that key if it has yet to be saved; else NULL. */
+/* The key's object if the snapshot has yet to save it; else NULL. */
 const struct object *keyspace_snapshot_pending(struct keyspace *keys, struct bytes key);
 
-/* Saves pending keys of about *budget bytes, and lowers that by what it has looked at. If one of
- * them is big (piece.h), it saves nothing and returns that one: the caller saves it in pieces, and
- * then calls keyspace_snapshot_skip. If it changes before, the sink gets it like any other. */
+/* Saves pending keys of about *budget bytes, and subtracts the bytes that it has looked at from
+ * *budget. If one of those keys is big (piece.h), saves nothing and returns the big object. The
+ * caller then saves that object in pieces, and calls keyspace_snapshot_skip. If the object changes
+ * before that call, the sink gets it like any other key. */
 const struct object *keyspace_snapshot_step(struct keyspace *keys, size_t *budget);
 void keyspace_snapshot_skip(struct keyspace *keys, struct bytes key);
 

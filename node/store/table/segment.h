@@ -48,7 +48,7 @@
 #define WINDOW_STEP 4u       /* bits the window moves by: one split in four reads the objects */
 #define SEGMENT_DENSE_MAX 8u /* one cache line; tables up to that have no gaps */
 #define SEGMENT_GROUP 8u     /* entries that a lookup compares at once */
-#define SEGMENT_LEAP 16u     /* a lookup that has walked so far leaps */
+#define SEGMENT_LEAP 16u     /* after so many entries, a lookup calls segment_leap */
 #define SEGMENT_NOT_FOUND SIZE_MAX
 #define SEGMENT_PREFETCH_AHEAD 8u /* how far ahead of a walk objects are prefetched */
 #define EXPIRY_NONE UINT64_MAX
@@ -219,8 +219,9 @@ static inline bool segment_has_lower(const struct segment *segment, uint64_t tag
     return entry != 0 && entry_tag(entry) < tag;
 }
 
-/* For a long walk: passes most of the lower tags in few steps. A copy gets
- * its keys in the order of their hashes, so they crowd at the front until the table is whole. */
+/* Skips most entries with a lower tag, by exponential search. Long walks happen during a refill:
+ * keys arrive in the order of their hashes, so they crowd at the front until the table is
+ * complete. */
 static inline size_t segment_leap(const struct segment *segment, uint64_t tag, size_t at)
 {
     size_t step = SEGMENT_GROUP;

@@ -241,9 +241,9 @@ static int read_all(struct reader *payload, enum member_form form, struct member
         return result;
     }
     /* Fewer than were announced: one was there twice. */
-    bool lawful =
+    bool valid =
         count > 0 && members_count(members) == count && members->size <= CONTAINER_SIZE_MAX;
-    return lawful ? reader_finish(payload) : TORC_ECORRUPT;
+    return valid ? reader_finish(payload) : TORC_ECORRUPT;
 }
 
 int members_read(struct reader *payload, enum member_form form, struct members **out)

@@ -23,7 +23,7 @@ struct members {
     size_t largest; /* see struct container_type */
 };
 
-/* For the types that keep them: see value_type.h. */
+/* The `container` of the types whose large form is a struct members: see value_type.h. */
 extern const struct container_type members_container;
 
 /* Creates an empty one. NULL if there is no memory. */

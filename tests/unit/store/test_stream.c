@@ -417,7 +417,7 @@ START_TEST(damaged_payloads_are_refused)
         const int result = restore_payload(to, key, OBJECT_STREAM, (struct bytes){bytes, size});
         require(result == TORC_OK || result == TORC_ECORRUPT);
         refused += result == TORC_ECORRUPT ? 1 : 0;
-        if (result == TORC_OK) { /* what is lawful can be read */
+        if (result == TORC_OK) { /* what is valid can be read */
             (void)object_digest(keyspace_find(to, key, key_hash(key)), 0);
         }
         free(bytes);

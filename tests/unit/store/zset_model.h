@@ -269,16 +269,16 @@ static inline bool zset_model_takes(const struct zset_world *world, unsigned con
 /* Some entries; now and then a member comes more than once, and always if there is one member. */
 static inline void zset_do_add(struct zset_world *world)
 {
-    static const unsigned lawful[] = {0,
-                                      0,
-                                      0,
-                                      0,
-                                      ZSET_ABSENT,
-                                      ZSET_PRESENT,
-                                      ZSET_GREATER,
-                                      ZSET_LESS,
-                                      ZSET_PRESENT | ZSET_GREATER,
-                                      ZSET_PRESENT | ZSET_LESS};
+    static const unsigned valid[] = {0,
+                                     0,
+                                     0,
+                                     0,
+                                     ZSET_ABSENT,
+                                     ZSET_PRESENT,
+                                     ZSET_GREATER,
+                                     ZSET_LESS,
+                                     ZSET_PRESENT | ZSET_GREATER,
+                                     ZSET_PRESENT | ZSET_LESS};
     struct zset_entry entries[ZSET_BATCH_MAX];
     size_t members[ZSET_BATCH_MAX];
     bool taken[ZSET_BATCH_MAX];
@@ -292,7 +292,7 @@ static inline void zset_do_add(struct zset_world *world)
     struct zset_change change = {.entries = entries,
                                  .count = count,
                                  .conditions =
-                                     lawful[zset_draw(world, sizeof(lawful) / sizeof(lawful[0]))],
+                                     valid[zset_draw(world, sizeof(valid) / sizeof(valid[0]))],
                                  .taken = taken};
     struct object *out = NULL;
     zset_grant(world);

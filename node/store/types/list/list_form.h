@@ -1,5 +1,5 @@
 /*
- * How a list is stored, for code that creates whole lists: list.c and list_type.c. Internal to the
+ * What the files of the list type share: how a list is stored, and its undo notes. Internal to the
  * store.
  */
 #ifndef TORC_NODE_STORE_TYPES_LIST_LIST_FORM_H

@@ -68,7 +68,7 @@ bool stream_find(const struct stream *stream, struct stream_id id, struct stream
 /* The smallest and the largest id of the entries that are there; 0-0 if there is none. */
 struct stream_id stream_first_id(const struct stream *stream);
 struct stream_id stream_top_id(const struct stream *stream);
-/* The id of the entry before which there are `index` others; there must be one. */
+/* The id of the entry at `index`, counted from 0. The entry must exist. */
 struct stream_id stream_id_at(const struct stream *stream, uint64_t index);
 /* How many entries have a smaller id. */
 uint64_t stream_count_before(const struct stream *stream, struct stream_id id);
@@ -91,9 +91,9 @@ int keyspace_stream_create(struct keyspace *keys, struct bytes key, uint64_t has
  * is not there. */
 bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
                             struct stream_id id);
-/* The same. Removes the first `count` entries; there must be so many. */
+/* Removes the first `count` entries of the key's stream, which must have so many. */
 void keyspace_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count);
-/* The same for the entries between two ids, which are included. */
+/* Removes the entries of the key's stream from id `first` to id `last`, both included. */
 void keyspace_stream_trim_between(struct keyspace *keys, struct bytes key, uint64_t hash,
                                   struct stream_id first, struct stream_id last);
 

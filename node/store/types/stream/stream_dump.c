@@ -1,4 +1,4 @@
-/* The portable form of a stream, whole and in pieces. Normative: docs/internals/protocol.md. */
+/* Serializes a stream, whole and in pieces. Source of the format: docs/internals/protocol.md. */
 #include "base/error.h"
 #include "node/store/types/small.h"
 #include "node/store/types/stream/stream_form.h"

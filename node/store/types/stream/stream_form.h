@@ -22,7 +22,7 @@ void stream_dump(const struct object *object, struct buf *out);
 int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
                    uint64_t expire_at_ms) TORC_MUST_USE;
 
-/* The same without a keyspace, for stream_rdb_read.c. */
+/* As stream_dump, for a stream that is not in a keyspace. */
 void stream_write(const struct stream *stream, struct buf *out);
 /* NULL in *out on failure. 0, TORC_ECORRUPT, TORC_ENOMEM. */
 int stream_read(struct reader *payload, struct stream **out) TORC_MUST_USE;
@@ -39,12 +39,12 @@ void journal_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct stream_id id);
 void journal_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
                            struct stream_id id);
-/* So many entries up to that id. */
+/* Before `count` entries, up to the id `last`, are removed. */
 void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash,
                          struct stream_id last, uint64_t count);
-/* Anything but entries: ids, numbers and groups. */
+/* Before anything but entries changes: ids, counters or groups. */
 void journal_stream_change(struct keyspace *keys, struct bytes key, uint64_t hash);
-/* After it. `groups` are those of the stream. */
+/* After such a change. `groups` are the stream's groups. */
 void journal_stream_changed(struct keyspace *keys, struct groups *groups);
 
 #endif

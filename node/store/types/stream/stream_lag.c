@@ -7,7 +7,7 @@ static bool has_gap_after(const struct stream *stream, struct stream_id id)
            stream_id_compare(id, stream->max_deleted_id) <= 0;
 }
 
-/* True if XDEL has removed no entry behind the first one. */
+/* True if the stream has no gap: XDEL has removed no entry after the first entry. */
 static bool is_whole(const struct stream *stream)
 {
     return stream_id_is_zero(stream->max_deleted_id) ||

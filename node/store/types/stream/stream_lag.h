@@ -9,7 +9,8 @@
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/stream/stream_groups.h"
 
-/* Which one since the first ever the entry with that id is, or would be; or GROUP_READ_UNKNOWN. */
+/* The position that the entry with that id has, or would have, among all entries ever added to the
+ * stream. GROUP_READ_UNKNOWN if that cannot be computed. */
 int64_t stream_entry_number(const struct stream *stream, struct stream_id id);
 /* The group has read the entry with that id, which is above its last_id. The entry still exists. */
 void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id);

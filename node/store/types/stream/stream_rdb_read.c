@@ -170,7 +170,7 @@ static int compare_pending(const void *a, const void *b)
                              ((const struct group_pending *)b)->id);
 }
 
-/* Reads `count` ids of the group's pending entries, and gives these to the consumer. */
+/* Reads `count` ids of the group's pending entries, and assigns those entries to the consumer. */
 static int read_owned(struct reader *in, uint64_t count, const struct pending_list *pending,
                       struct stream_group *group, struct stream_consumer *consumer)
 {
@@ -204,15 +204,15 @@ static int read_consumer(struct reader *in, enum rdb_type type, const struct pen
     if (result != TORC_OK || !added) {
         return result != TORC_OK ? result : TORC_ECORRUPT;
     }
-    /* Older dumps do not say when it last got something. "Never" is -1 there, and 0 here. */
+    /* Older dumps lack the consumer's active time. RDB writes "never" as -1, and Torc as 0. */
     const uint64_t active_ms = type >= RDB_STREAM_7_2 ? read_u64(in) : seen_ms;
     consumer->active_ms = active_ms == UINT64_MAX ? 0 : active_ms;
     return read_owned(in, rdb_read_length(in), pending, group, consumer);
 }
 
-/* Entries that XNACK has released are pending for nobody. Here each pending entry has a consumer,
- * so they get the one with the empty name, which Redis's XPENDING shows for them too. Their time of
- * delivery is 0, so any consumer can claim them at once. */
+/* In Redis, entries that XNACK has released are pending without a consumer. In Torc each pending
+ * entry has a consumer, so these entries get the consumer with the empty name, as Redis's XPENDING
+ * shows them too. Their delivery time is 0, so any consumer can claim them at once. */
 static int read_released(struct reader *in, const struct pending_list *pending,
                          struct stream_group *group)
 {
@@ -283,8 +283,8 @@ static int read_stream(struct reader *in, enum rdb_type type, struct stream *str
     return result;
 }
 
-/* What XADD IDMP needs: two settings, the ids that each producer has sent, and two counters.
- * Returns the number of those ids. */
+/* Skips the state of XADD IDMP: two settings, the ids that each producer has sent, and two
+ * counters. Returns the number of those ids. */
 static uint64_t skip_producers(struct reader *in, struct buf *scratch)
 {
     uint64_t ids = 0;

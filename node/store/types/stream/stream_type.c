@@ -22,8 +22,8 @@ static void add_id(struct digest_part *part, struct stream_id id)
     digest_add_number(part, id.seq);
 }
 
-/* Entries count in their order. The stream's own state belongs to its last part, where most
- * changes are. */
+/* The order of the entries matters. The stream's ids, counters and groups go into its last part,
+ * which changes most often anyway. */
 static void stream_digest(const struct object *object, struct digest_part *part)
 {
     const struct stream *stream = object_stream(object);
@@ -200,7 +200,7 @@ static void put_state_back(struct keyspace *keys, const struct note *note)
     stream->entries_added = state.entries_added;
 }
 
-/* The note gets the groups of now, which stream_release_note frees. */
+/* Swaps the saved groups with the current groups, which stream_release_note then frees. */
 static void put_groups_back(struct keyspace *keys, struct note *note)
 {
     struct stream *stream = keyspace_stream_change(keys, note_key(note), note->hash);

@@ -1,6 +1,6 @@
 /*
- * How a sorted set is stored, for code that creates whole ones: zset.c and zset_type.c. Internal to
- * the store.
+ * What the files of the sorted set type share: how a sorted set is stored, and its undo notes.
+ * Internal to the store.
  */
 #ifndef TORC_NODE_STORE_TYPES_ZSET_ZSET_FORM_H
 #define TORC_NODE_STORE_TYPES_ZSET_ZSET_FORM_H
