@@ -1,4 +1,5 @@
 #include "node/store/keys/dump_value.h"
+#include "node/store/keys/piece.h"
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "tests/unit/store/support.h"
@@ -53,6 +54,39 @@ START_TEST(no_two_types_read_the_same_rdb_type)
 }
 END_TEST
 
+static const struct {
+    const char *name;
+    enum object_type type;
+    enum piece_effect effect;
+    bool is_combinable;
+} effects[] = {
+    {"PEXPIREAT", OBJECT_LIST, PIECE_EFFECT_FORWARD, false},
+    {"RPUSH", OBJECT_LIST, PIECE_EFFECT_SKIP, false},
+    {"LINSERT", OBJECT_LIST, PIECE_EFFECT_RESTART, false},
+    {"APPEND", OBJECT_STRING, PIECE_EFFECT_SKIP, false},
+    {"HSET", OBJECT_HASH, PIECE_EFFECT_FORWARD, false},
+    {"torc.hexpired", OBJECT_HASH, PIECE_EFFECT_FORWARD, true},
+    {"torc.hexpired", OBJECT_SET, PIECE_EFFECT_RESTART, true}, /* the hash has gone */
+    {"SREM", OBJECT_SET, PIECE_EFFECT_FORWARD, false},
+    {"ZADD", OBJECT_ZSET, PIECE_EFFECT_FORWARD, false},
+    {"ZREMRANGEBYRANK", OBJECT_ZSET, PIECE_EFFECT_RESTART, false},
+    {"XACK", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"RESTORE", OBJECT_STREAM, PIECE_EFFECT_RESTART, false},
+};
+
+START_TEST(each_type_judges_writes_between_its_pieces)
+{
+    const struct bytes argv[] = {bytes_of(effects[_i].name), bytes_of("key"), bytes_of("1")};
+    const struct object_draft draft = {.type = effects[_i].type, .key = argv[1], .value = argv[2]};
+    struct object *object = object_create(&draft);
+    uint64_t cursor = 1;
+    ck_assert_ptr_nonnull(object);
+    ck_assert_int_eq(piece_effect(object, argv, 3, &cursor), effects[_i].effect);
+    ck_assert_int_eq(piece_effect_is_combinable(argv[0]), effects[_i].is_combinable);
+    store_release(object);
+}
+END_TEST
+
 static void expect_form(enum object_type type, enum object_encoding encoding)
 {
     const struct object_draft draft = {
@@ -89,6 +123,8 @@ int main(void)
                         OBJECT_TYPE_LAST + 1);
     tcase_add_loop_test(tests, no_two_types_read_the_same_rdb_type, OBJECT_STRING,
                         OBJECT_TYPE_LAST + 1);
+    tcase_add_loop_test(tests, each_type_judges_writes_between_its_pieces, 0,
+                        sizeof(effects) / sizeof(*effects));
     tcase_add_test(tests, no_other_byte_names_a_format);
     tcase_add_test(tests, an_object_holds_every_type_in_every_encoding);
     suite_add_tcase(suite, tests);
