@@ -1,6 +1,7 @@
 #include "client/import/follow.h"
 
 #include "client/engine/clock.h"
+#include "client/import/promotion.h"
 #include "client/import/refetch.h"
 #include "client/import/sync.h"
 
@@ -237,16 +238,24 @@ static int ask_primary(struct link *link, redisReply **info)
     return result;
 }
 
-int follower_check_switch(struct source *source)
+/* Fails unless pausing the shards stops all writes to the source. */
+static int check_primaries(struct source *source)
 {
     int result = TORC_OK;
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
         redisReply *info = NULL;
         result = ask_primary(&source->shards[i].link, &info);
+        result = result == TORC_OK ? promotion_rule_out(source, i, info) : result;
         torc_reply_free(info);
-        if (result == TORC_OK) {
-            result = link_call(&source->shards[i].link, NULL, "CLIENT PAUSE 0 WRITE");
-        }
+    }
+    return result;
+}
+
+int follower_check_switch(struct source *source)
+{
+    int result = check_primaries(source);
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        result = link_call(&source->shards[i].link, NULL, "CLIENT PAUSE 0 WRITE");
     }
     return result;
 }
@@ -299,6 +308,7 @@ int follower_pause(struct follower *follower)
             source_reopen(source, i, &source->shards[i].link); /* it may have been idle for days */
         result = result == TORC_OK ? source_reopen(source, i, &follower->feeds[i].pause) : result;
     }
+    result = result == TORC_OK ? check_primaries(source) : result; /* replicas may be new */
     if (result != TORC_OK) {
         return result;
     }
@@ -318,6 +328,7 @@ int follower_keep_pause(struct follower *follower)
     const uint64_t commands = tally->commands;
     follower->paused = false; /* no more renewals */
     int result = pause_for(follower, FOLLOW_PAUSE_FINAL_H * 3600);
+    result = result == TORC_OK ? check_primaries(follower->source) : result;
     result = result == TORC_OK ? catch_up_with_all(follower) : result;
     if (result == TORC_OK && tally->commands != commands) {
         result = job_fail(follower->source->job, TORC_ESTALE,

@@ -39,7 +39,8 @@ void follower_attach(struct follower *follower, size_t shard, struct pass *pass,
  * is lost, it waits for the failover, and the next rounds mend what was under way. */
 int follower_round(struct follower *follower) TORC_MUST_USE;
 
-/* Fails unless each shard is a primary that can be paused. Changes nothing. */
+/* Fails unless each shard is a primary that can be paused, and that no replica can replace
+ * (promotion.h). Changes nothing. */
 int follower_check_switch(struct source *source) TORC_MUST_USE;
 /* Pauses the source's writes, and applies all that it has accepted. Renew the pause each second. */
 int follower_pause(struct follower *follower) TORC_MUST_USE;

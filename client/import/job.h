@@ -6,6 +6,7 @@
  *      sentinel        asks a sentinel which server that is
  *      sync            its snapshot and stream, as for a replica
  *      follow          applies the streams, and pauses the source for a switch
+ *      promotion       checks that no replica of the source can take writes after a switch
  *      scan_copy       copies by SCAN and DUMP, where PSYNC is forbidden
  *      compare         the keys of source and target; value_digest: reads one value
  *      input           the bytes of a file, expanded; of a folder, its files in order

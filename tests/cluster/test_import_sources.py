@@ -10,8 +10,9 @@ import threading
 
 import pytest
 
-from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, RING, UNREACHABLE, USAGE, address, end, run, well
-from test_import import LIBRARY, ask, assert_same, fill, saved, serving
+from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHABLE, USAGE, address, end, run,
+                       well)
+from test_import import LIBRARY, ask, assert_same, await_line, fill, saved, serving
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, wait_until
 
 FLUSH = ("--flush", "--yes")
@@ -45,11 +46,33 @@ def sentinel_of(program, folder, **masters):
     try:
         wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
         with Raw(port) as raw:
-            raw.url = f"redis://127.0.0.1:{port}"
+            raw.port, raw.url = port, f"redis://127.0.0.1:{port}"
             yield raw
     finally:
         process.kill()
         process.wait()
+
+
+@contextlib.contextmanager
+def replica_of(program, primary):
+    with serving(program, "--replicaof", "127.0.0.1", primary.port) as raw:
+        wait_until(lambda: b"master_link_status:up" in ask(raw, "INFO replication"), 30)
+        yield raw
+
+
+@contextlib.contextmanager
+def at_terminal(target, *arguments):
+    """An import that asks its operator, and a function that types an answer."""
+    keyboard, terminal = pty.openpty()
+    process = subprocess.Popen([RING, "-s", address(target[0]), "import", *arguments], stdin=terminal,
+                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    try:
+        yield process, lambda line: os.write(keyboard, line + b"\n")
+    finally:
+        process.kill()
+        process.communicate()
+        os.close(keyboard)
+        os.close(terminal)
 
 
 @contextlib.contextmanager
@@ -215,15 +238,90 @@ def test_flush_keeps_the_keys_if_the_source_cannot_fit(source, new_cluster):
     assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
 
 
-def test_flush_keeps_the_keys_if_a_scanned_source_is_lost_during_the_question(control_program, target):
-    keyboard, terminal = pty.openpty()
-    with serving(control_program) as source:
-        ask(source, "ACL SETUSER default -psync", "SET a 1")
-        process = subprocess.Popen([RING, "-s", address(target[0]), "import", source.url, "--flush"],
-                                   stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        assert any("memory: about" in line for line in process.stdout)
-    os.write(keyboard, b"yes\n")
-    code, _, err = end(process)
-    os.close(keyboard)
-    os.close(terminal)
+def test_flush_keeps_the_keys_if_a_scanned_source_is_lost_during_the_question(source, target):
+    ask(source, "ACL SETUSER default -psync", "SET a 1")
+    with at_terminal(target, source.url, "--flush") as (process, answer):
+        await_line(process, "memory: about")
+        ask(source, "CONFIG SET requirepass changed")
+        answer(b"yes")
+        code, _, err = end(process)
     assert code == BAD_SOURCE and "nothing is changed" in err and target[0].ask("GET", "mine") == b"1"
+
+
+# ---- a switch from a source that can fail over
+
+def await_sentinel(server):
+    wait_until(lambda: ask(server, "PUBSUB NUMSUB __sentinel__:hello")[1] > 0, 30)
+
+
+def assert_no_switch(target, source, message):
+    assert_keeps_keys(target, source.url, REFUSED, message, "--switch")
+    assert source.command("SET", "free", 1) == b"OK"
+
+
+def test_a_switch_under_sentinel_needs_replicas_that_cannot_be_promoted(control_program, source, target,
+                                                                        tmp_path):
+    fill(source)
+    with replica_of(control_program, source) as first, replica_of(control_program, source) as second, \
+            sentinel_of(control_program, tmp_path, shop=source) as sentinel:
+        await_sentinel(source)
+        for replica in (first, second):
+            assert_no_switch(target, source, "Send CONFIG SET replica-priority 0 to every replica")
+            ask(replica, "CONFIG SET replica-priority 0")
+        ask(sentinel, "SENTINEL RESET shop")  # so that it reads the priorities now, not within ten seconds
+        wait_until(lambda: [fields[fields.index(b"slave-priority") + 1]
+                            for fields in ask(sentinel, "SENTINEL REPLICAS shop")] == [b"0", b"0"], 30)
+        assert "Turn the applications over" in well(target, "import", sentinel.url, "--switch", *FLUSH)
+
+        with Raw(sentinel.port, limit=60) as events:
+            ask(events, "PSUBSCRIBE *")
+            ask(sentinel, "SENTINEL SET shop down-after-milliseconds 500")
+            while (event := events.reply()[2]) != b"-failover-abort-no-good-slave":
+                assert event != b"+selected-slave"
+        assert all("READONLY" in str(replica.command("SET", "late", 1)) for replica in (first, second))
+        assert "they are equal" in well(target, "compare", sentinel.url)
+
+
+def test_a_switch_is_refused_if_promotion_cannot_be_ruled_out(control_program, source, target, tmp_path):
+    fill(source)
+    with replica_of(control_program, source) as replica:
+        ask(source, "ACL SETUSER default -pubsub")
+        assert_no_switch(target, source, "replica-priority 0")
+        ask(source, "ACL SETUSER default +pubsub")
+        ask(replica, "CONFIG SET requirepass other")
+        with sentinel_of(control_program, tmp_path, shop=source) as sentinel:
+            await_sentinel(source)
+            assert_no_switch(target, source, "send SENTINEL REMOVE to every sentinel")
+            ask(sentinel, "SENTINEL REMOVE shop")
+            wait_until(lambda: ask(source, "PUBSUB NUMSUB __sentinel__:hello")[1] == 0)
+            assert "Turn the applications over" in well(target, "import", source.url, "--switch", *FLUSH)
+
+
+def test_a_replica_that_comes_while_the_import_follows_stops_the_switch(control_program, source, target,
+                                                                        tmp_path):
+    fill(source)
+    target[0].ask("DEL", "mine")
+    with sentinel_of(control_program, tmp_path, shop=source), \
+            at_terminal(target, source.url, "--switch") as (process, answer):
+        await_sentinel(source)
+        await_line(process, "caught up")
+        with replica_of(control_program, source):
+            answer(b"switch")
+            code, out, err = end(process)
+    assert code == UNFINISHED and "replica-priority 0" in err and "Turn" not in out
+    assert b"cmdstat_client|unpause" not in ask(source, "INFO commandstats")  # it was never paused
+    assert ask(source, "SET free 1") == b"OK"
+
+
+def test_a_switch_from_a_cluster_needs_replicas_that_cannot_be_promoted(control_program, target):
+    with cluster_node(control_program) as primary, cluster_node(control_program) as replica:
+        ask(primary, "CLUSTER ADDSLOTSRANGE 0 16383")
+        ask(replica, primary.meet)
+        name = ask(primary, "CLUSTER MYID")
+        wait_until(lambda: replica.command("CLUSTER", "REPLICATE", name) == b"OK", 30)
+        wait_until(lambda: b" slave " in ask(primary, "CLUSTER NODES"), 30)
+        wait_until(lambda: primary.command("SET", "a", 1) == b"OK", 30)
+        assert_no_switch(target, primary, f"could promote the replica 127.0.0.1:{replica.port},")
+        ask(replica, "CONFIG SET cluster-replica-no-failover yes")
+        wait_until(lambda: b"nofailover" in ask(primary, "CLUSTER NODES"), 30)
+        assert "Turn the applications over" in well(target, "import", replica.url, "--switch", *FLUSH)
