@@ -36,14 +36,15 @@ void buf_reset(struct buf *buf, size_t keep_bytes);
 int buf_reserve(struct buf *buf, size_t size);
 
 void buf_append(struct buf *buf, const void *data, size_t size);
-/* The same for bytes that nobody needs afterwards: see consume.h. */
+/* Like buf_append, but a large source is destroyed: see consume.h. */
 void buf_append_consuming(struct buf *buf, const void *data, size_t size);
 void buf_append_text(struct buf *buf, const char *text);
 void buf_append_format(struct buf *buf, const char *format, ...) TORC_PRINTF(2, 3);
 
 /* Drops `size` readable bytes from the front; size <= buf_size(). */
 void buf_consume(struct buf *buf, size_t size);
-/* The same if nobody points to consumed bytes: a huge buffer gives their pages back. */
+/* Like buf_consume, if nothing points to the consumed bytes: a huge buffer gives their pages
+ * back. */
 void buf_consume_releasing(struct buf *buf, size_t size);
 
 static inline size_t buf_size(const struct buf *buf)

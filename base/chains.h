@@ -1,7 +1,7 @@
 /*
- * A hash table whose links lie in the things that it holds: adding allocates nothing but the table
- * itself, which grows with their number. It knows only hashes; the caller compares what it finds.
- * Whoever owns the table guards it. Zeroed = empty.
+ * An intrusive hash table: the links are fields of the elements, so adding allocates nothing but
+ * the table itself, which grows with the number of elements. The table knows only hashes; the
+ * caller compares the elements that it finds. The owner of the table guards it. Zeroed = empty.
  *
  *      struct channel { struct chained by_name; ... };
  *

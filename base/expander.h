@@ -1,6 +1,6 @@
 /*
- * Reads compressed files through the usual programs: gzip, zstd, xz, bzip2 and lz4. For the tools.
- * One thread for each expander.
+ * Lets the tools read compressed files, by running gzip, zstd, xz, bzip2 or lz4 as a child process.
+ * Only one thread may use an expander.
  */
 #ifndef TORC_BASE_EXPANDER_H
 #define TORC_BASE_EXPANDER_H
@@ -15,10 +15,11 @@
 struct compression {
     const char *magic;
     const char *program; /* `program -dc` expands its input */
-    const char *package; /* of Debian */
+    const char *package; /* the Debian package that has the program */
 };
 
-/* By a file's first bytes, because names lie. Static; NULL: it is not compressed. */
+/* Recognizes a compression by a file's first bytes, since its name may be wrong. Static storage;
+ * NULL if the file is not compressed. */
 const struct compression *compression_of(struct bytes beginning);
 
 struct expander {
@@ -26,10 +27,11 @@ struct expander {
     int output; /* a pipe with the expanded bytes */
 };
 
-/* The program reads `input`, which stays the caller's. 0, or TORC_EIO with errno. */
+/* Starts the program on the descriptor `input`, which the caller still owns. 0, or TORC_EIO with
+ * errno. */
 int expander_start(struct expander *out, const struct compression *compression,
                    int input) TORC_MUST_USE;
-/* Closes the pipe, and waits for the program. True if that has expanded all of its input. */
+/* Closes the pipe, and waits for the program. True if the program expanded all of its input. */
 bool expander_stop(struct expander *expander);
 
 #endif

@@ -1,15 +1,15 @@
 /*
- * Doubly linked lists whose links lie in the things that are listed: listing allocates nothing, and
- * taking out needs no search. An element has two pointers to its own type, by any names, so that it
- * can be in several lists; the list is a pointer to its first element, NULL while it is empty.
+ * Intrusive doubly linked lists: adding allocates nothing, and removing needs no search. An element
+ * has two pointers to its own type, with any names, so that it can be in several lists. A list is a
+ * pointer to its first element, or NULL if it is empty.
  *
  *      struct client { struct client *next, *previous; ... } *clients;
  *
  *      LIST_APPEND(clients, client, next, previous);
  *      for (struct client *at = clients; at != NULL; at = at->next) { ... }
  *
- * `next` of the last element is NULL; `previous` of the first one is the last one, which makes
- * appending as cheap as the rest. Whoever owns the list guards it. Arguments are evaluated more
+ * `next` of the last element is NULL. `previous` of the first element is the last element, which
+ * makes appending O(1). The owner of the list guards it. The macros evaluate their arguments more
  * than once.
  */
 #ifndef TORC_BASE_LIST_H

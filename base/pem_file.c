@@ -8,14 +8,14 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
-#define PEM_FILE_SIZE_MAX (16 << 20) /* all authorities of Debian have 200 KB */
+#define PEM_FILE_SIZE_MAX (16 << 20) /* Debian's bundle of all CAs has 200 KB */
 #define DASHES "-----"
 
 /* Without a passphrase OpenSSL would ask for one at the terminal. */
 #define NO_PASSPHRASE ((void *)(uintptr_t) "")
 
-/* Drops blanks around lines, and empty lines. Where cat has joined a file that does not end with a
- * line end to the next, puts one in. */
+/* Trims each line, and drops empty lines. Restores the line end that is missing where cat has
+ * joined two files. */
 static void tidy(struct bytes text, struct buf *out)
 {
     while (text.size > 0) {
@@ -75,7 +75,7 @@ static bool use_chain(SSL_CTX *context, BIO *text)
     if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE) {
         return false;
     }
-    ERR_clear_error(); /* it has only found the end */
+    ERR_clear_error(); /* the only error was the end of the file */
     return true;
 }
 

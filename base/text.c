@@ -74,7 +74,7 @@ static bool decode_utf16(struct bytes text, bool big_endian, struct buf *out)
     return true;
 }
 
-/* Without a byte-order mark, a zero beside the first character tells UTF-16. */
+/* Without a byte-order mark, UTF-16 is recognized by a zero byte in the first character. */
 static int convert_if_utf16(struct buf *text)
 {
     struct bytes raw = buf_bytes(text);
@@ -197,7 +197,8 @@ static bool looks_like_utf8(struct bytes text)
 
 const char *text_password_doubt(struct bytes password)
 {
-    /* Also what comes along from a web page: no-break space, zero-width space, byte-order mark. */
+    /* Text copied from a web page may have a no-break space, zero-width space or byte-order
+     * mark. */
     static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\x8b", UTF8_MARK};
     static const char *const quotes[][2] = {{"\"", "\""},
                                             {"'", "'"},

@@ -1,7 +1,7 @@
 /*
- * The reader of all files that people write: options, users, passwords, secrets and traces. Editors
- * save them with a byte-order mark, in UTF-16, and with any line ends; callers get UTF-8 whose
- * lines end in '\n'. Any thread; only text_read_file touches the disk.
+ * Reads the text files that people write: options, users, passwords, secrets and traces. An editor
+ * may save such a file with a byte-order mark, in UTF-16, or with any line ends. Callers always get
+ * UTF-8 with '\n' line ends. Any thread; only text_read_file touches the disk.
  */
 #ifndef TORC_BASE_TEXT_H
 #define TORC_BASE_TEXT_H
@@ -30,8 +30,8 @@ static inline bool text_is_space(char c)
 }
 struct bytes text_trim(struct bytes text);
 
-/* Any byte may belong to a password, so none is dropped. Returns NULL, or what its writer has
- * probably not meant, to follow "the password": "ends with a blank". Static storage. */
+/* Looks for a likely mistake in a password, which is never trimmed. Returns NULL, or words for a
+ * warning that follow "the password", such as "ends with a blank". Static storage. */
 const char *text_password_doubt(struct bytes password);
 
 #endif

@@ -42,7 +42,7 @@ int whole_file_replace(const char *path, struct bytes data)
 {
     char temporary[1300];
     snprintf(temporary, sizeof(temporary), "%s.new", path);
-    unlink(temporary); /* one that a crash has left may have other permissions */
+    unlink(temporary); /* a file left by a crash may have other permissions */
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
         return TORC_EIO;
@@ -61,7 +61,7 @@ int whole_file_replace(const char *path, struct bytes data)
 
 /* ---- reading ---- */
 
-/* One byte more than there may be is read, to tell a file that is too long. */
+/* Reads one byte more than `size_max`, to detect a file that is too long. */
 int whole_file_read_fd(int fd, size_t size_max, struct buf *out)
 {
     while (buf_size(out) <= size_max) {

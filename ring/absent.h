@@ -1,9 +1,12 @@
 /*
- * What becomes of the share of nodes that are down. A ring change never counts on them: it gives
- * their slots to nodes that are there. If one goes down during the change, its slots move last: it
- * may be back by then. If it is not, others stand in for it until the next change. One that is down
- * while nothing else changes keeps its share until --replace-after: others would have to take it in
- * addition to their own. Pure; part of membership and of the plans for it.
+ * Decides what happens to the slots of nodes that are down. Pure; used by membership.h and plan.h.
+ *
+ * A ring change never counts on a node that is down: it gives that node's slots to live nodes. If a
+ * node goes down during a change, its slots move last, because it may be back by then. If it is
+ * still down, other nodes stand in for it until the next change.
+ *
+ * While nothing else changes, a node that is down keeps its slots until --replace-after has passed,
+ * because the other nodes would have to store them in addition to their own.
  */
 #ifndef TORC_RING_ABSENT_H
 #define TORC_RING_ABSENT_H
@@ -36,8 +39,8 @@ bool absent_holds_up_change(const struct view *view, const struct member_state *
  * the time to come back. */
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states);
 
-/* True if the cluster has persistence, and a slot waits for the files of this node. Only the
- * operator gives those up. */
+/* True if persistence is on, and a slot without a live owner needs this node's data files. Only the
+ * operator may give up such a node. */
 bool absent_has_last_files(const struct view *view, size_t index);
 
 /* The node of the view that has the address of `joiner` and another id; NULL = none. One process

@@ -5,10 +5,10 @@
 
 #include <stdlib.h>
 
-/* Of one node of the present view. */
+/* What one node of the present view stores. */
 struct load {
-    uint32_t slots;        /* that it holds */
-    uint64_t future_bytes; /* that it would hold after the change */
+    uint32_t slots;        /* that the node holds now */
+    uint64_t future_bytes; /* that the node would hold after the change */
 };
 
 /* False if no node could lack memory, which saves computing a placement. */
@@ -35,8 +35,8 @@ static void count_slots(const struct view *view, struct load *loads)
     }
 }
 
-/* Nodes report only their sum, so a slot counts as the average of a node that holds it: the one
- * that is asked for, or else the primary. A slot that nobody holds begins empty. */
+/* Estimates the size of a slot. Nodes report only their total, so this is the average slot of
+ * `node` if that holds the slot, or else of the primary. A slot that no node holds begins empty. */
 static uint64_t slot_bytes(const struct view *view, const struct member_state *states,
                            const struct load *loads, uint16_t slot, int node)
 {

@@ -1,7 +1,7 @@
 /*
- * Whether the nodes have the memory for a ring change. A change that would fill a node with keys
- * that it may not evict does not begin: too few copies are better than nodes that the kernel kills.
- * Pure; part of membership.
+ * Checks that the nodes have enough memory for a ring change. A change does not begin if it would
+ * overfill a node with keys that cannot be evicted: too few copies are better than a node that the
+ * kernel kills. Pure; used by membership.h.
  */
 #ifndef TORC_RING_CAPACITY_H
 #define TORC_RING_CAPACITY_H
@@ -11,26 +11,28 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What a node reports of its memory. Zeroed = it has not, or is empty and has no limit. */
+/* What a node reports about its memory. All zero if the node has not reported yet, or is empty and
+ * has no limit. */
 struct capacity {
-    uint64_t unevictable_bytes; /* of all its copies */
+    uint64_t unevictable_bytes; /* in all slots that the node stores */
     uint64_t bytes_max;         /* for keys and values; 0 = no limit */
-    bool holds_moved_slots;     /* it needs their room, and only another view lets it drop them */
-    bool files_are_needed;      /* it has given slots away, and no durable cut has passed that */
+    bool holds_moved_slots;     /* it needs the memory of moved slots; only a new view frees it */
+    bool files_are_needed;      /* its files have moved slots that no newer durable cut covers */
 };
 
-/* Why a ring change does not begin. */
+/* The lack of memory that keeps a ring change from beginning. */
 struct shortage {
-    uint64_t ring_tag;   /* of that change; 0 = none is held back */
-    struct node_id node; /* that lacks the most */
-    uint64_t bytes;      /* that it lacks */
+    uint64_t ring_tag;   /* view_ring_tag of the change; 0 = no change is held back */
+    struct node_id node; /* the node that lacks the most memory */
+    uint64_t bytes;      /* how much that node lacks */
 };
 
 struct member_state;
 
-/* `next` is an unsealed successor of the sealed `view`, in which a change begins; `states` belong
- * to `view`. False: it must not begin, and *shortage says why, unless memory ran out here. If
- * *shortage names this change already, it stands: the caller clears it when it is old. */
+/* True if the ring change in `next`, an unsealed successor of the sealed `view`, may begin.
+ * `states` has an entry for each node of `view`. After false, *shortage has the reason, unless an
+ * allocation failed. If *shortage already names this change, the result is false without a new
+ * computation: the caller clears *shortage when it is old. */
 bool capacity_allows(const struct view *view, const struct member_state *states,
                      const struct view *next, struct shortage *shortage);
 

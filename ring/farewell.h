@@ -1,11 +1,11 @@
 /*
- * The last thing that a node does before it leaves in an orderly way: it makes sure that others
- * still have what it holds. The view may count on a node that crashed a moment ago. So the node
- * pings the other owners of its slots, and goes once every slot has one that answers. Until then it
- * stays; the voters notice the crash, and the slots move. Pure; one owner.
+ * The check that a node makes before an orderly stop: other nodes must still have its data. The
+ * view may count on a node that crashed a moment ago. So the stopping node pings the other owners
+ * of its slots, and exits once every slot has an owner that answers. Until then it keeps running,
+ * so that the voters can notice the crash and move the slots. Pure; one owner.
  *
- * Nodes that leave at the same time must not count on each other: of two such nodes only the one
- * with the lower id may go first.
+ * Nodes that stop at the same time must not count on each other: of two such nodes, only the node
+ * with the lower id may exit first.
  */
 #ifndef TORC_RING_FAREWELL_H
 #define TORC_RING_FAREWELL_H

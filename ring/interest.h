@@ -1,17 +1,16 @@
 /*
- * Which channels the clients of a node listen to, as other nodes have to know it: a message goes
- * only to nodes that may have a listener. A channel has one of 65 536 places, by its hash, so what
- * nodes tell each other has a fixed size, however many channels there are. Two channels of one
- * place cost a needless message now and then.
+ * A compact summary of the channels to which a node's clients subscribe, so that other nodes send a
+ * published message only to nodes that may have a subscriber. A channel's hash chooses one of
+ * 65 536 places. So the summary has a fixed size, however many channels there are. Two channels
+ * with the same place cause a needless message now and then.
  *
- *      listener's node    struct interest    counts its listeners by place, and numbers the changes
- *      publisher's node   struct heard       a copy of the set, with the number up to which it
- * holds
+ *      subscriber's node  struct interest  counts subscribers by place, and numbers the changes
+ *      publisher's node   struct heard     a copy of the places, and its newest change's number
  *
- * A pattern listens to all channels that begin like it. Its place is that of its first bytes; a
- * publisher looks up the beginnings of the channel's name.
+ * A pattern has the place of its first bytes. A publisher therefore also looks up the prefixes of
+ * the channel's name.
  *
- * Pure. Guarded by the caller, but for heard_has, which any thread may call.
+ * Pure. The caller holds a lock, except for heard_has, which any thread may call.
  */
 #ifndef TORC_RING_INTEREST_H
 #define TORC_RING_INTEREST_H

@@ -47,8 +47,7 @@ const struct group_prefix *key_groups_find(const struct key_groups *groups, stru
     while (low < high) {
         const size_t middle = (low + high) / 2;
         const struct group_prefix *prefix = &groups->prefixes[middle];
-        /* Mostly they differ at the second byte, which a call of memcmp would take longer to say.
-         */
+        /* Most keys differ from the prefix at the second byte: test that before calling memcmp. */
         const size_t common = key.size < prefix->size ? key.size : prefix->size;
         size_t at = 1;
         while (at < common && key.data[at] == prefix->text[at]) {
@@ -335,7 +334,7 @@ int key_groups_begin(const struct key_groups *groups, const struct group_wish *w
     if (next == NULL) {
         return TORC_ENOMEM;
     }
-    bool keep = wish->keep; /* a later wish without it must not put a queue at risk */
+    bool keep = wish->keep; /* a later ADD without KEEP must not make a queue evictable */
     for (size_t i = 0; i < next->count; i++) {
         struct group_prefix *prefix = &next->prefixes[i];
         if (prefix->in_force && is_of(prefix, wish->name)) {
@@ -444,7 +443,7 @@ static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
            is_name(bytes_of(prefix->name)) && is_prefix(bytes_of(prefix->text));
 }
 
-/* True if the prefix goes with those before it. */
+/* True if the decoded prefix is consistent with the prefixes before it. */
 static bool fits(const struct key_groups *groups, size_t index)
 {
     const struct group_prefix *own = &groups->prefixes[index];

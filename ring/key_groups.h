@@ -1,14 +1,15 @@
 /*
- * Key groups: keys that begin with one of a group's prefixes are in the slot of the group's name,
- * whatever their hash tag. The view has them. Pure. A `struct key_groups` never changes, so threads
- * share it; NULL stands for a cluster that has never had any.
+ * Key groups put related keys into one slot: a key that begins with one of a group's prefixes is in
+ * the slot of the group's name, whatever its hash tag. The groups are part of the view. Pure. A
+ * `struct key_groups` is immutable, so threads share it. NULL means that the cluster has never had
+ * a group.
  *
- * A change moves the keys of some prefixes into one group, or out of it. Each step is a view:
+ * A change moves the keys of some prefixes into one group, or out of it. Each step is a new view:
  *
  *      STEADY ─► MEASURE ─► DRAIN ─► COPY ─► SWITCH ─► CLEAN ─► STEADY
- *                             └────────┴──────► (the same without the switch, if it is undone)
  *
- * A removal begins with DRAIN. A change that fails in MEASURE ends at once.
+ * The removal of a group begins with DRAIN. A failure in MEASURE leads straight to STEADY. A
+ * failure in DRAIN or COPY leads to SWITCH, but the keys keep their old slots.
  */
 #ifndef TORC_RING_KEY_GROUPS_H
 #define TORC_RING_KEY_GROUPS_H
@@ -29,11 +30,11 @@
 
 enum key_groups_step {
     GROUPS_STEADY,
-    GROUPS_MEASURE, /* whether the keys fit the owners of the group's slot; no request waits */
+    GROUPS_MEASURE, /* do the keys fit the owners of the group's slot? No request waits */
     GROUPS_DRAIN,   /* nodes hold new requests for the moving keys, and finish those under way */
-    GROUPS_COPY,    /* slots refuse these keys, which are copied to their next slots */
-    GROUPS_SWITCH,  /* they are in their next slots; requests are held until all nodes know that */
-    GROUPS_CLEAN,   /* they are served again, and deleted where they no longer belong */
+    GROUPS_COPY,    /* the moving keys are copied to their new slots; no request may use them */
+    GROUPS_SWITCH,  /* the new slots are in force; requests wait until all nodes know that */
+    GROUPS_CLEAN,   /* the moved keys are served again, and their stale copies are deleted */
 };
 
 /* Why the last change was undone. */
@@ -51,8 +52,8 @@ struct group_prefix {
     char text[GROUP_PREFIX_SIZE_MAX + 1]; /* has no zero byte, so no key of slot_make_key matches */
     uint8_t size;                         /* of the text */
     bool keep;                            /* its keys are never evicted */
-    bool in_force;                        /* else its keys are yet to move in, or have moved out */
-    bool moving;                          /* the change under way is about it */
+    bool in_force; /* false: its keys have yet to move in, or have moved out */
+    bool moving;   /* the change under way moves its keys */
     bool recent;   /* its keys have moved lately: a write to them may still be repeated */
     uint16_t slot; /* of its group */
 };
@@ -64,8 +65,8 @@ struct key_groups {
     enum key_groups_step step;
     enum key_groups_failure failure;
     size_t count;
-    size_t in_force;              /* these come first, sorted; none of them begins with another */
-    uint8_t first[UINT8_MAX + 2]; /* [b]: the first one in force that begins with b or more */
+    size_t in_force;              /* so many prefixes come first, sorted; none begins another */
+    uint8_t first[UINT8_MAX + 2]; /* [b]: the first prefix in force with a first byte >= b */
     struct group_prefix prefixes[];
 };
 
@@ -112,20 +113,21 @@ static inline bool key_groups_double_keys(const struct key_groups *groups)
 {
     return key_groups_step(groups) >= GROUPS_COPY;
 }
-/* True if the change under way is about this key. */
+/* True if the change under way moves this key. */
 bool key_groups_move_key(const struct key_groups *groups, struct bytes key);
-/* True if it may be about some key that begins with `start`. */
+/* True if the change under way may move some key that begins with `start`. */
 bool key_groups_move_any(const struct key_groups *groups, struct bytes start);
-/* One of the prefixes that the change under way is about; NULL = there is none. */
+/* One of the prefixes whose keys are moving; NULL if there is none. */
 const struct group_prefix *key_groups_moving(const struct key_groups *groups);
 /* Before GROUPS_SWITCH: where a moving key goes. */
 uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key);
 /* True if the key must not be evicted: its group keeps it, or it is being copied. */
 bool key_groups_protect_key(const struct key_groups *groups, struct bytes key);
-/* True if it is the slot of a group; with `kept`, of one that keeps its keys. */
+/* True if a group has this slot. With `kept`, only groups whose keys are never evicted count. */
 bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept);
 
-/* In how many other slots than its present one the key has been lately. Sets *slot to one. */
+/* Returns the number of other slots in which the key has recently been, and sets *slot to one of
+ * them. */
 size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot);
 
 /* ---- changes. Each result has one reference, and the next version ---- */
@@ -133,7 +135,7 @@ size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key
 /* What an operator asks for. Borrows its texts. */
 struct group_wish {
     struct bytes name;
-    const struct bytes *prefixes; /* that the group is to have, beside those that it has */
+    const struct bytes *prefixes; /* to add to the group */
     size_t prefix_count;          /* 0 = remove the group */
     bool keep;
 };
@@ -141,25 +143,25 @@ struct group_wish {
 
 /* A node's reply to TORC.GROUP SIZE, in this order. */
 struct group_size {
-    uint64_t keys, bytes; /* with the prefixes, in the slots that it leads */
+    uint64_t keys, bytes; /* that match the prefixes, in the slots that the node leads */
     uint64_t scanned;     /* all keys of these slots */
     uint64_t room;        /* bytes that the group may add, if the node owns its slot */
 };
 #define GROUP_SIZE_FIELDS 4
 #define GROUP_ROOM_UNLIMITED INT64_MAX
-/* Writes the prefixes that the change under way is about, which borrow from the groups. Returns
- * how many. */
+/* Lists the prefixes whose keys are moving, and returns their number. They borrow from `groups`. */
 size_t key_groups_list_moving(const struct key_groups *groups,
                               struct bytes out[GROUP_PREFIXES_MAX]);
 
-/* True if nothing is left to do for the wish. */
+/* True if the groups are already as the proposal asks. */
 bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish);
 /* Begins the change. 0, TORC_ENOMEM, TORC_EAGAIN (another is under way), TORC_EEXIST (the wish is
  * granted already), or TORC_EINVAL: then `why` has a sentence for the operator. */
 int key_groups_begin(const struct key_groups *groups, const struct group_wish *wish,
                      const struct key_groups **out, char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
-/* The next step; after GROUPS_STEADY, the same groups without their recent past. With a failure,
- * before GROUPS_SWITCH: undoes the change. NULL without memory. */
+/* Returns the groups at the next step. After GROUPS_STEADY, that is the same groups without the
+ * marks of `recent` moves. A `failure`, allowed before GROUPS_SWITCH, undoes the change. NULL
+ * without memory. */
 const struct key_groups *key_groups_next(const struct key_groups *groups,
                                          enum key_groups_failure failure);
 

@@ -106,7 +106,7 @@ static bool reads_view(const struct membership_input *input, const struct view_n
            (fact != NULL && level_supports(fact->level, input->view->level));
 }
 
-/* A process that started anew has nothing of what it held, unless it has files. */
+/* A node that has restarted has lost its data, unless persistence is on. */
 static bool restart(const struct membership_input *input, struct view_node *node,
                     const struct member_state *state)
 {
@@ -129,8 +129,8 @@ static bool restart(const struct membership_input *input, struct view_node *node
     return changed;
 }
 
-/* True if a node that stays up may have died. An accused node may then have the last copies, and
- * would lose them as a syncing one. */
+/* True if some other node that the view has as up may have died. An accused node may then have the
+ * last copies of some slots, and would lose them if it were set to syncing. */
 static bool another_may_be_dead(const struct membership_input *input, const struct view_node *node)
 {
     bool found = false;
@@ -219,7 +219,8 @@ static bool update_preferred(const struct membership_input *input, struct view *
     return true;
 }
 
-/* When a node that is up was first heard to have restarted; 0 = it has not. */
+/* For a node that the view has as up: when this voter first heard its new incarnation. UINT64_MAX
+ * if only gossip has reported the restart; 0 if the node has not restarted. */
 static uint64_t restart_ms(const struct membership_input *input, size_t index)
 {
     const struct view_node *node = &input->view->nodes[index];
@@ -231,8 +232,9 @@ static uint64_t restart_ms(const struct membership_input *input, size_t index)
     return is_told && !input->states[index].silent ? UINT64_MAX : 0;
 }
 
-/* True if a node has restarted, and another one may have ended together with it. With persistence
- * both must go down in one view. Else the second would pass for the only one whose files count. */
+/* True if a node has restarted, and another node has not been heard since, so that it may have
+ * crashed at the same time. With persistence, one view must take both down. Otherwise the second
+ * node would seem to have outlived the first, and only its files would count. */
 static bool awaits_other_ends(const struct membership_input *input)
 {
     uint64_t first_restart_ms = UINT64_MAX;
@@ -429,7 +431,8 @@ static bool fits(const struct membership_input *input, const struct view *next)
            capacity_allows(input->view, input->states, next, input->shortage);
 }
 
-/* Nodes that are down lose their share at once, if the others can take it. */
+/* Ends a ring change. The next one begins at once to take the slots away from nodes that are down,
+ * if the other nodes have the memory. */
 static void finish_change(const struct membership_input *input, struct view *next)
 {
     view_finish_change(next);
@@ -443,7 +446,8 @@ static void finish_change(const struct membership_input *input, struct view *nex
     }
 }
 
-/* True if a node waits for a view in which this one is settled, to drop slots that have moved. */
+/* True if a node wants to free slots that have moved away. It may only do so under a later view,
+ * which says that the present view is settled. */
 static bool anybody_holds_moved_slots(const struct membership_input *input)
 {
     bool any = false;
@@ -511,7 +515,8 @@ static bool want_weight(const struct membership_input *input, struct view *next,
 {
     struct view_node *node = &next->nodes[index];
     const struct member_fact *fact = fact_of(input, &node->id);
-    /* With persistence its files keep such slots, and those who remain may be about to stop too. */
+    /* A leaving node hands over the slots of which it has the only copy. Not with persistence: its
+     * files keep those slots, and the other nodes may be about to stop too. */
     bool alone = !persistence_is_on(&next->persistence) && node->leaving &&
                  node->status == NODE_UP && input->view->nodes[index].leaving &&
                  node->weight_current > 0 && leads_alone(input->view, index);
@@ -601,8 +606,8 @@ static void put_back(const struct view *view, struct view *next)
     }
 }
 
-/* Not now: the slots would not fit. New members join without a share, and ask for it again. True if
- * there are any. */
+/* Postpones a ring change for which the nodes lack memory. New members still join, with weight 0,
+ * and ask for their weight again later. True if there are new members. */
 static bool hold_back(const struct membership_input *input, struct view *next)
 {
     put_back(input->view, next);
@@ -653,9 +658,9 @@ static bool turn_back(const struct membership_input *input, struct view *next)
 
 /* ---- key groups ---- */
 
-/* The next version of the groups; NULL = they stay. The steps in which keys are measured, copied or
- * deleted end on the wish of the node that does it. The others end when all nodes have carried them
- * out. */
+/* The next version of the key groups, or NULL if they stay. MEASURE, COPY and CLEAN end when the
+ * node that does the work proposes the next step. DRAIN and SWITCH end when all nodes have carried
+ * out the view. */
 static const struct key_groups *next_groups(const struct membership_input *input, bool settled)
 {
     const struct view *view = input->view;
@@ -665,7 +670,7 @@ static const struct key_groups *next_groups(const struct membership_input *input
         return key_groups_retain(input->groups);
     }
     if (step >= GROUPS_MEASURE && step <= GROUPS_COPY && !view_serves_all_slots(view)) {
-        return key_groups_next(view->groups, GROUPS_NO_OWNER); /* or the keys would wait for it */
+        return key_groups_next(view->groups, GROUPS_NO_OWNER); /* do not block keys for long */
     }
     return settled && (step == GROUPS_DRAIN || step == GROUPS_SWITCH)
                ? key_groups_next(view->groups, GROUPS_NO_FAILURE)
@@ -763,7 +768,8 @@ struct view *membership_next(const struct membership_input *input)
     }
     bool settled = is_settled(input);
     bool changed = update_nodes(input, next);
-    /* It is switched on only when settled: by then all connections carry the counter of cuts. */
+    /* Persistence is switched on only in a settled view: by then all connections carry the cut
+     * counter. */
     const bool may_persist = settled || persistence_is_on(&next->persistence);
     changed = changed || (may_persist && persistence_grant(&next->persistence, &input->persistence,
                                                            next->epoch + 1));

@@ -30,7 +30,7 @@ struct member_fact {
 /* What the voter knows about one node of the view. */
 struct member_state {
     uint64_t incarnation;              /* the newest that it has heard */
-    uint64_t first_heard_ms, heard_ms; /* that incarnation: first and last, by its own clock */
+    uint64_t first_heard_ms, heard_ms; /* when it first and last heard that incarnation */
     bool heard;                        /* it hears the node now, at that incarnation */
     bool late;                         /* but its last requests for a lease are missing */
     bool silent;  /* a majority of voters has not heard the view's incarnation of the node
@@ -56,7 +56,7 @@ struct membership_input {
     const struct node_id *prefer;    /* wish: make it primary of all slots it owns; NULL = none */
     const struct node_id *forget;    /* wish: remove it, if it is down; NULL = none */
     const struct ring_wish *ring;    /* NULL = none */
-    const struct key_groups *groups; /* wish: their next version; NULL = none */
+    const struct key_groups *groups; /* their proposed next version; NULL = none */
     struct persistence_wish persistence;
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */

@@ -26,7 +26,8 @@ static bool set_mode(struct persistence *persistence, uint8_t mode, bool pins, u
     return true;
 }
 
-/* Slots that still wait keep their cut. After whole copies, that is the earlier result. */
+/* Slots that still wait for their files keep the cut that was decided for them. If that decision
+ * was RECOVER_WHOLE, their cut is now the result of that earlier recovery. */
 static void go_on_with_whole_copies(struct recovery *recovery, uint64_t epoch)
 {
     recovery->cut = recovery->cut == RECOVER_WHOLE ? recovery->result : recovery->cut;

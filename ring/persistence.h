@@ -1,6 +1,10 @@
 /*
- * What a view says about persistence: the mode, and what the cluster comes back to after all nodes
- * have lost their memory. Pure. docs/internals/proof.md, "Why files bring back one moment".
+ * The part of a view that governs persistence: the mode, and the state that the cluster recovers
+ * from its files after all nodes have lost their memory. Pure.
+ *
+ * A cut is a numbered, consistent moment of the whole cluster: see replication/cut.h. A whole copy
+ * of a slot has every write that its node acknowledged. docs/internals/proof.md, "Why files bring
+ * back one moment", has the reasoning.
  */
 #ifndef TORC_RING_PERSISTENCE_H
 #define TORC_RING_PERSISTENCE_H
@@ -11,28 +15,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Each promises more than the one before. */
+/* Each mode promises more durability than the mode before it. */
 enum persist_mode { PERSIST_OFF, PERSIST_SNAPSHOT, PERSIST_EVERYSEC, PERSIST_ALWAYS };
 
-#define RECOVER_WHOLE 0   /* in place of a cut: every slot has a whole copy, and those count */
-#define RECOVER_NOTHING 1 /* the same: no cut was ever durable */
+#define RECOVER_WHOLE 0   /* instead of a cut: every slot has a whole copy, which is loaded */
+#define RECOVER_NOTHING 1 /* instead of a cut: no cut was ever durable, so nothing is loaded */
 
-/* It holds for the slots that have had no owner up since `epoch`. */
+/* The decision what to load from files. It applies to the slots that have had no live owner since
+ * `epoch`. */
 struct recovery {
-    uint64_t epoch;  /* of the view that has decided it; 0 = none */
-    uint64_t cut;    /* that the nodes load */
-    uint64_t result; /* the number under which what they have loaded is a cut itself */
-    /* Slots that were up in this epoch or later come from whole copies instead; 0 = none do. */
+    uint64_t epoch;  /* of the view that made the decision; 0 = there is none */
+    uint64_t cut;    /* the cut to load, RECOVER_WHOLE or RECOVER_NOTHING */
+    uint64_t result; /* the cut number that the loaded state gets */
+    /* Slots that were served in this epoch or later are loaded from whole copies instead of `cut`.
+     * 0 = there are no such slots. */
     uint64_t whole_from;
 };
 
-/* Zeroed = it has always been off. */
+/* Zeroed = persistence has always been off. */
 struct persistence {
     uint8_t mode;        /* enum persist_mode */
     bool pinned;         /* CONFIG SET has chosen the mode, so --persist no longer does */
-    bool has_cut;        /* one has been durable since `on_epoch` */
+    bool has_cut;        /* some cut has become durable since `on_epoch` */
     uint64_t mode_epoch; /* of the view that has set the mode */
-    uint64_t on_epoch;   /* of the one that has switched it on; older files are void. 0 = off */
+    uint64_t on_epoch;   /* of the view that switched it on; older files are void. 0 = off */
     struct recovery recovery;
 };
 
@@ -41,31 +47,33 @@ enum persistence_wish_kind {
     WISH_MODE,
     WISH_PINNED_MODE,
     WISH_HAS_CUT,
-    WISH_RECOVERY,       /* at the cut `value` */
-    WISH_RECOVERY_AGAIN, /* all have lost their memory during the last one */
-    WISH_RECOVERY_ON,    /* the same, but each slot that was served since has a whole copy */
+    WISH_RECOVERY,       /* recover to the cut `value` */
+    WISH_RECOVERY_AGAIN, /* all nodes lost their memory again during a recovery */
+    WISH_RECOVERY_ON,    /* likewise, but each slot served since then has a whole copy */
 };
 
-/* It counts only under the view in which it was made. */
+/* A proposed change of struct persistence. It is valid only under the view in which it was made. */
 struct persistence_wish {
     uint8_t kind;   /* enum persistence_wish_kind */
     uint64_t value; /* a mode or a cut */
 };
 
-/* Under a view with persistence, every node's counter (replication/cut.h) is at least this. So no
- * two views have a cut of the same number, and counters jump above all files after a restart. */
+/* The lowest value of a node's cut counter under the view of this epoch. So cuts of different views
+ * never have the same number, and after a restart the counters are above those in all files. */
 static inline uint64_t persistence_first_count(uint64_t epoch)
 {
     return epoch << 28;
 }
 
-/* Only the result of a recovery is a cut of such a number. */
+/* True of the first count of any epoch. Only the result of a recovery is a cut with such a
+ * number. */
 static inline bool persistence_is_first_count(uint64_t count)
 {
     return count != 0 && count % persistence_first_count(1) == 0;
 }
 
-/* No round has a cut of this number: see "returns" in replication/disk/recovery.h. */
+/* The highest count of an epoch. No regular cut has this number: it is reserved for slots that
+ * return from an outage, see replication/disk/recovery.h. */
 static inline uint64_t persistence_last_count(uint64_t epoch)
 {
     return persistence_first_count(epoch + 1) - 1;
@@ -83,12 +91,12 @@ static inline bool persistence_is_on(const struct persistence *persistence)
 
 /* "off", "snapshot", "everysec" or "always". */
 const char *persist_mode_name(enum persist_mode mode);
-/* Grants the wish for the view of that epoch. False: it changes nothing. */
+/* Applies the proposal, for the view of that epoch. False if it changes nothing. */
 bool persistence_grant(struct persistence *persistence, const struct persistence_wish *wish,
                        uint64_t epoch);
 
 void persistence_write(const struct persistence *persistence, struct buf *out);
-/* What is not lawful fails the reader. */
+/* Invalid input sets reader->failed. */
 void persistence_read(struct reader *reader, struct persistence *out);
 void persistence_wish_write(const struct persistence_wish *wish, struct buf *out);
 void persistence_wish_read(struct reader *reader, struct persistence_wish *out);

@@ -12,7 +12,7 @@
 
 #define LEASE_ASKS 8        /* requests in the time of a lease: some may be lost */
 #define REPORT_PERIOD_MS 50 /* while there is something to report */
-#define READY_AGAIN_MS 500  /* the same, while it is only slots that were reported ready before */
+#define READY_AGAIN_MS 500  /* while the report only repeats slots that are ready to move */
 #define WISH_PERIOD_MS 200
 #define FINISH_DELAY_MS                                                                            \
     100                  /* for whoever began a decision to end it; again for each lower voter     \

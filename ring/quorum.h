@@ -73,7 +73,7 @@ void quorum_destroy(struct quorum *quorum);
  * TORC_ENOMEM. */
 int quorum_check_durable(struct bytes durable, uint16_t level) TORC_MUST_USE;
 
-/* True if the node has accepted a next view with several nodes, or if that cannot be told. */
+/* True if the stored votes include an accepted view with several nodes, or cannot be decoded. */
 bool quorum_has_voted_for_others(struct bytes durable);
 
 /* A message arrived. 0; TORC_ECORRUPT, TORC_EVERSION (also of a view in it that this software
@@ -104,8 +104,8 @@ struct quorum_wish {
  * before. 0, or TORC_ENOMEM (there is no wish). */
 int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish,
                 uint64_t until_ms) TORC_MUST_USE;
-/* Asks the voters once for the next version of the key groups. The caller repeats it while it wants
- * them, and the view lacks them. */
+/* Sends the voters one proposal for the next version of the key groups. The caller repeats the call
+ * until the view has that version. */
 void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms);
 /* The same for a change of view.persistence. */
 void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms);
@@ -131,7 +131,8 @@ const struct view *quorum_pending_view(const struct quorum *quorum);
 bool quorum_take(struct quorum *quorum, struct quorum_message *out);
 /* True if another node, *who, knows a newer view than this one. */
 bool quorum_behind(const struct quorum *quorum, struct node_id *who);
-/* Why this voter holds a ring change back, or has in the last seconds. Zeroed = it does not. */
+/* The lack of memory for which this voter has held back a ring change in the last seconds. Zeroed
+ * if there is none. */
 struct shortage quorum_shortage(const struct quorum *quorum);
 /* The node may serve as primary before this time; 0 = it has no lease. */
 uint64_t quorum_lease_until_ms(const struct quorum *quorum);

@@ -39,9 +39,9 @@ struct quorum {
     const struct view *withheld_for; /* retained; NULL = none */
     uint64_t withheld_until_ms;
 
-    /* The proposal for the next view that was last made or heard here. Proposals are repeated until
-     * they are answered. If each repetition had its placements computed anew, a voter of a large
-     * cluster would fall behind for good. */
+    /* The newest view that this node has proposed, or heard proposed. A proposer repeats its view
+     * until it gets an answer. A repetition reuses the placements of this view: computing them each
+     * time, a voter of a large cluster would never catch up. */
     const struct view *proposal; /* retained; NULL = none */
 
     /* What this node reports: see struct quorum_report. */
@@ -75,13 +75,13 @@ struct quorum {
     uint64_t vote_at_ms;                            /* this node takes part in votes from then on */
     uint64_t lease_at_ms, report_at_ms, wish_at_ms; /* when to send the next one */
     uint64_t ready_at_ms;                           /* when to repeat `ready` */
-    uint64_t reports_until_ms;                      /* empty ones are sent too, until then */
+    uint64_t reports_until_ms;                      /* until then, empty reports are sent too */
     uint64_t answered_ms[VOTERS_MAX]; /* [voter of the view]: when it last answered; 0 = never */
     uint64_t ready_epoch;             /* the epoch in which slots were reported ready to move */
     uint64_t ready_since_ms;          /* since when they are */
     uint64_t looked_epoch;            /* the epoch for which membership_input.looked is set */
     uint64_t pending_since_ms;        /* since when another view is called for; 0 = none is */
-    struct shortage shortage;         /* that has last held a ring change back */
+    struct shortage shortage;         /* the last one that held a ring change back */
     uint64_t shortage_ms;             /* when it was computed */
 
     struct quorum_queue plain;  /* messages that may leave at any time */

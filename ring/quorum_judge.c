@@ -6,9 +6,9 @@
 
 #define RANK_DELAY_MS 200 /* for each voter of a lower id, which should have proposed by then */
 #define WISH_FRESH_MS 1500
-#define READY_WAIT_MS 1000      /* for which slots that may move wait for those of other nodes */
-#define SHORTAGE_FRESH_MS 1000  /* then it is computed again, which takes a placement */
-#define SHORTAGE_SHOWN_MS 10000 /* so that a tool whose wish was held back can ask why */
+#define READY_WAIT_MS 1000      /* ready slots wait so long, to move with other nodes' slots */
+#define SHORTAGE_FRESH_MS 1000  /* a shortage is cached so long: it takes a placement to compute */
+#define SHORTAGE_SHOWN_MS 10000 /* so that torc-ring can ask why its change has not begun */
 
 bool quorum_hears(const struct quorum *quorum, const struct node_id *id)
 {
@@ -36,7 +36,7 @@ static size_t count_accusers(const struct quorum *quorum, const struct node_id *
     for (size_t i = 0; i < quorum->peers.count; i++) {
         const struct quorum_peer *peer = quorum->peers.items[i];
         if (peer->slow_count == 0) {
-            continue; /* as nearly all; this runs for each pair of nodes */
+            continue; /* the usual case; this loop runs for each pair of nodes */
         }
         int index = view_find(quorum->view, &peer->id);
         bool up = index >= 0 && quorum->view->nodes[index].status == NODE_UP;
@@ -247,7 +247,7 @@ struct shortage quorum_shortage(const struct quorum *quorum)
     return stands ? quorum->shortage : (struct shortage){0};
 }
 
-/* False if this voter may not accept it, or has no memory. */
+/* False if this voter may not accept the view, or has no memory. */
 static bool seal_proposal(struct quorum *quorum, struct view *next)
 {
     if (!quorum_may_accept(quorum, next)) {

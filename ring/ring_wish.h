@@ -1,7 +1,7 @@
 /*
- * A request to change the ring: give some nodes other weights, remove some, or turn back the change
- * under way. It names the ring that it starts from. So if two are made at the same time, only the
- * first is granted, and none is granted twice. A value; one owner.
+ * An operator's proposal to change the ring: give some nodes other weights, remove some, or undo
+ * the change under way. A proposal names the ring that it starts from. So of two concurrent
+ * proposals only the first is granted, and none is granted twice. A value; one owner.
  */
 #ifndef TORC_RING_RING_WISH_H
 #define TORC_RING_RING_WISH_H

@@ -1,7 +1,7 @@
 /*
- * One set of cluster-wide settings: names with values, and the number of the set. All nodes hold
- * the same one; settings_agreement.h sees to that. A set never changes once it is made. Any number
- * of threads share it through retain and release.
+ * One version of the cluster-wide settings: names with values, and the version's number.
+ * settings_agreement.h brings the same set to all nodes. A set is immutable, and any number of
+ * threads share it through retain and release.
  */
 #ifndef TORC_RING_SETTINGS_H
 #define TORC_RING_SETTINGS_H

@@ -1,4 +1,4 @@
-/* A set of slots, one bit each. Zeroed = empty. Its bytes are its encoding. */
+/* A set of slots, one bit each. Zeroed = empty. The struct is sent and stored as it is. */
 #ifndef TORC_RING_SLOT_SET_H
 #define TORC_RING_SLOT_SET_H
 

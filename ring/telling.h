@@ -1,18 +1,18 @@
 /*
- * Has every node know what the clients of all others listen to (interest.h), so that a client whose
- * SUBSCRIBE was answered misses nothing that is published afterwards.
+ * Keeps every node informed of the subscriptions at all other nodes (interest.h). So a client whose
+ * SUBSCRIBE was answered misses no message that is published afterwards.
  *
- *      listener's node    struct teller: sends each node the changes, until it has confirmed them.
- *                         A subscription is answered when all nodes have it that are not down.
- *      publisher's node   struct hearer: publishes only once it has heard from all others.
+ *      subscriber's node  struct teller: sends each node the changes until it confirms them.
+ *                         SUBSCRIBE is answered once all nodes that are not down have confirmed.
+ *      publisher's node   struct hearer: publishes only once it has heard from all other nodes.
  *
- * A node that is down does not publish, because its lease has ended. When it is back, others may
- * have answered subscriptions without it. So each message has the epoch of the sender's view, and a
- * node that was deposed waits for messages of at least the epoch in which it came back: from then
- * on the sender waits for it again.
+ * A node that is down does not publish, because its lease has ended. Meanwhile other nodes may
+ * answer subscriptions without waiting for it. So each message has the epoch of the sender's view.
+ * A returning node waits for messages of at least the epoch in which it came back, because from
+ * that epoch on the senders wait for it again.
  *
- * Pure. Nodes are small numbers that the caller gives them. Guarded by the caller, but for what
- * says that any thread may call it.
+ * Pure. The caller identifies nodes by small numbers. It holds a lock, except where a function says
+ * that any thread may call it.
  */
 #ifndef TORC_RING_TELLING_H
 #define TORC_RING_TELLING_H
@@ -30,7 +30,7 @@
 
 #define TELLING_PEERS_MAX (NODES_MAX + 1)
 
-/* The nodes of a view that are not down, without the one that asks. */
+/* The other nodes of a view that are not down. */
 struct telling_view {
     uint64_t epoch;
     bool has[TELLING_PEERS_MAX];

@@ -44,12 +44,12 @@ struct view_node {
     uint16_t tls_direct_port;
     char zone[ZONE_SIZE_MAX + 1];
     enum node_status status;
-    bool leaving;          /* leads only slots that no other node that is up owns */
-    bool preferred;        /* leads all slots that it owns; at most one node */
-    bool removing;         /* is taken out of the view once it owns nothing; with `lost` it owns
-                              nothing from now on */
-    bool lost;             /* not up: what it held when it was last up is gone. With persistence a
-                              restart does not make it so: see replication/disk/recovery.h */
+    bool leaving;   /* leads only slots that no other node that is up owns */
+    bool preferred; /* leads all slots that it owns; at most one node */
+    bool removing;  /* is taken out of the view once it owns nothing; with `lost` it owns
+                       nothing from now on */
+    bool lost; /* it is not up, and its data is gone. With persistence a restart does not set this:
+                  see replication/disk/recovery.h */
     bool left_out;         /* missing, see below: others stand in for it in both rings, and it does
                               not come up until it has no share in either. So a ring change goes on
                               without it */
@@ -73,10 +73,10 @@ struct view {
                                that is left; else it begins empty */
     uint64_t settled_epoch; /* newest epoch known to be carried out by every node that was up in it.
                                A node may drop slots that others took over in it or before */
-    uint64_t outage_epoch; /* newest epoch in which some slot had no owner up; 0 = none. Only such a
-                              slot can lose what was acknowledged. With FEATURE_OUTAGE_EPOCH */
-    bool changing;         /* a target ring is set */
-    bool turned_back;      /* the change is being undone: the target is the ring from before it */
+    uint64_t outage_epoch;  /* the last epoch in which a slot had no live owner; 0 = none. Only such
+                               a slot can lose acknowledged writes */
+    bool changing;          /* a target ring is set */
+    bool turned_back;       /* the change is being undone: the target is the ring from before it */
     struct view_node *nodes;
     size_t node_count;
     size_t node_capacity;
@@ -164,7 +164,7 @@ static inline bool view_node_is_missing(const struct view_node *node)
 }
 /* Returns the index of the node in nodes[], or -1. */
 int view_find(const struct view *view, const struct node_id *id);
-/* True if that node of another view is up in this one, and has not restarted. */
+/* True if `node`, which is from another view, is up in this view with the same incarnation. */
 bool view_has_up(const struct view *view, const struct view_node *node);
 bool view_is_voter(const struct view *view, const struct node_id *id);
 /* True if both views have the same nodes at the same incarnations, with the same status, flags,

@@ -1,10 +1,11 @@
 /*
- * Where the two rings of a view place a slot. That is what the placement says, but for nodes that a
- * ring change goes on without: others stand in for them. Part of the view; pure.
+ * The nodes on which a view's current ring and target ring place a slot. These are the nodes of
+ * placement.h, with one exception: a ring change can go on without a lost node ("left out"), and
+ * other nodes then stand in for it. Pure; used by view.c.
  *
- * A slot goes to its stand-ins like to all other nodes that are to have it: they get it first, then
- * it moves. Where a slot already is when a node is left out, nobody else has it. So it gets a gap:
- * one fewer node stands in, until the slot moves.
+ * A stand-in is treated like any new owner: it first receives a copy of the slot, and then the slot
+ * moves. When a node is left out, no stand-in has a copy of its slots yet. So each of these slots
+ * gets a gap: it has one owner fewer until it moves.
  */
 #ifndef TORC_RING_VIEW_PLACES_H
 #define TORC_RING_VIEW_PLACES_H
@@ -22,20 +23,20 @@ struct places_ring {
 
 struct places_ring places_current_ring(const struct view *view);
 struct places_ring places_target_ring(const struct view *view);
-/* The one that places the slot now. */
+/* The ring that places the slot now. */
 struct places_ring places_ring_of(const struct view *view, uint16_t slot);
 
 /* Writes where the ring places the slot, whatever becomes of the nodes, and returns how many. */
 size_t places_of_ring(const struct view *view, struct places_ring ring, uint16_t slot,
                       uint16_t out[COPIES_MAX]);
-/* The same with stand-ins, and without nodes that are given up. If that leaves none, one stands in.
- */
+/* Like places_of_ring, but with stand-ins, and without nodes that are given up. If no node would
+ * remain, the slot gets one stand-in. */
 size_t places_list(const struct view *view, struct places_ring ring, uint16_t slot,
                    uint16_t out[COPIES_MAX]);
 
-/* Of how many nodes that are left out the places stay empty, where the slot is: 0 .. 3. */
+/* Sets the slot's gaps, 0 .. 3: the number of its left-out nodes that have no stand-in yet. */
 void places_set_gaps(struct view *view, uint16_t slot, unsigned gaps);
-/* If no node is left out, nobody is missed. */
+/* Clears all gaps if no node is left out. */
 void places_forget_gaps(struct view *view);
 
 /* True if one of the nodes that are to have the slot, by the target ring, is missing. */

@@ -1,6 +1,6 @@
 /*
- * What a cluster waits for: the nodes that are down or being refilled, and how many slots lack
- * something until these are back. A pure function of the view.
+ * Summarizes why a cluster is not fully healthy: which nodes are down or being refilled, and how
+ * many slots are affected until those nodes are back. A pure function of the view.
  */
 #ifndef TORC_RING_WAITS_H
 #define TORC_RING_WAITS_H
