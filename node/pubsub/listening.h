@@ -1,8 +1,8 @@
 /*
  * Broadcasts what the clients of this one listen to, and hears the same of them. A
  * client whose subscription is new to some node waits for its reply until all of them know of it,
- * or are down. The rules are in ring/telling.h. Worker 0 sends; any thread may call the first
- * functions.
+ * or are down. The rules are in ring/interest_exchange.h. Worker 0 sends; any thread may call the
+ * first functions.
  */
 #ifndef TORC_NODE_PUBSUB_LISTENING_H
 #define TORC_NODE_PUBSUB_LISTENING_H

@@ -6,8 +6,9 @@
  *                         ├─► other workers, by mailbox
  *                         └─► other nodes with a listener  (outbox.c) ─► inbox.c, their workers
  *
- * Every node knows which channels the clients of the others listen to (ring/telling.h); worker 0
- * tells them of its own (listening.c). A subscription is answered once all of them know of it.
+ * Every node knows which channels the clients of the others listen to (ring/interest_exchange.h);
+ * worker 0 tells them of its own (listening.c). A subscription is answered once all of them know of
+ * it.
  */
 #ifndef TORC_NODE_PUBSUB_PUBSUB_H
 #define TORC_NODE_PUBSUB_PUBSUB_H
@@ -16,7 +17,7 @@
 #include "node/os/mailbox.h"
 #include "node/os/spinlock.h"
 #include "node/pubsub/channels.h"
-#include "ring/telling.h"
+#include "ring/interest_exchange.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -14,8 +14,8 @@
  * Pure. The caller identifies nodes by small numbers. It holds a lock, except where a function says
  * that any thread may call it.
  */
-#ifndef TORC_RING_TELLING_H
-#define TORC_RING_TELLING_H
+#ifndef TORC_RING_INTEREST_EXCHANGE_H
+#define TORC_RING_INTEREST_EXCHANGE_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

@@ -1,4 +1,4 @@
-#include "ring/telling.h"
+#include "ring/interest_exchange.h"
 
 #include "base/codec.h"
 #include "base/error.h"
