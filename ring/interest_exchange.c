@@ -8,47 +8,49 @@
 
 /* ---- the listener's node ---- */
 
-void teller_follow_view(struct teller *teller, uint64_t term, const struct telling_view *view)
+void interest_sender_follow_view(struct interest_sender *sender, uint64_t term,
+                                 const struct interest_peers *view)
 {
-    const size_t size = view->size > teller->view.size ? view->size : teller->view.size;
+    const size_t size = view->size > sender->view.size ? view->size : sender->view.size;
     for (size_t i = 0; i < size; i++) {
-        if (term != teller->term || !view->has[i]) {
-            teller->confirmed[i] = 0; /* it may be another process when it is back */
+        if (term != sender->term || !view->has[i]) {
+            sender->confirmed[i] = 0; /* it may be another process when it is back */
         }
     }
-    teller->term = term;
-    teller->view = *view;
+    sender->term = term;
+    sender->view = *view;
 }
 
-bool teller_owes(const struct teller *teller, size_t peer)
+bool interest_sender_owes(const struct interest_sender *sender, size_t peer)
 {
-    return teller->view.has[peer] && (teller->confirmed[peer] != teller->interest.version ||
-                                      teller->told_epoch[peer] < teller->view.epoch);
+    return sender->view.has[peer] && (sender->confirmed[peer] != sender->interest.version ||
+                                      sender->told_epoch[peer] < sender->view.epoch);
 }
 
-void teller_write(const struct teller *teller, size_t peer, struct buf *out)
+void interest_sender_write(const struct interest_sender *sender, size_t peer, struct buf *out)
 {
-    write_u64(out, teller->view.epoch);
-    interest_write(&teller->interest, teller->confirmed[peer], out);
+    write_u64(out, sender->view.epoch);
+    interest_write(&sender->interest, sender->confirmed[peer], out);
 }
 
-void teller_answered(struct teller *teller, size_t peer, uint64_t epoch, uint64_t version)
+void interest_sender_answered(struct interest_sender *sender, size_t peer, uint64_t epoch,
+                              uint64_t version)
 {
-    if (epoch < teller->view.epoch) {
+    if (epoch < sender->view.epoch) {
         return; /* the process that has answered may be gone */
     }
-    teller->confirmed[peer] = version;
-    if (version != 0 || teller->interest.version == 0) {
-        teller->told_epoch[peer] = epoch;
+    sender->confirmed[peer] = version;
+    if (version != 0 || sender->interest.version == 0) {
+        sender->told_epoch[peer] = epoch;
     }
 }
 
-uint64_t teller_confirmed(const struct teller *teller)
+uint64_t interest_sender_confirmed(const struct interest_sender *sender)
 {
-    uint64_t least = teller->view.epoch == 0 ? 0 : UINT64_MAX; /* who the others are is unknown */
-    for (size_t i = 0; i < teller->view.size; i++) {
-        if (teller->view.has[i] && teller->confirmed[i] < least) {
-            least = teller->confirmed[i];
+    uint64_t least = sender->view.epoch == 0 ? 0 : UINT64_MAX; /* who the others are is unknown */
+    for (size_t i = 0; i < sender->view.size; i++) {
+        if (sender->view.has[i] && sender->confirmed[i] < least) {
+            least = sender->confirmed[i];
         }
     }
     return least;
@@ -56,41 +58,41 @@ uint64_t teller_confirmed(const struct teller *teller)
 
 /* ---- the publisher's node ---- */
 
-void hearer_deinit(struct hearer *hearer)
+void interest_receiver_deinit(struct interest_receiver *receiver)
 {
-    for (size_t i = 0; i < TELLING_PEERS_MAX; i++) {
-        free(atomic_load(&hearer->heard[i]));
+    for (size_t i = 0; i < INTEREST_PEERS_MAX; i++) {
+        free(atomic_load(&receiver->heard[i]));
     }
 }
 
-static void note_ready(struct hearer *hearer)
+static void note_ready(struct interest_receiver *receiver)
 {
-    if (hearer->awaited_count == 0) {
-        atomic_store_explicit(&hearer->ready_term, hearer->term, memory_order_release);
+    if (receiver->awaited_count == 0) {
+        atomic_store_explicit(&receiver->ready_term, receiver->term, memory_order_release);
     }
 }
 
-void hearer_follow_view(struct hearer *hearer, uint64_t term, uint64_t since_epoch,
-                        const struct telling_view *view)
+void interest_receiver_follow_view(struct interest_receiver *receiver, uint64_t term,
+                                   uint64_t since_epoch, const struct interest_peers *view)
 {
-    const bool begins = term != hearer->term;
-    hearer->term = term;
-    hearer->since_epoch = since_epoch;
-    hearer->awaited_count = 0;
-    hearer->size = view->size > hearer->size ? view->size : hearer->size;
-    for (size_t i = 0; i < hearer->size; i++) {
+    const bool begins = term != receiver->term;
+    receiver->term = term;
+    receiver->since_epoch = since_epoch;
+    receiver->awaited_count = 0;
+    receiver->size = view->size > receiver->size ? view->size : receiver->size;
+    for (size_t i = 0; i < receiver->size; i++) {
         /* One that comes up later waits for this node with each of its subscriptions. */
-        hearer->awaited[i] = (begins || hearer->awaited[i]) && i < view->size && view->has[i] &&
-                             atomic_load(&hearer->epochs[i]) < since_epoch;
-        hearer->awaited_count += hearer->awaited[i];
+        receiver->awaited[i] = (begins || receiver->awaited[i]) && i < view->size && view->has[i] &&
+                               atomic_load(&receiver->epochs[i]) < since_epoch;
+        receiver->awaited_count += receiver->awaited[i];
     }
-    note_ready(hearer);
+    note_ready(receiver);
 }
 
-int hearer_read(struct hearer *hearer, size_t peer, uint64_t run, struct bytes message,
-                uint64_t *version)
+int interest_receiver_read(struct interest_receiver *receiver, size_t peer, uint64_t run,
+                           struct bytes message, uint64_t *version)
 {
-    struct heard *heard = atomic_load(&hearer->heard[peer]);
+    struct heard *heard = atomic_load(&receiver->heard[peer]);
     struct reader reader;
     reader_init(&reader, message);
     const uint64_t epoch = read_u64(&reader);
@@ -103,7 +105,7 @@ int hearer_read(struct hearer *hearer, size_t peer, uint64_t run, struct bytes m
             return TORC_ENOMEM;
         }
         heard->run = run;
-        atomic_store(&hearer->heard[peer], heard);
+        atomic_store(&receiver->heard[peer], heard);
     } else if (heard->run != run) {
         heard_reset(heard, run);
     }
@@ -113,13 +115,13 @@ int hearer_read(struct hearer *hearer, size_t peer, uint64_t run, struct bytes m
     if (result != TORC_OK) {
         return result == TORC_EAGAIN ? TORC_OK : result; /* it is sent what is missing */
     }
-    if (epoch > atomic_load(&hearer->epochs[peer])) {
-        atomic_store(&hearer->epochs[peer], epoch);
+    if (epoch > atomic_load(&receiver->epochs[peer])) {
+        atomic_store(&receiver->epochs[peer], epoch);
     }
-    if (hearer->awaited[peer] && epoch >= hearer->since_epoch) {
-        hearer->awaited[peer] = false;
-        hearer->awaited_count--;
-        note_ready(hearer);
+    if (receiver->awaited[peer] && epoch >= receiver->since_epoch) {
+        receiver->awaited[peer] = false;
+        receiver->awaited_count--;
+        note_ready(receiver);
     }
     return TORC_OK;
 }

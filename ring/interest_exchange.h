@@ -2,9 +2,10 @@
  * Keeps every node informed of the subscriptions at all other nodes (interest.h). So a client whose
  * SUBSCRIBE was answered misses no message that is published afterwards.
  *
- *      subscriber's node  struct teller: sends each node the changes until it confirms them.
- *                         SUBSCRIBE is answered once all nodes that are not down have confirmed.
- *      publisher's node   struct hearer: publishes only once it has heard from all other nodes.
+ *      struct interest_sender     at the subscriber's node: sends each node the changes until it
+ *                                 confirms them. SUBSCRIBE waits for all nodes that are not down.
+ *      struct interest_receiver   at the publisher's node: lets it publish only once it has heard
+ *                                 from all other nodes.
  *
  * A node that is down does not publish, because its lease has ended. Meanwhile other nodes may
  * answer subscriptions without waiting for it. So each message has the epoch of the sender's view.
@@ -28,61 +29,64 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TELLING_PEERS_MAX (NODES_MAX + 1)
+#define INTEREST_PEERS_MAX (NODES_MAX + 1)
 
 /* The other nodes of a view that are not down. */
-struct telling_view {
+struct interest_peers {
     uint64_t epoch;
-    bool has[TELLING_PEERS_MAX];
+    bool has[INTEREST_PEERS_MAX];
     size_t size; /* no number is larger */
 };
 
 /* ---- the listener's node ---- */
 
-struct teller {
+struct interest_sender {
     struct interest interest;
-    struct telling_view view;
-    uint64_t term;                         /* see hearer_follow_view */
-    uint64_t confirmed[TELLING_PEERS_MAX]; /* version of the interest */
-    uint64_t told_epoch[TELLING_PEERS_MAX];
+    struct interest_peers view;
+    uint64_t term;                          /* see interest_receiver_follow_view */
+    uint64_t confirmed[INTEREST_PEERS_MAX]; /* version of the interest */
+    uint64_t told_epoch[INTEREST_PEERS_MAX];
 };
 
-void teller_follow_view(struct teller *teller, uint64_t term, const struct telling_view *view);
+void interest_sender_follow_view(struct interest_sender *sender, uint64_t term,
+                                 const struct interest_peers *view);
 /* True if the node has to be sent a message. */
-bool teller_owes(const struct teller *teller, size_t peer);
+bool interest_sender_owes(const struct interest_sender *sender, size_t peer);
 /* Appends that message. */
-void teller_write(const struct teller *teller, size_t peer, struct buf *out);
+void interest_sender_write(const struct interest_sender *sender, size_t peer, struct buf *out);
 /* The node has answered the message of that epoch with a version. */
-void teller_answered(struct teller *teller, size_t peer, uint64_t epoch, uint64_t version);
+void interest_sender_answered(struct interest_sender *sender, size_t peer, uint64_t epoch,
+                              uint64_t version);
 /* All nodes that may publish know of the changes up to this version. */
-uint64_t teller_confirmed(const struct teller *teller);
+uint64_t interest_sender_confirmed(const struct interest_sender *sender);
 
 /* ---- the publisher's node ---- */
 
-struct hearer {
-    _Atomic(struct heard *) heard[TELLING_PEERS_MAX]; /* owned; NULL = never heard of */
-    _Atomic uint64_t epochs[TELLING_PEERS_MAX];       /* of its last message */
-    bool awaited[TELLING_PEERS_MAX];
+struct interest_receiver {
+    _Atomic(struct heard *) heard[INTEREST_PEERS_MAX]; /* owned; NULL = never heard of */
+    _Atomic uint64_t epochs[INTEREST_PEERS_MAX];       /* of its last message */
+    bool awaited[INTEREST_PEERS_MAX];
     size_t size, awaited_count;
     uint64_t since_epoch;
     uint64_t term;               /* that began then */
     _Atomic uint64_t ready_term; /* all others were heard in this one; 0 = in none */
 };
 
-void hearer_deinit(struct hearer *hearer);
+void interest_receiver_deinit(struct interest_receiver *receiver);
 /* A term is a time in which the node was not deposed; it began with a view of `since_epoch`. Terms
  * are above 0. `view` is the present one, of at least that epoch. */
-void hearer_follow_view(struct hearer *hearer, uint64_t term, uint64_t since_epoch,
-                        const struct telling_view *view);
-/* A message of teller_write, from the run `run` of the node. *version is the answer. 0,
+void interest_receiver_follow_view(struct interest_receiver *receiver, uint64_t term,
+                                   uint64_t since_epoch, const struct interest_peers *view);
+/* A message of interest_sender_write, from the run `run` of the node. *version is the answer. 0,
  * TORC_ECORRUPT, TORC_ENOMEM. */
-int hearer_read(struct hearer *hearer, size_t peer, uint64_t run, struct bytes message,
-                uint64_t *version) TORC_MUST_USE;
+int interest_receiver_read(struct interest_receiver *receiver, size_t peer, uint64_t run,
+                           struct bytes message, uint64_t *version) TORC_MUST_USE;
 /* True if this node knows of every subscription that was answered before this term, or in it. Any
  * thread. */
-static inline bool hearer_is_ready(const struct hearer *hearer, uint64_t term)
+static inline bool interest_receiver_is_ready(const struct interest_receiver *receiver,
+                                              uint64_t term)
 {
-    return atomic_load_explicit(&hearer->ready_term, memory_order_acquire) == term;
+    return atomic_load_explicit(&receiver->ready_term, memory_order_acquire) == term;
 }
 
 #endif

@@ -40,7 +40,7 @@ static struct received *received_from(struct pubsub *pubsub, uint16_t peer)
 
 void inbox_destroy(struct pubsub *pubsub)
 {
-    for (size_t i = 0; i < TELLING_PEERS_MAX; i++) {
+    for (size_t i = 0; i < INTEREST_PEERS_MAX; i++) {
         struct received *received = atomic_load(&pubsub->received[i]);
         for (unsigned worker = 0; received != NULL && worker < WORKERS_MAX; worker++) {
             buf_deinit(&received->by_worker[worker].answer);

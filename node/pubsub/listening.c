@@ -31,7 +31,7 @@ static bool has_lease(const struct node *node)
     return clock_lease_ms() < atomic_load_explicit(&node->lease_until_ms, memory_order_acquire);
 }
 
-static void wake_teller(struct node *node)
+static void wake_sender(struct node *node)
 {
     atomic_store(&node->pubsub->is_due, true);
     worker_wake(node->workers[0]);
@@ -41,31 +41,31 @@ bool listening_begin(struct node *node, enum listen_kind kind, const struct byte
                      size_t count, struct subscribing *subscribing)
 {
     struct pubsub *pubsub = node->pubsub;
-    spin_lock(&pubsub->telling);
+    spin_lock(&pubsub->sender_lock);
     for (size_t i = 0; i < count; i++) {
-        interest_add(&pubsub->teller->interest, kind, names[i]);
+        interest_add(&pubsub->sender->interest, kind, names[i]);
     }
-    subscribing->version = pubsub->teller->interest.version;
+    subscribing->version = pubsub->sender->interest.version;
     const bool known =
         !node_may_use(node, FEATURE_PUBSUB) ||
-        (has_lease(node) && teller_confirmed(pubsub->teller) >= subscribing->version);
+        (has_lease(node) && interest_sender_confirmed(pubsub->sender) >= subscribing->version);
     if (!known) {
         subscribing->deadline_ms = clock_monotonic_ms() + ALONE_LIMIT_MS;
         subscribing->next = pubsub->waiting;
         pubsub->waiting = subscribing;
     }
-    spin_unlock(&pubsub->telling);
+    spin_unlock(&pubsub->sender_lock);
     if (!known) {
-        wake_teller(node);
+        wake_sender(node);
     }
     return known;
 }
 
 void listening_end(struct node *node, enum listen_kind kind, struct bytes name)
 {
-    spin_lock(&node->pubsub->telling);
-    interest_remove(&node->pubsub->teller->interest, kind, name);
-    spin_unlock(&node->pubsub->telling);
+    spin_lock(&node->pubsub->sender_lock);
+    interest_remove(&node->pubsub->sender->interest, kind, name);
+    spin_unlock(&node->pubsub->sender_lock);
 }
 
 /* Lets those go on whose subscription every node knows of. */
@@ -74,8 +74,8 @@ static void let_go_on(struct node *node, uint64_t now_ms)
     struct pubsub *pubsub = node->pubsub;
     const bool alone = !has_lease(node);
     struct subscribing *ready = NULL;
-    spin_lock(&pubsub->telling);
-    const uint64_t confirmed = teller_confirmed(pubsub->teller);
+    spin_lock(&pubsub->sender_lock);
+    const uint64_t confirmed = interest_sender_confirmed(pubsub->sender);
     struct subscribing **at = &pubsub->waiting;
     while (*at != NULL) {
         struct subscribing *subscribing = *at;
@@ -88,7 +88,7 @@ static void let_go_on(struct node *node, uint64_t now_ms)
             at = &subscribing->next;
         }
     }
-    spin_unlock(&pubsub->telling);
+    spin_unlock(&pubsub->sender_lock);
     while (ready != NULL) {
         struct subscribing *subscribing = ready;
         struct worker *worker = subscribing->worker;
@@ -106,13 +106,13 @@ static bool write_changes(struct recipient *recipient, struct reply_writer *writ
     const struct node *node = recipient->broadcast->owner;
     struct pubsub *pubsub = node->pubsub;
     struct buf message = {0};
-    spin_lock(&pubsub->telling);
-    const bool owes = teller_owes(pubsub->teller, recipient->peer);
+    spin_lock(&pubsub->sender_lock);
+    const bool owes = interest_sender_owes(pubsub->sender, recipient->peer);
     if (owes) {
-        teller_write(pubsub->teller, recipient->peer, &message);
-        ((struct listener_peer *)recipient)->epoch = pubsub->teller->view.epoch;
+        interest_sender_write(pubsub->sender, recipient->peer, &message);
+        ((struct listener_peer *)recipient)->epoch = pubsub->sender->view.epoch;
     }
-    spin_unlock(&pubsub->telling);
+    spin_unlock(&pubsub->sender_lock);
     if (owes) {
         reply_array(writer, 3);
         reply_bulk_text(writer, "torc.listens");
@@ -135,10 +135,10 @@ static void take_version(struct recipient *recipient, const struct bytes *reply)
         recipient->retry_at_ms = clock_monotonic_ms() + BROADCAST_RETRY_MS;
         return;
     }
-    spin_lock(&pubsub->telling);
-    teller_answered(pubsub->teller, recipient->peer, ((struct listener_peer *)recipient)->epoch,
-                    version);
-    spin_unlock(&pubsub->telling);
+    spin_lock(&pubsub->sender_lock);
+    interest_sender_answered(pubsub->sender, recipient->peer,
+                             ((struct listener_peer *)recipient)->epoch, version);
+    spin_unlock(&pubsub->sender_lock);
     let_go_on(node, clock_monotonic_ms());
     atomic_store(&pubsub->is_due, true); /* there may be more to send */
 }
@@ -166,10 +166,10 @@ void listening_step(struct worker *worker, uint64_t now_ms)
 }
 
 /* The recipients, by their numbers as peers. */
-static void look_at_view(struct node *node, const struct view *view, struct telling_view *out)
+static void look_at_view(struct node *node, const struct view *view, struct interest_peers *out)
 {
     struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
-    *out = (struct telling_view){.epoch = view->epoch};
+    *out = (struct interest_peers){.epoch = view->epoch};
     while (recipients_next(&others)) {
         const size_t index = others.peer->index;
         out->has[index] = true;
@@ -182,19 +182,19 @@ void listening_follow_view(struct worker *worker)
     struct node *node = worker->node;
     struct pubsub *pubsub = node->pubsub;
     const struct view *view = worker->view;
-    struct telling_view others;
+    struct interest_peers others;
     const uint64_t term = atomic_load(&node->term);
     const uint64_t term_epoch = atomic_load(&node->term_epoch);
     if (view == NULL || term == 0 || term_epoch > view->epoch) {
         return; /* a newer view is being installed */
     }
     look_at_view(node, view, &others);
-    spin_lock(&pubsub->telling);
-    teller_follow_view(pubsub->teller, term, &others);
-    spin_unlock(&pubsub->telling);
-    spin_lock(&pubsub->hearing);
-    hearer_follow_view(pubsub->hearer, term, term_epoch, &others);
-    spin_unlock(&pubsub->hearing);
+    spin_lock(&pubsub->sender_lock);
+    interest_sender_follow_view(pubsub->sender, term, &others);
+    spin_unlock(&pubsub->sender_lock);
+    spin_lock(&pubsub->receiver_lock);
+    interest_receiver_follow_view(pubsub->receiver, term, term_epoch, &others);
+    spin_unlock(&pubsub->receiver_lock);
     atomic_store(&pubsub->is_due, true);
     let_go_on(node, clock_monotonic_ms());
 }
@@ -204,11 +204,11 @@ void listening_tick(struct worker *worker, uint64_t now_ms)
     struct pubsub *pubsub = worker->node->pubsub;
     if (now_ms >= pubsub->sweep_at_ms) {
         pubsub->sweep_at_ms = now_ms + SWEEP_MS;
-        spin_lock(&pubsub->telling);
-        if (pubsub->teller->interest.version > 0) {
-            interest_sweep(&pubsub->teller->interest);
+        spin_lock(&pubsub->sender_lock);
+        if (pubsub->sender->interest.version > 0) {
+            interest_sweep(&pubsub->sender->interest);
         }
-        spin_unlock(&pubsub->telling);
+        spin_unlock(&pubsub->sender_lock);
     }
     let_go_on(worker->node, now_ms);
     listening_step(worker, now_ms);
@@ -229,10 +229,10 @@ void torc_listens_command(struct call *call)
         call_reply_not_integer(call);
         return;
     }
-    spin_lock(&node->pubsub->hearing);
-    const int result =
-        hearer_read(node->pubsub->hearer, bus->peer->index, run, call->argv[2], &version);
-    spin_unlock(&node->pubsub->hearing);
+    spin_lock(&node->pubsub->receiver_lock);
+    const int result = interest_receiver_read(node->pubsub->receiver, bus->peer->index, run,
+                                              call->argv[2], &version);
+    spin_unlock(&node->pubsub->receiver_lock);
     if (result != TORC_OK) {
         reply_error(call->reply, "ERR %s", torc_strerror(result));
     } else {

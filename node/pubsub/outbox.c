@@ -79,8 +79,8 @@ static void finish_first(struct outbox *outbox, struct bytes answer)
 static bool is_gone(const struct worker *worker, uint16_t index)
 {
     const struct view *view = worker->view;
-    const struct hearer *hearer = worker->node->pubsub->hearer;
-    if (view == NULL || view->epoch < atomic_load(&hearer->epochs[index])) {
+    const struct interest_receiver *receiver = worker->node->pubsub->receiver;
+    if (view == NULL || view->epoch < atomic_load(&receiver->epochs[index])) {
         return false;
     }
     const int at = view_find(view, &peers_at(worker->node->peers, index)->id);
@@ -105,8 +105,8 @@ static bool write_first(struct recipient *recipient, struct reply_writer *writer
     reply_bulk_integer(writer, worker->index);
     reply_bulk_integer(writer, (int64_t)batch->number);
     if (has_epoch) {
-        const struct hearer *hearer = worker->node->pubsub->hearer;
-        reply_bulk_integer(writer, (int64_t)atomic_load(&hearer->epochs[recipient->peer]));
+        const struct interest_receiver *receiver = worker->node->pubsub->receiver;
+        reply_bulk_integer(writer, (int64_t)atomic_load(&receiver->epochs[recipient->peer]));
     }
     recipient->attachment = buf_bytes(&batch->messages);
     return true;
@@ -210,11 +210,11 @@ static void add(struct outbox *outbox, const struct message *message, struct pub
 static size_t next_listener(const struct worker *worker, const struct channel_places *places,
                             size_t index)
 {
-    const struct hearer *hearer = worker->node->pubsub->hearer;
+    const struct interest_receiver *receiver = worker->node->pubsub->receiver;
     const size_t count = atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
     for (; index < count; index++) {
         const struct heard *heard =
-            atomic_load_explicit(&hearer->heard[index], memory_order_acquire);
+            atomic_load_explicit(&receiver->heard[index], memory_order_acquire);
         if (heard != NULL && heard_has(heard, places) && !is_gone(worker, (uint16_t)index)) {
             break;
         }

@@ -31,7 +31,8 @@ struct publisher {
 
 bool publish_is_possible(const struct worker *worker)
 {
-    return worker->has_lease && hearer_is_ready(worker->node->pubsub->hearer, worker->term);
+    return worker->has_lease &&
+           interest_receiver_is_ready(worker->node->pubsub->receiver, worker->term);
 }
 
 void publish_message(struct worker *worker, const struct message *message,

@@ -24,10 +24,10 @@ int pubsub_create(struct node *node)
     }
     node->pubsub = pubsub;
     pubsub->channels = channels_create(node->config.threads);
-    pubsub->teller = calloc(1, sizeof(*pubsub->teller));
-    pubsub->hearer = calloc(1, sizeof(*pubsub->hearer));
+    pubsub->sender = calloc(1, sizeof(*pubsub->sender));
+    pubsub->receiver = calloc(1, sizeof(*pubsub->receiver));
     pubsub->workers = calloc(node->config.threads, sizeof(*pubsub->workers));
-    return pubsub->channels == NULL || pubsub->teller == NULL || pubsub->hearer == NULL ||
+    return pubsub->channels == NULL || pubsub->sender == NULL || pubsub->receiver == NULL ||
                    pubsub->workers == NULL
                ? TORC_ENOMEM
                : TORC_OK;
@@ -41,11 +41,11 @@ void pubsub_destroy(struct node *node)
     }
     broadcast_destroy(pubsub->interest_broadcast);
     inbox_destroy(pubsub);
-    if (pubsub->hearer != NULL) {
-        hearer_deinit(pubsub->hearer);
+    if (pubsub->receiver != NULL) {
+        interest_receiver_deinit(pubsub->receiver);
     }
-    free(pubsub->hearer);
-    free(pubsub->teller);
+    free(pubsub->receiver);
+    free(pubsub->sender);
     channels_destroy(pubsub->channels);
     free(pubsub->workers);
     free(pubsub);

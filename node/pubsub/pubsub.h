@@ -32,15 +32,15 @@ struct subscribing;
 
 struct pubsub {
     struct channels *channels;
-    struct hearer *hearer; /* `hearing` guards it, but for what any thread may call */
-    struct spinlock hearing;
-    struct teller *teller;       /* `telling` guards it, */
-    struct subscribing *waiting; /* and subscriptions of which some node does not know yet */
-    struct spinlock telling;
+    struct interest_receiver *receiver; /* receiver_lock, except where any thread may call */
+    struct spinlock receiver_lock;
+    struct interest_sender *sender; /* sender_lock */
+    struct subscribing *waiting;    /* sender_lock; those that some node has not confirmed yet */
+    struct spinlock sender_lock;
     _Atomic bool is_due;                  /* worker 0 has something to tell other nodes */
     struct broadcast *interest_broadcast; /* worker 0; NULL until needed */
     uint64_t sweep_at_ms;                 /* worker 0; monotonic */
-    _Atomic(struct received *) received[TELLING_PEERS_MAX]; /* by peer: see inbox.c */
+    _Atomic(struct received *) received[INTEREST_PEERS_MAX]; /* by peer: see inbox.c */
     struct pubsub_worker *workers;
 };
 

@@ -29,8 +29,8 @@ struct node {
     uint64_t epoch;    /* of the view that it has installed */
     uint64_t up_since; /* the view in which it came up */
     uint64_t term, term_epoch;
-    struct teller *teller;
-    struct hearer *hearer;
+    struct interest_sender *sender;
+    struct interest_receiver *receiver;
     struct message sent[NODES]; /* by receiver; it stays until it is answered or lost */
     uint64_t wanted[CHANNELS];  /* version that must be confirmed; 0 = nobody listens */
     bool answered[CHANNELS];    /* the subscription */
@@ -55,7 +55,7 @@ static struct bytes channel_name(unsigned channel)
 
 static void install(struct node *node, uint64_t epoch)
 {
-    struct telling_view view = {.epoch = epoch, .size = NODES};
+    struct interest_peers view = {.epoch = epoch, .size = NODES};
     const size_t self = (size_t)(node - cluster.nodes);
     for (size_t i = 0; i < NODES; i++) {
         view.has[i] = i != self && cluster.was_up[epoch][i];
@@ -71,31 +71,31 @@ static void install(struct node *node, uint64_t epoch)
         memset(node->answered, 0, sizeof(node->answered)); /* it closes these connections */
         for (unsigned i = 0; i < CHANNELS; i++) {
             if (node->wanted[i] != 0) {
-                interest_remove(&node->teller->interest, LISTEN_CHANNEL, channel_name(i));
+                interest_remove(&node->sender->interest, LISTEN_CHANNEL, channel_name(i));
             }
             node->wanted[i] = 0;
         }
     }
     node->epoch = epoch;
-    teller_follow_view(node->teller, node->term, &view);
-    hearer_follow_view(node->hearer, node->term, node->term_epoch, &view);
+    interest_sender_follow_view(node->sender, node->term, &view);
+    interest_receiver_follow_view(node->receiver, node->term, node->term_epoch, &view);
 }
 
 static void start(struct node *node)
 {
     const struct message none = {0};
-    if (node->hearer != NULL) {
-        hearer_deinit(node->hearer);
+    if (node->receiver != NULL) {
+        interest_receiver_deinit(node->receiver);
     }
-    free(node->hearer);
-    free(node->teller);
+    free(node->receiver);
+    free(node->sender);
     for (unsigned i = 0; i < NODES; i++) {
         buf_deinit(&node->sent[i].bytes);
         node->sent[i] = none;
     }
-    node->teller = calloc(1, sizeof(*node->teller));
-    node->hearer = calloc(1, sizeof(*node->hearer));
-    ck_assert(node->teller != NULL && node->hearer != NULL);
+    node->sender = calloc(1, sizeof(*node->sender));
+    node->receiver = calloc(1, sizeof(*node->receiver));
+    ck_assert(node->sender != NULL && node->receiver != NULL);
     node->run++;
     node->epoch = 0;
     memset(node->wanted, 0, sizeof(node->wanted));
@@ -120,11 +120,11 @@ static void change_view(void)
 static void send(struct node *node, size_t to)
 {
     struct message *message = &node->sent[to];
-    if (message->there || !teller_owes(node->teller, to)) {
+    if (message->there || !interest_sender_owes(node->sender, to)) {
         return;
     }
     buf_reset(&message->bytes, 0);
-    teller_write(node->teller, to, &message->bytes);
+    interest_sender_write(node->sender, to, &message->bytes);
     message->there = true;
     message->epoch = node->epoch;
     message->run = node->run;
@@ -136,14 +136,15 @@ static void deliver(struct node *node, size_t to)
     struct message *message = &node->sent[to];
     const bool lost = prng_below(&cluster.prng, 5) == 0;
     if (message->there && !lost && !message->read) {
-        ck_assert_int_eq(hearer_read(cluster.nodes[to].hearer, (size_t)(node - cluster.nodes),
-                                     message->run, buf_bytes(&message->bytes), &message->version),
+        ck_assert_int_eq(interest_receiver_read(cluster.nodes[to].receiver,
+                                                (size_t)(node - cluster.nodes), message->run,
+                                                buf_bytes(&message->bytes), &message->version),
                          TORC_OK);
         message->read = true;
         return;
     }
     if (message->there && !lost) {
-        teller_answered(node->teller, to, message->epoch, message->version);
+        interest_sender_answered(node->sender, to, message->epoch, message->version);
     }
     message->there = message->read = false;
 }
@@ -151,8 +152,8 @@ static void deliver(struct node *node, size_t to)
 static void subscribe(struct node *node, unsigned channel)
 {
     if (node->epoch != 0 && node->wanted[channel] == 0) {
-        interest_add(&node->teller->interest, LISTEN_CHANNEL, channel_name(channel));
-        node->wanted[channel] = node->teller->interest.version;
+        interest_add(&node->sender->interest, LISTEN_CHANNEL, channel_name(channel));
+        node->wanted[channel] = node->sender->interest.version;
     }
 }
 
@@ -160,7 +161,7 @@ static void answer_subscriptions(struct node *node)
 {
     for (unsigned i = 0; i < CHANNELS; i++) {
         if (node->wanted[i] != 0 && !node->answered[i] &&
-            teller_confirmed(node->teller) >= node->wanted[i]) {
+            interest_sender_confirmed(node->sender) >= node->wanted[i]) {
             node->answered[i] = true;
             cluster.answered++;
         }
@@ -171,7 +172,8 @@ static void answer_subscriptions(struct node *node)
 static void publish(const struct node *node, unsigned channel)
 {
     struct channel_places places;
-    if (!node->up || node->epoch < node->up_since || !hearer_is_ready(node->hearer, node->term)) {
+    if (!node->up || node->epoch < node->up_since ||
+        !interest_receiver_is_ready(node->receiver, node->term)) {
         cluster.refused++;
         return;
     }
@@ -183,7 +185,7 @@ static void publish(const struct node *node, unsigned channel)
             other->epoch < other->up_since) {
             continue; /* one that was deposed closes its subscriptions */
         }
-        const struct heard *heard = atomic_load(&node->hearer->heard[i]);
+        const struct heard *heard = atomic_load(&node->receiver->heard[i]);
         ck_assert_msg(heard != NULL && heard_has(heard, &places),
                       "node %u does not know that node %u listens to channel %u",
                       (unsigned)(node - cluster.nodes), i, channel);
@@ -228,9 +230,9 @@ static void run(uint64_t seed)
     ck_assert_uint_gt(cluster.answered, 5);
     for (unsigned i = 0; i < NODES; i++) {
         struct node *node = &cluster.nodes[i];
-        hearer_deinit(node->hearer);
-        free(node->hearer);
-        free(node->teller);
+        interest_receiver_deinit(node->receiver);
+        free(node->receiver);
+        free(node->sender);
         for (unsigned j = 0; j < NODES; j++) {
             buf_deinit(&node->sent[j].bytes);
         }
@@ -251,42 +253,43 @@ END_TEST
 /* Ten nodes know what the others listen to: a message without a listener goes to none of them. */
 START_TEST(a_message_without_a_listener_goes_nowhere)
 {
-    struct telling_view view = {.epoch = 1, .size = 10};
-    struct hearer *hearer = calloc(1, sizeof(*hearer));
-    ck_assert_ptr_nonnull(hearer);
+    struct interest_peers view = {.epoch = 1, .size = 10};
+    struct interest_receiver *receiver = calloc(1, sizeof(*receiver));
+    ck_assert_ptr_nonnull(receiver);
     memset(view.has, 1, view.size);
     for (size_t i = 0; i < view.size; i++) {
-        struct teller *teller = calloc(1, sizeof(*teller));
+        struct interest_sender *sender = calloc(1, sizeof(*sender));
         struct buf message = {0};
         uint64_t version;
-        ck_assert_ptr_nonnull(teller);
-        teller_follow_view(teller, 1, &view);
+        ck_assert_ptr_nonnull(sender);
+        interest_sender_follow_view(sender, 1, &view);
         for (unsigned channel = 0; channel < i; channel++) {
-            interest_add(&teller->interest, LISTEN_CHANNEL, channel_name(channel % CHANNELS));
+            interest_add(&sender->interest, LISTEN_CHANNEL, channel_name(channel % CHANNELS));
         }
-        teller_write(teller, 0, &message);
-        ck_assert_int_eq(hearer_read(hearer, i, 1, buf_bytes(&message), &version), TORC_OK);
+        interest_sender_write(sender, 0, &message);
+        ck_assert_int_eq(interest_receiver_read(receiver, i, 1, buf_bytes(&message), &version),
+                         TORC_OK);
         buf_deinit(&message);
-        free(teller);
+        free(sender);
     }
     struct channel_places nobody, some;
     channel_places_find(&nobody, LISTEN_CHANNEL, BYTES_LITERAL("nobody listens"));
     channel_places_find(&some, LISTEN_CHANNEL, channel_name(3));
     size_t count = 0;
     for (size_t i = 0; i < view.size; i++) {
-        ck_assert(!heard_has(atomic_load(&hearer->heard[i]), &nobody));
-        count += heard_has(atomic_load(&hearer->heard[i]), &some);
+        ck_assert(!heard_has(atomic_load(&receiver->heard[i]), &nobody));
+        count += heard_has(atomic_load(&receiver->heard[i]), &some);
     }
     ck_assert_uint_eq(count, 6); /* the nodes 4 to 9 */
-    hearer_deinit(hearer);
-    free(hearer);
+    interest_receiver_deinit(receiver);
+    free(receiver);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("ring/telling");
-    TCase *tests = tcase_create("telling");
+    Suite *suite = suite_create("ring/interest_exchange");
+    TCase *tests = tcase_create("interest_exchange");
     tcase_set_timeout(tests, 600);
     tcase_add_test(tests, a_message_without_a_listener_goes_nowhere);
     tcase_add_test(tests, who_publishes_reaches_every_answered_subscription);
