@@ -12,7 +12,7 @@
 
 #include "base/attributes.h"
 #include "ring/capacity.h"
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 #include "ring/view.h"
 
 #include <stdbool.h>

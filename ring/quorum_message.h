@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "ring/agreement.h"
 #include "ring/capacity.h"
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 #include "ring/view.h"
 
 #include <stdbool.h>

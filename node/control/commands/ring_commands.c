@@ -1,12 +1,12 @@
 /* TORC.RING: requests of an operator's tool to change the ring. The voters decide; see
- * ring/ring_wish.h. */
+ * ring/ring_proposal.h. */
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 
 #include <string.h>
 

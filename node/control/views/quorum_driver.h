@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/control/views/old_members.h"
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 #include "ring/view.h"
 
 #include <pthread.h>

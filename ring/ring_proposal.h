@@ -3,8 +3,8 @@
  * the change under way. A proposal names the ring that it starts from. So of two concurrent
  * proposals only the first is granted, and none is granted twice. A value; one owner.
  */
-#ifndef TORC_RING_RING_WISH_H
-#define TORC_RING_RING_WISH_H
+#ifndef TORC_RING_RING_PROPOSAL_H
+#define TORC_RING_RING_PROPOSAL_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

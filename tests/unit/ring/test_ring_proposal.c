@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 
 #include <check.h>
 #include <stdlib.h>

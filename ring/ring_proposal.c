@@ -1,4 +1,4 @@
-#include "ring/ring_wish.h"
+#include "ring/ring_proposal.h"
 
 #include "base/error.h"
 #include "ring/absent.h"
