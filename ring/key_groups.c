@@ -215,7 +215,7 @@ static const struct key_groups *seal(struct key_groups *groups)
     return groups;
 }
 
-/* ---- wishes ---- */
+/* ---- proposals ---- */
 
 static bool is_name(struct bytes name)
 {
@@ -257,20 +257,20 @@ static size_t index_of(const struct key_groups *groups, struct bytes name, struc
     return i;
 }
 
-bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish)
+bool key_groups_grant(const struct key_groups *groups, const struct group_proposal *proposal)
 {
     if (groups == NULL) {
-        return wish->prefix_count == 0;
+        return proposal->prefix_count == 0;
     }
     for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        const bool differs = wish->prefix_count == 0 || (wish->keep && !prefix->keep);
-        if (is_of(prefix, wish->name) && (prefix->moving || (prefix->in_force && differs))) {
+        const bool differs = proposal->prefix_count == 0 || (proposal->keep && !prefix->keep);
+        if (is_of(prefix, proposal->name) && (prefix->moving || (prefix->in_force && differs))) {
             return false;
         }
     }
-    for (size_t i = 0; i < wish->prefix_count; i++) {
-        if (index_of(groups, wish->name, wish->prefixes[i]) >= groups->in_force) {
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        if (index_of(groups, proposal->name, proposal->prefixes[i]) >= groups->in_force) {
             return false;
         }
     }
@@ -312,49 +312,49 @@ static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes 
     return true;
 }
 
-int key_groups_begin(const struct key_groups *groups, const struct group_wish *wish,
+int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
                      const struct key_groups **out, char why[GROUPS_WHY_SIZE])
 {
-    if (!is_name(wish->name)) {
+    if (!is_name(proposal->name)) {
         snprintf(why, GROUPS_WHY_SIZE,
                  "the name of a group has 1 to %d letters, digits, '_', '.' or '-', and does not "
                  "begin with '-'",
                  GROUP_NAME_SIZE_MAX);
         return TORC_EINVAL;
     }
-    if (key_groups_grant(groups, wish)) {
+    if (key_groups_grant(groups, proposal)) {
         return TORC_EEXIST;
     }
     if (key_groups_step(groups) != GROUPS_STEADY) {
         return TORC_EAGAIN;
     }
-    const size_t more = wish->prefix_count;
+    const size_t more = proposal->prefix_count;
     struct key_groups *next =
         copy_for_next(groups, more < GROUP_PREFIXES_MAX ? more : GROUP_PREFIXES_MAX);
     if (next == NULL) {
         return TORC_ENOMEM;
     }
-    bool keep = wish->keep; /* a later ADD without KEEP must not make a queue evictable */
+    bool keep = proposal->keep; /* a later ADD without KEEP must not make a queue evictable */
     for (size_t i = 0; i < next->count; i++) {
         struct group_prefix *prefix = &next->prefixes[i];
-        if (prefix->in_force && is_of(prefix, wish->name)) {
+        if (prefix->in_force && is_of(prefix, proposal->name)) {
             keep = keep || prefix->keep;
-            prefix->moving = wish->prefix_count == 0;
+            prefix->moving = proposal->prefix_count == 0;
         }
     }
-    for (size_t i = 0; i < wish->prefix_count; i++) {
-        if (!add_prefix(next, wish->name, wish->prefixes[i], why)) {
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        if (!add_prefix(next, proposal->name, proposal->prefixes[i], why)) {
             free(next);
             return TORC_EINVAL;
         }
     }
     for (size_t i = 0; i < next->count; i++) {
-        if (is_of(&next->prefixes[i], wish->name)) {
+        if (is_of(&next->prefixes[i], proposal->name)) {
             next->prefixes[i].keep = keep;
         }
     }
     next->step = key_groups_moving(next) == NULL ? GROUPS_STEADY
-                 : wish->prefix_count > 0        ? GROUPS_MEASURE
+                 : proposal->prefix_count > 0    ? GROUPS_MEASURE
                                                  : GROUPS_DRAIN;
     next->failure = GROUPS_NO_FAILURE;
     *out = seal(next);
@@ -481,11 +481,11 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     groups->step = (enum key_groups_step)step;
     groups->failure = (enum key_groups_failure)failure;
     groups->count = count;
-    bool lawful = true;
-    for (size_t i = 0; i < count && lawful; i++) {
-        lawful = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
+    bool valid = true;
+    for (size_t i = 0; i < count && valid; i++) {
+        valid = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
     }
-    if (!lawful || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY)) {
+    if (!valid || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY)) {
         free(groups);
         return TORC_ECORRUPT;
     }

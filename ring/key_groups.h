@@ -133,7 +133,7 @@ size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key
 /* ---- changes. Each result has one reference, and the next version ---- */
 
 /* What an operator asks for. Borrows its texts. */
-struct group_wish {
+struct group_proposal {
     struct bytes name;
     const struct bytes *prefixes; /* to add to the group */
     size_t prefix_count;          /* 0 = remove the group */
@@ -154,10 +154,10 @@ size_t key_groups_list_moving(const struct key_groups *groups,
                               struct bytes out[GROUP_PREFIXES_MAX]);
 
 /* True if the groups are already as the proposal asks. */
-bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish);
-/* Begins the change. 0, TORC_ENOMEM, TORC_EAGAIN (another is under way), TORC_EEXIST (the wish is
- * granted already), or TORC_EINVAL: then `why` has a sentence for the operator. */
-int key_groups_begin(const struct key_groups *groups, const struct group_wish *wish,
+bool key_groups_grant(const struct key_groups *groups, const struct group_proposal *proposal);
+/* Begins the change. 0, TORC_ENOMEM, TORC_EAGAIN (another is under way), TORC_EEXIST (the proposal
+ * is granted already), or TORC_EINVAL: then `why` has a sentence for the operator. */
+int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
                      const struct key_groups **out, char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
 /* Returns the groups at the next step. After GROUPS_STEADY, that is the same groups without the
  * marks of `recent` moves. A `failure`, allowed before GROUPS_SWITCH, undoes the change. NULL

@@ -51,12 +51,12 @@ static const struct member_fact *fact_of(const struct membership_input *input,
     return fact == NULL || fact->gone ? NULL : fact;
 }
 
-static bool is_lawful(const struct member_fact *fact)
+static bool is_valid(const struct member_fact *fact)
 {
     struct view_node node = fact->node;
     node.status = NODE_UP;
     node.weight_target = 0;
-    return view_node_is_lawful(&node);
+    return view_node_is_well_formed(&node);
 }
 
 static void describe_tls(struct view_node *node, const struct member_fact *fact, uint16_t level)
@@ -113,7 +113,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
     const struct member_fact *fact = fact_of(input, &node->id);
     uint64_t epoch = input->view->epoch;
     bool described = fact != NULL && fact->node.incarnation > node->incarnation &&
-                     level_supports(fact->level, input->view->level) && is_lawful(fact);
+                     level_supports(fact->level, input->view->level) && is_valid(fact);
     if (!described && state->incarnation <= node->incarnation) {
         return false;
     }
@@ -178,12 +178,12 @@ static bool update_status(const struct membership_input *input, struct view_node
     return false;
 }
 
-static bool update_wishes(const struct membership_input *input, struct view *next, size_t index)
+static bool update_proposals(const struct membership_input *input, struct view *next, size_t index)
 {
     struct view_node *node = &next->nodes[index];
     bool changed = false;
-    /* What is known of wishes is of the run that the view speaks of: one that starts anew has none.
-     */
+    /* What a node has asked for counts only for the incarnation in the view, not after a
+     * restart. */
     bool same_run = node->incarnation == input->view->nodes[index].incarnation;
     if (input->states[index].leaving && same_run && !node->leaving && node->status != NODE_DOWN) {
         node->leaving = true;
@@ -263,7 +263,7 @@ static bool update_nodes(const struct membership_input *input, struct view *next
         struct view_node *node = &next->nodes[i];
         const struct member_state *state = &input->states[i];
         changed = restart(input, node, state) || update_status(input, node, state) || changed;
-        changed = update_wishes(input, next, i) || changed;
+        changed = update_proposals(input, next, i) || changed;
     }
     return update_preferred(input, next) || changed;
 }
@@ -523,7 +523,7 @@ static bool want_weight(const struct membership_input *input, struct view *next,
     node->weight_target = node->weight_current;
     if (node->removing || node->left_out || alone || is_replaced(input, node, index)) {
         absent_lose_share(node);
-    } else if (!node->leaving && node->status == NODE_UP && fact != NULL && is_lawful(fact) &&
+    } else if (!node->leaving && node->status == NODE_UP && fact != NULL && is_valid(fact) &&
                fact->node.weight_asked != node->weight_asked) {
         node->weight_asked = fact->node.weight_asked;
         if (!fact->waits) {
@@ -548,8 +548,8 @@ static bool admit(const struct membership_input *input, struct view *next)
                                    .status = NODE_UP,
                                    .weight_asked = fact->node.weight_asked,
                                    .weight_target = fact->waits ? 0 : fact->node.weight_asked};
-        if (fact->gone || !level_supports(fact->level, input->view->level) || !is_lawful(fact)) {
-            continue; /* an unlawful one would keep every other change from being made */
+        if (fact->gone || !level_supports(fact->level, input->view->level) || !is_valid(fact)) {
+            continue; /* an invalid one would keep every other change from being made */
         }
         const struct view_node *before = absent_at_address(input->view, &fact->node);
         if (before != NULL && before->status != NODE_DOWN) {
@@ -627,8 +627,8 @@ static bool begin_change(const struct membership_input *input, struct view *next
         changed = want_weight(input, next, i) || changed;
     }
     changed = admit(input, next) || changed;
-    if (input->ring != NULL && ring_wish_check(input->ring, input->view) == TORC_OK) {
-        ring_wish_apply(input->ring, next);
+    if (input->ring != NULL && ring_proposal_check(input->ring, input->view) == TORC_OK) {
+        ring_proposal_apply(input->ring, next);
         changed = true;
     }
     absent_lose_shares(next);
@@ -648,10 +648,10 @@ static bool begin_change(const struct membership_input *input, struct view *next
 static bool turn_back(const struct membership_input *input, struct view *next)
 {
     if (input->ring == NULL || !input->ring->cancel ||
-        ring_wish_check(input->ring, input->view) != TORC_OK) {
+        ring_proposal_check(input->ring, input->view) != TORC_OK) {
         return false;
     }
-    ring_wish_apply(input->ring, next);
+    ring_proposal_apply(input->ring, next);
     view_turn_back(next);
     return true;
 }

@@ -22,7 +22,7 @@
 /* What a member says about itself through gossip. It may not be in the view yet. */
 struct member_fact {
     struct view_node node; /* id, incarnation, host, ports, zone; weight_asked */
-    bool waits;            /* for somebody to give it that weight: see ring_wish.h */
+    bool waits;            /* for somebody to give it that weight: see ring_proposal.h */
     uint16_t level;        /* of its software: see ring/feature_level.h */
     bool gone;             /* dead, or has left: nothing but its level counts */
 };
@@ -52,12 +52,12 @@ struct membership_input {
     const struct member_state *states; /* one for each of view->nodes */
     const struct member_fact *facts;   /* sorted by id */
     size_t fact_count;
-    uint64_t replace_after_ms;       /* a node that is down for so long is given up; 0 = never */
-    const struct node_id *prefer;    /* wish: make it primary of all slots it owns; NULL = none */
-    const struct node_id *forget;    /* wish: remove it, if it is down; NULL = none */
-    const struct ring_wish *ring;    /* NULL = none */
-    const struct key_groups *groups; /* their proposed next version; NULL = none */
-    struct persistence_wish persistence;
+    uint64_t replace_after_ms;    /* a node that is down for so long is given up; 0 = never */
+    const struct node_id *prefer; /* proposal: make it primary of all slots it owns; NULL = none */
+    const struct node_id *forget; /* proposal: remove it, if it is down; NULL = none */
+    const struct ring_proposal *ring; /* NULL = none */
+    const struct key_groups *groups;  /* their proposed next version; NULL = none */
+    struct persistence_proposal persistence;
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */
     struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */

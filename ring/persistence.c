@@ -35,33 +35,34 @@ static void go_on_with_whole_copies(struct recovery *recovery, uint64_t epoch)
     recovery->result = persistence_first_count(epoch);
 }
 
-bool persistence_grant(struct persistence *persistence, const struct persistence_wish *wish,
+bool persistence_grant(struct persistence *persistence, const struct persistence_proposal *proposal,
                        uint64_t epoch)
 {
     const bool is_on = persistence_is_on(persistence);
-    switch ((enum persistence_wish_kind)wish->kind) {
-    case WISH_NOTHING: return false;
-    case WISH_MODE:
-    case WISH_PINNED_MODE:
-        return set_mode(persistence, (uint8_t)wish->value, wish->kind == WISH_PINNED_MODE, epoch);
-    case WISH_HAS_CUT:
+    switch ((enum persistence_proposal_kind)proposal->kind) {
+    case PROPOSE_NOTHING: return false;
+    case PROPOSE_MODE:
+    case PROPOSE_PINNED_MODE:
+        return set_mode(persistence, (uint8_t)proposal->value,
+                        proposal->kind == PROPOSE_PINNED_MODE, epoch);
+    case PROPOSE_HAS_CUT:
         if (!is_on || persistence->has_cut) {
             return false;
         }
         persistence->has_cut = true;
         return true;
-    case WISH_RECOVERY:
+    case PROPOSE_RECOVERY:
         if (is_on) {
             persistence->recovery = (struct recovery){
-                .epoch = epoch, .cut = wish->value, .result = persistence_first_count(epoch)};
+                .epoch = epoch, .cut = proposal->value, .result = persistence_first_count(epoch)};
         }
         return is_on;
-    case WISH_RECOVERY_AGAIN:
-    case WISH_RECOVERY_ON:
+    case PROPOSE_RECOVERY_AGAIN:
+    case PROPOSE_RECOVERY_ON:
         if (persistence->recovery.epoch == 0) {
             return false;
         }
-        if (wish->kind == WISH_RECOVERY_ON) {
+        if (proposal->kind == PROPOSE_RECOVERY_ON) {
             go_on_with_whole_copies(&persistence->recovery, epoch);
         }
         persistence->recovery.epoch = epoch;
@@ -104,17 +105,17 @@ void persistence_read(struct reader *reader, struct persistence *out)
                      persistence_is_on(out) != (out->on_epoch != 0);
 }
 
-void persistence_wish_write(const struct persistence_wish *wish, struct buf *out)
+void persistence_proposal_write(const struct persistence_proposal *proposal, struct buf *out)
 {
-    write_u8(out, wish->kind);
-    write_u64(out, wish->value);
+    write_u8(out, proposal->kind);
+    write_u64(out, proposal->value);
 }
 
-void persistence_wish_read(struct reader *reader, struct persistence_wish *out)
+void persistence_proposal_read(struct reader *reader, struct persistence_proposal *out)
 {
     out->kind = read_u8(reader);
     out->value = read_u64(reader);
-    const bool is_mode = out->kind == WISH_MODE || out->kind == WISH_PINNED_MODE;
-    reader->failed =
-        reader->failed || out->kind > WISH_RECOVERY_ON || (is_mode && out->value > PERSIST_ALWAYS);
+    const bool is_mode = out->kind == PROPOSE_MODE || out->kind == PROPOSE_PINNED_MODE;
+    reader->failed = reader->failed || out->kind > PROPOSE_RECOVERY_ON ||
+                     (is_mode && out->value > PERSIST_ALWAYS);
 }

@@ -42,19 +42,19 @@ struct persistence {
     struct recovery recovery;
 };
 
-enum persistence_wish_kind {
-    WISH_NOTHING,
-    WISH_MODE,
-    WISH_PINNED_MODE,
-    WISH_HAS_CUT,
-    WISH_RECOVERY,       /* recover to the cut `value` */
-    WISH_RECOVERY_AGAIN, /* all nodes lost their memory again during a recovery */
-    WISH_RECOVERY_ON,    /* likewise, but each slot served since then has a whole copy */
+enum persistence_proposal_kind {
+    PROPOSE_NOTHING,
+    PROPOSE_MODE,
+    PROPOSE_PINNED_MODE,
+    PROPOSE_HAS_CUT,
+    PROPOSE_RECOVERY,       /* recover to the cut `value` */
+    PROPOSE_RECOVERY_AGAIN, /* all nodes lost their memory again during a recovery */
+    PROPOSE_RECOVERY_ON,    /* likewise, but each slot served since then has a whole copy */
 };
 
 /* A proposed change of struct persistence. It is valid only under the view in which it was made. */
-struct persistence_wish {
-    uint8_t kind;   /* enum persistence_wish_kind */
+struct persistence_proposal {
+    uint8_t kind;   /* enum persistence_proposal_kind */
     uint64_t value; /* a mode or a cut */
 };
 
@@ -92,13 +92,13 @@ static inline bool persistence_is_on(const struct persistence *persistence)
 /* "off", "snapshot", "everysec" or "always". */
 const char *persist_mode_name(enum persist_mode mode);
 /* Applies the proposal, for the view of that epoch. False if it changes nothing. */
-bool persistence_grant(struct persistence *persistence, const struct persistence_wish *wish,
+bool persistence_grant(struct persistence *persistence, const struct persistence_proposal *proposal,
                        uint64_t epoch);
 
 void persistence_write(const struct persistence *persistence, struct buf *out);
 /* Invalid input sets reader->failed. */
 void persistence_read(struct reader *reader, struct persistence *out);
-void persistence_wish_write(const struct persistence_wish *wish, struct buf *out);
-void persistence_wish_read(struct reader *reader, struct persistence_wish *out);
+void persistence_proposal_write(const struct persistence_proposal *proposal, struct buf *out);
+void persistence_proposal_read(struct reader *reader, struct persistence_proposal *out);
 
 #endif

@@ -13,7 +13,7 @@
 #define LEASE_ASKS 8        /* requests in the time of a lease: some may be lost */
 #define REPORT_PERIOD_MS 50 /* while there is something to report */
 #define READY_AGAIN_MS 500  /* while the report only repeats slots that are ready to move */
-#define WISH_PERIOD_MS 200
+#define PROPOSAL_PERIOD_MS 200
 #define FINISH_DELAY_MS                                                                            \
     100                  /* for whoever began a decision to end it; again for each lower voter     \
                           */
@@ -180,8 +180,8 @@ static void keep_answered(struct quorum *quorum, const struct view *before, cons
     memcpy(quorum->answered_ms, answered_ms, sizeof(answered_ms));
 }
 
-/* The view has what was wished for. */
-static bool wish_granted(const struct quorum *quorum)
+/* The view has what was proposed. */
+static bool proposal_granted(const struct quorum *quorum)
 {
     int preferred = view_find(quorum->view, &quorum->prefer);
     int forgotten = view_find(quorum->view, &quorum->forget);
@@ -190,14 +190,13 @@ static bool wish_granted(const struct quorum *quorum)
            (quorum->ring.tag == 0 || quorum->ring.tag != view_ring_tag(quorum->view));
 }
 
-/* Looked at in each view: the next one may grant what somebody else wishes since, and a wish that
- * was granted is not made again.
- */
-static void drop_granted_wish(struct quorum *quorum)
+/* Runs for each new view. A granted proposal must not be repeated, or it would undo what somebody
+ * else has proposed since. */
+static void drop_granted_proposal(struct quorum *quorum)
 {
-    if (quorum->wish_until_ms != 0 && wish_granted(quorum)) {
-        quorum->wish_until_ms = 0;
-        ring_wish_deinit(&quorum->ring);
+    if (quorum->proposal_until_ms != 0 && proposal_granted(quorum)) {
+        quorum->proposal_until_ms = 0;
+        ring_proposal_deinit(&quorum->ring);
     }
 }
 
@@ -222,9 +221,9 @@ static void install(struct quorum *quorum, const struct view *view)
     quorum->proposal = NULL;
     quorum->pending_since_ms = 0;
     quorum->asked_prefer = (struct node_id){0};
-    quorum->asked_persistence = (struct persistence_wish){0};
+    quorum->asked_persistence = (struct persistence_proposal){0};
     quorum->asked_forget = (struct node_id){0};
-    drop_granted_wish(quorum);
+    drop_granted_proposal(quorum);
     quorum->has_ready = false; /* that was of the view before */
     quorum->lease_at_ms = quorum->now_ms;
 }
@@ -370,7 +369,7 @@ static void finish_overdue(struct quorum *quorum)
     }
 }
 
-/* ---- reports and wishes ---- */
+/* ---- reports and proposals ---- */
 
 static void to_voters(struct quorum *quorum, const struct quorum_wire *wire)
 {
@@ -445,7 +444,7 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
     return TORC_OK;
 }
 
-static int handle_wish(struct quorum *quorum, const struct quorum_wire *wire)
+static int handle_proposal(struct quorum *quorum, const struct quorum_wire *wire)
 {
     /* A view that the asker does not know yet may have granted it. */
     if (!node_id_is_zero(&wire->prefer) && wire->epoch >= quorum->view->epoch) {
@@ -462,71 +461,73 @@ static int handle_wish(struct quorum *quorum, const struct quorum_wire *wire)
     if (wire->ring.tag == 0) {
         return TORC_OK;
     }
-    struct ring_wish ring;
-    int result = ring_wish_copy(&ring, &wire->ring);
+    struct ring_proposal ring;
+    int result = ring_proposal_copy(&ring, &wire->ring);
     if (result == TORC_OK) {
-        ring_wish_deinit(&quorum->asked_ring);
+        ring_proposal_deinit(&quorum->asked_ring);
         quorum->asked_ring = ring;
         quorum->asked_ring_ms = quorum->now_ms;
     }
     return result;
 }
 
-int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish, uint64_t until_ms)
+int quorum_propose(struct quorum *quorum, const struct quorum_proposal *proposal, uint64_t until_ms)
 {
-    ring_wish_deinit(&quorum->ring);
-    quorum->prefer = wish->prefer == NULL ? (struct node_id){0} : *wish->prefer;
-    quorum->forget = wish->forget == NULL ? (struct node_id){0} : *wish->forget;
-    quorum->wish_until_ms = until_ms;
-    quorum->wish_at_ms = 0;
-    int result = wish->ring == NULL ? TORC_OK : ring_wish_copy(&quorum->ring, wish->ring);
-    drop_granted_wish(quorum);
+    ring_proposal_deinit(&quorum->ring);
+    quorum->prefer = proposal->prefer == NULL ? (struct node_id){0} : *proposal->prefer;
+    quorum->forget = proposal->forget == NULL ? (struct node_id){0} : *proposal->forget;
+    quorum->proposal_until_ms = until_ms;
+    quorum->proposal_at_ms = 0;
+    int result =
+        proposal->ring == NULL ? TORC_OK : ring_proposal_copy(&quorum->ring, proposal->ring);
+    drop_granted_proposal(quorum);
     return result;
 }
 
-static void handle_persistence_wish(struct quorum *quorum, const struct quorum_wire *wire)
+static void handle_persistence_proposal(struct quorum *quorum, const struct quorum_wire *wire)
 {
     if (wire->epoch == quorum->view->epoch && level_has(quorum->view->level, FEATURE_PERSISTENCE)) {
         quorum->asked_persistence = wire->persistence;
     }
 }
 
-void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms)
+void quorum_propose_persistence(struct quorum *quorum, struct persistence_proposal proposal,
+                                uint64_t now_ms)
 {
     assert(level_has(quorum->view->level, FEATURE_PERSISTENCE));
     quorum->now_ms = now_ms;
-    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PERSISTENCE_WISH);
-    wire.persistence = wish;
-    handle_persistence_wish(quorum, &wire);
+    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PERSISTENCE_PROPOSAL);
+    wire.persistence = proposal;
+    handle_persistence_proposal(quorum, &wire);
     to_voters(quorum, &wire);
 }
 
-void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
+void quorum_propose_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
 {
     assert(level_has(quorum->view->level, FEATURE_KEY_GROUPS));
     quorum->now_ms = now_ms;
-    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_WISH);
+    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PROPOSAL);
     wire.groups = next; /* borrowed */
-    const int result = handle_wish(quorum, &wire);
-    assert(result == TORC_OK); /* only a wish for the ring needs memory */
+    const int result = handle_proposal(quorum, &wire);
+    assert(result == TORC_OK); /* only a proposal for the ring needs memory */
     to_voters(quorum, &wire);
 }
 
-static void repeat_wish(struct quorum *quorum)
+static void repeat_proposal(struct quorum *quorum)
 {
-    if (quorum->now_ms >= quorum->wish_until_ms) {
-        quorum->wish_until_ms = 0;
-        ring_wish_deinit(&quorum->ring);
+    if (quorum->now_ms >= quorum->proposal_until_ms) {
+        quorum->proposal_until_ms = 0;
+        ring_proposal_deinit(&quorum->ring);
         return;
     }
-    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_WISH);
+    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PROPOSAL);
     wire.prefer = quorum->prefer;
     wire.forget = quorum->forget;
-    wire.ring = quorum->ring;                 /* borrowed */
-    int ignored = handle_wish(quorum, &wire); /* without memory: it is repeated */
+    wire.ring = quorum->ring;                     /* borrowed */
+    int ignored = handle_proposal(quorum, &wire); /* without memory: it is repeated */
     (void)ignored;
     to_voters(quorum, &wire);
-    quorum->wish_at_ms = quorum->now_ms + WISH_PERIOD_MS;
+    quorum->proposal_at_ms = quorum->now_ms + PROPOSAL_PERIOD_MS;
 }
 
 /* ---- both ---- */
@@ -545,8 +546,8 @@ static int handle(struct quorum *quorum, const struct quorum_wire *wire)
     case QUORUM_AGREEMENT: handle_agreement(quorum, wire); return TORC_OK;
     case QUORUM_VIEW: quorum_offer(quorum, wire->view, quorum->now_ms); return TORC_OK;
     case QUORUM_REPORT: handle_report(quorum, wire); return TORC_OK;
-    case QUORUM_WISH: return handle_wish(quorum, wire);
-    case QUORUM_PERSISTENCE_WISH: handle_persistence_wish(quorum, wire); return TORC_OK;
+    case QUORUM_PROPOSAL: return handle_proposal(quorum, wire);
+    case QUORUM_PERSISTENCE_PROPOSAL: handle_persistence_proposal(quorum, wire); return TORC_OK;
     }
     return TORC_ECORRUPT;
 }
@@ -585,8 +586,8 @@ void quorum_tick(struct quorum *quorum, uint64_t now_ms)
         quorum->report_at_ms = now_ms + REPORT_PERIOD_MS;
         send_report(quorum);
     }
-    if (quorum->wish_until_ms != 0 && now_ms >= quorum->wish_at_ms) {
-        repeat_wish(quorum);
+    if (quorum->proposal_until_ms != 0 && now_ms >= quorum->proposal_at_ms) {
+        repeat_proposal(quorum);
     }
     const struct view *value = quorum->agreement.value;
     agreement_tick(&quorum->agreement, value == NULL || accept_or_withhold(quorum, value), now_ms);
@@ -770,8 +771,8 @@ void quorum_destroy(struct quorum *quorum)
     view_release(quorum->withheld_for);
     view_release(quorum->proposal);
     view_release(quorum->view);
-    ring_wish_deinit(&quorum->ring);
-    ring_wish_deinit(&quorum->asked_ring);
+    ring_proposal_deinit(&quorum->ring);
+    ring_proposal_deinit(&quorum->asked_ring);
     key_groups_release(quorum->asked_groups);
     free(quorum);
 }

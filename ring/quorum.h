@@ -95,20 +95,21 @@ bool quorum_offer(struct quorum *quorum, const struct view *view, uint64_t now_m
 int quorum_set_report(struct quorum *quorum, const struct quorum_report *report) TORC_MUST_USE;
 /* A request to the voters: make a node primary of all slots that it owns, remove a node that is
  * down, or change the ring. */
-struct quorum_wish {
+struct quorum_proposal {
     const struct node_id *prefer; /* NULL = none; likewise the next two */
     const struct node_id *forget;
-    const struct ring_wish *ring; /* copied */
+    const struct ring_proposal *ring; /* copied */
 };
-/* Repeats this wish to the voters until a view grants it, or until `until_ms`. It replaces the wish
- * before. 0, or TORC_ENOMEM (there is no wish). */
-int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish,
-                uint64_t until_ms) TORC_MUST_USE;
+/* Repeats this proposal to the voters until a view grants it, or until `until_ms`. It replaces the
+ * proposal before. 0, or TORC_ENOMEM (there is no proposal). */
+int quorum_propose(struct quorum *quorum, const struct quorum_proposal *proposal,
+                   uint64_t until_ms) TORC_MUST_USE;
 /* Sends the voters one proposal for the next version of the key groups. The caller repeats the call
  * until the view has that version. */
-void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms);
+void quorum_propose_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms);
 /* The same for a change of view.persistence. */
-void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms);
+void quorum_propose_persistence(struct quorum *quorum, struct persistence_proposal proposal,
+                                uint64_t now_ms);
 /* Tells the voters that this node serves nothing from now on, so that none waits for its lease to
  * end. */
 void quorum_leave(struct quorum *quorum, uint64_t now_ms);

@@ -54,28 +54,28 @@ struct quorum {
     size_t slow_count;
     struct node_id slow[QUORUM_SLOW_MAX];
 
-    struct node_id prefer, forget; /* wishes of this node; zero = none */
-    struct ring_wish ring;         /* the same; owned */
-    uint64_t wish_until_ms;
-    /* Wishes that this node has heard as a voter. The ids count for the present epoch; the ring's
-     * wish names the ring that it is for. */
+    struct node_id prefer, forget; /* proposals of this node; zero = none */
+    struct ring_proposal ring;     /* the same; owned */
+    uint64_t proposal_until_ms;
+    /* Proposals that this node has heard as a voter. The ids count for the present epoch; the
+     * ring's proposal names the ring that it is for. */
     struct node_id asked_prefer, asked_forget;
-    struct ring_wish asked_ring;           /* owned */
-    uint64_t asked_ring_ms;                /* when the ring's wish was last heard */
+    struct ring_proposal asked_ring;       /* owned */
+    uint64_t asked_ring_ms;                /* when the ring's proposal was last heard */
     const struct key_groups *asked_groups; /* retained; NULL = none */
     uint64_t asked_groups_ms;
-    struct persistence_wish asked_persistence; /* under the present view */
+    struct persistence_proposal asked_persistence; /* under the present view */
 
     /* a node that knows a newer view; see quorum_behind */
     struct node_id ahead;
     uint64_t ahead_epoch;
     uint64_t ahead_until_ms;
 
-    uint64_t now_ms;                                /* of the last call */
-    uint64_t vote_at_ms;                            /* this node takes part in votes from then on */
-    uint64_t lease_at_ms, report_at_ms, wish_at_ms; /* when to send the next one */
-    uint64_t ready_at_ms;                           /* when to repeat `ready` */
-    uint64_t reports_until_ms;                      /* until then, empty reports are sent too */
+    uint64_t now_ms;     /* of the last call */
+    uint64_t vote_at_ms; /* this node takes part in votes from then on */
+    uint64_t lease_at_ms, report_at_ms, proposal_at_ms; /* when to send the next one */
+    uint64_t ready_at_ms;                               /* when to repeat `ready` */
+    uint64_t reports_until_ms;                          /* until then, empty reports are sent too */
     uint64_t answered_ms[VOTERS_MAX]; /* [voter of the view]: when it last answered; 0 = never */
     uint64_t ready_epoch;             /* the epoch in which slots were reported ready to move */
     uint64_t ready_since_ms;          /* since when they are */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #define RANK_DELAY_MS 200 /* for each voter of a lower id, which should have proposed by then */
-#define WISH_FRESH_MS 1500
+#define PROPOSAL_FRESH_MS 1500
 #define READY_WAIT_MS 1000      /* ready slots wait so long, to move with other nodes' slots */
 #define SHORTAGE_FRESH_MS 1000  /* a shortage is cached so long: it takes a placement to compute */
 #define SHORTAGE_SHOWN_MS 10000 /* so that torc-ring can ask why its change has not begun */
@@ -150,21 +150,22 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     return state;
 }
 
-static const struct node_id *wish(const struct node_id *id)
+static const struct node_id *proposal(const struct node_id *id)
 {
     return node_id_is_zero(id) ? NULL : id;
 }
 
 /* One that is not repeated is withdrawn: whoever made it was told that nothing came of it. */
-static const struct ring_wish *asked_ring(const struct quorum *quorum)
+static const struct ring_proposal *asked_ring(const struct quorum *quorum)
 {
-    bool fresh = quorum->now_ms < quorum->asked_ring_ms + WISH_FRESH_MS;
+    bool fresh = quorum->now_ms < quorum->asked_ring_ms + PROPOSAL_FRESH_MS;
     return quorum->asked_ring.tag != 0 && fresh ? &quorum->asked_ring : NULL;
 }
 
 static const struct key_groups *asked_groups(const struct quorum *quorum)
 {
-    return quorum->now_ms < quorum->asked_groups_ms + WISH_FRESH_MS ? quorum->asked_groups : NULL;
+    return quorum->now_ms < quorum->asked_groups_ms + PROPOSAL_FRESH_MS ? quorum->asked_groups
+                                                                        : NULL;
 }
 
 static bool all_ready(const struct view *view, const struct member_state *states)
@@ -222,8 +223,8 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
                                      .facts = facts,
                                      .fact_count = fact_count,
                                      .replace_after_ms = quorum->options.replace_after_ms,
-                                     .prefer = wish(&quorum->asked_prefer),
-                                     .forget = wish(&quorum->asked_forget),
+                                     .prefer = proposal(&quorum->asked_prefer),
+                                     .forget = proposal(&quorum->asked_forget),
                                      .ring = asked_ring(quorum),
                                      .groups = asked_groups(quorum),
                                      .persistence = quorum->asked_persistence,
@@ -317,7 +318,7 @@ uint64_t quorum_calm_until_ms(const struct quorum *quorum)
     const struct view *view = quorum->view;
     bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
                 quorum->slow_count == 0 && quorum->now_ms >= quorum->reports_until_ms &&
-                quorum->wish_until_ms == 0 && quorum->pending_since_ms == 0 &&
+                quorum->proposal_until_ms == 0 && quorum->pending_since_ms == 0 &&
                 key_groups_step(view->groups) == GROUPS_STEADY && !changes_persistence(quorum) &&
                 key_groups_version(asked_groups(quorum)) <= key_groups_version(view->groups) &&
                 quorum->agreement.accepted_view == NULL &&

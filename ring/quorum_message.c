@@ -103,13 +103,13 @@ static int read_agreement(struct reader *reader, const struct view *known,
     read_ballot(reader, &message->ballot);
     read_ballot(reader, &message->other);
     int result = read_view(reader, known, &message->view);
-    bool lawful = message->kind >= AGREEMENT_PREPARE && message->kind <= AGREEMENT_REFUSED &&
-                  message->ballot.number > 0 &&
-                  (message->kind == AGREEMENT_PROMISE
-                       ? (message->view != NULL) == (message->other.number > 0)
-                       : (message->view != NULL) == (message->kind == AGREEMENT_ACCEPT)) &&
-                  (message->view == NULL || message->view->epoch == message->instance);
-    return result == TORC_OK && !lawful ? TORC_ECORRUPT : result;
+    bool valid = message->kind >= AGREEMENT_PREPARE && message->kind <= AGREEMENT_REFUSED &&
+                 message->ballot.number > 0 &&
+                 (message->kind == AGREEMENT_PROMISE
+                      ? (message->view != NULL) == (message->other.number > 0)
+                      : (message->view != NULL) == (message->kind == AGREEMENT_ACCEPT)) &&
+                 (message->view == NULL || message->view->epoch == message->instance);
+    return result == TORC_OK && !valid ? TORC_ECORRUPT : result;
 }
 
 static void write_lease(struct buf *out, const struct quorum_wire *wire)
@@ -149,10 +149,10 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
         wire->capacity.unevictable_bytes = read_u64(reader);
         wire->capacity.bytes_max = read_u64(reader);
     }
-    const bool lawful =
+    const bool valid =
         (flags & ~FLAGS) == 0 &&
         (wire->has_capacity || (flags & (FLAG_HOLDS_MOVED_SLOTS | FLAG_FILES_ARE_NEEDED)) == 0);
-    return lawful ? TORC_OK : TORC_ECORRUPT;
+    return valid ? TORC_OK : TORC_ECORRUPT;
 }
 
 void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
@@ -176,11 +176,11 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
         }
         write_ids(out, wire->slow, wire->slow_count);
         return;
-    case QUORUM_PERSISTENCE_WISH: persistence_wish_write(&wire->persistence, out); return;
-    case QUORUM_WISH:
+    case QUORUM_PERSISTENCE_PROPOSAL: persistence_proposal_write(&wire->persistence, out); return;
+    case QUORUM_PROPOSAL:
         write_id(out, &wire->prefer);
         write_id(out, &wire->forget);
-        ring_wish_write(&wire->ring, out);
+        ring_proposal_write(&wire->ring, out);
         if (wire->groups != NULL) {
             key_groups_write(wire->groups, out);
         }
@@ -207,11 +207,13 @@ static int read_body(struct reader *reader, const struct view *known, struct quo
         wire->slow_count = read_ids(reader, wire->slow, QUORUM_SLOW_MAX);
         return has_ready > 1 ? TORC_ECORRUPT : TORC_OK;
     }
-    case QUORUM_PERSISTENCE_WISH: persistence_wish_read(reader, &wire->persistence); return TORC_OK;
-    case QUORUM_WISH: {
+    case QUORUM_PERSISTENCE_PROPOSAL:
+        persistence_proposal_read(reader, &wire->persistence);
+        return TORC_OK;
+    case QUORUM_PROPOSAL: {
         read_id(reader, &wire->prefer);
         read_id(reader, &wire->forget);
-        const int result = ring_wish_read(reader, &wire->ring);
+        const int result = ring_proposal_read(reader, &wire->ring);
         return result == TORC_OK && reader_left(reader) > 0 ? key_groups_read(reader, &wire->groups)
                                                             : result;
     }
@@ -254,7 +256,7 @@ void quorum_wire_deinit(struct quorum_wire *wire)
     view_release(wire->view);
     wire->agreement.view = NULL;
     wire->view = NULL;
-    ring_wish_deinit(&wire->ring);
+    ring_proposal_deinit(&wire->ring);
     key_groups_release(wire->groups);
     wire->groups = NULL;
 }

@@ -26,8 +26,8 @@ enum quorum_kind {
     QUORUM_AGREEMENT = 3,
     QUORUM_VIEW = 4, /* a decided view */
     QUORUM_REPORT = 5,
-    QUORUM_WISH = 6,
-    QUORUM_PERSISTENCE_WISH = 7, /* level 2 */
+    QUORUM_PROPOSAL = 6,
+    QUORUM_PERSISTENCE_PROPOSAL = 7, /* level 2 */
 };
 
 /* A message with the fields of all kinds; fields that its kind does not have are zero. */
@@ -62,13 +62,13 @@ struct quorum_wire {
     size_t slow_count;
     struct node_id slow[QUORUM_SLOW_MAX];
 
-    /* wish; an id of zeros = none */
+    /* proposal; an id of zeros = none */
     struct node_id prefer;
     struct node_id forget;
-    struct ring_wish ring;           /* owned by the decoded message; tag 0 = none */
+    struct ring_proposal ring;       /* owned by the decoded message; tag 0 = none */
     const struct key_groups *groups; /* retained by the decoded message; NULL = none */
 
-    struct persistence_wish persistence;
+    struct persistence_proposal persistence;
 };
 
 /* Appends the encoding; out of memory shows in out->failed. */

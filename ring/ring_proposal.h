@@ -15,44 +15,47 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct ring_wish_node {
+struct ring_proposal_node {
     struct node_id id;
     uint32_t weight; /* thousandths; 0 if the node is to be removed */
     bool remove;     /* take the node out once it owns nothing; at once if it is down */
 };
 
-struct ring_wish {
-    uint64_t tag; /* view_ring_tag of the view that the wish is for; 0 = no wish */
+struct ring_proposal {
+    uint64_t tag; /* view_ring_tag of the view that the proposal is for; 0 = no proposal */
     bool cancel;  /* turn back the change under way; `count` is 0 then */
     size_t count;
-    struct ring_wish_node *nodes; /* owned */
+    struct ring_proposal_node *nodes; /* owned */
 };
 
-/* Frees the nodes; *wish is no wish afterwards. */
-void ring_wish_deinit(struct ring_wish *wish);
-/* 0 or TORC_ENOMEM (*out is no wish). */
-int ring_wish_copy(struct ring_wish *out, const struct ring_wish *wish) TORC_MUST_USE;
+/* Frees the nodes, and leaves *proposal empty. */
+void ring_proposal_deinit(struct ring_proposal *proposal);
+/* 0, or TORC_ENOMEM: then *out is empty. */
+int ring_proposal_copy(struct ring_proposal *out,
+                       const struct ring_proposal *proposal) TORC_MUST_USE;
 /* Adds a node, or replaces what was said about it before. 0, TORC_ENOMEM, or TORC_ETOOBIG (more
  * than NODES_MAX). */
-int ring_wish_add(struct ring_wish *wish, const struct ring_wish_node *node) TORC_MUST_USE;
+int ring_proposal_add(struct ring_proposal *proposal,
+                      const struct ring_proposal_node *node) TORC_MUST_USE;
 
 /*
- * Says whether a sealed view can grant the wish. 0, or
+ * Says whether a sealed view can grant the proposal. 0, or
  *      TORC_ESTALE      the ring has changed since
  *      TORC_EAGAIN      a ring change is under way
  *      TORC_ENOTFOUND   there is no change to turn back, or a node is not in the view
  *      TORC_EEXIST      the change is being turned back already
  *      TORC_EINVAL      a weight is over WEIGHT_MAX, or no node that is there would have a weight
  */
-int ring_wish_check(const struct ring_wish *wish, const struct view *view) TORC_MUST_USE;
-/* Writes a wish that ring_wish_check allows into the next view, which is not sealed. The caller
- * begins or turns back the change. */
-void ring_wish_apply(const struct ring_wish *wish, struct view *next);
+int ring_proposal_check(const struct ring_proposal *proposal,
+                        const struct view *view) TORC_MUST_USE;
+/* Writes a proposal that ring_proposal_check allows into the next view, which is not sealed. The
+ * caller begins or turns back the change. */
+void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next);
 
 /* Appends the encoding; out of memory shows in out->failed. */
-void ring_wish_write(const struct ring_wish *wish, struct buf *out);
-/* Decodes a wish, which the caller must deinit in any case. 0 or TORC_ENOMEM; malformed input shows
- * in reader->failed. */
-int ring_wish_read(struct reader *reader, struct ring_wish *out) TORC_MUST_USE;
+void ring_proposal_write(const struct ring_proposal *proposal, struct buf *out);
+/* Decodes a proposal, which the caller must deinit in any case. 0 or TORC_ENOMEM; malformed input
+ * shows in reader->failed. */
+int ring_proposal_read(struct reader *reader, struct ring_proposal *out) TORC_MUST_USE;
 
 #endif

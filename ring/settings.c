@@ -10,7 +10,7 @@
 #define SETTINGS_VERSION 1
 #define ITEM_SIZE_MIN (2 + 1 + 4) /* sizes of name and value, and a name of one byte */
 
-static bool name_is_lawful(struct bytes name)
+static bool name_is_valid(struct bytes name)
 {
     return name.size > 0 && name.size <= UINT16_MAX;
 }
@@ -106,7 +106,7 @@ static int read_items(struct reader *reader, const struct settings *settings)
     for (size_t i = 0; i < settings->count; i++) {
         items[i].name = read_bytes16(reader, UINT16_MAX);
         items[i].value = read_bytes32(reader, SETTINGS_BYTES_MAX);
-        if (reader->failed || !name_is_lawful(items[i].name) ||
+        if (reader->failed || !name_is_valid(items[i].name) ||
             (i > 0 && bytes_compare(items[i - 1].name, items[i].name) >= 0)) {
             return TORC_ECORRUPT;
         }
@@ -143,7 +143,7 @@ int settings_decode(struct settings **out, struct bytes input)
     return TORC_OK;
 }
 
-/* What was written is lawful: only memory can be lacking. */
+/* The encoding was just written here, so decoding can fail only for lack of memory. */
 static int finish(struct buf *encoded, struct settings **out)
 {
     int result = encoded->failed ? TORC_ENOMEM : settings_decode(out, buf_bytes(encoded));
@@ -223,17 +223,17 @@ static int compare_edits(const void *a, const void *b)
     return bytes_compare((*x)->name, (*y)->name);
 }
 
-/* The edits in the order of their names; NULL with *result set if they are not lawful. */
+/* The edits in the order of their names; NULL with *result set if they are not valid. */
 static const struct setting_edit **sort_edits(const struct setting_edit *edits, size_t count,
                                               int *result)
 {
-    bool lawful = count > 0;
+    bool valid = count > 0;
     for (size_t i = 0; i < count; i++) {
-        lawful = lawful && name_is_lawful(edits[i].name);
+        valid = valid && name_is_valid(edits[i].name);
     }
-    *result = lawful ? TORC_ENOMEM : TORC_EINVAL;
+    *result = valid ? TORC_ENOMEM : TORC_EINVAL;
     const struct setting_edit **sorted =
-        lawful ? malloc(count * sizeof(const struct setting_edit *)) : NULL;
+        valid ? malloc(count * sizeof(const struct setting_edit *)) : NULL;
     if (sorted == NULL) {
         return NULL;
     }
@@ -349,7 +349,7 @@ int setting_edits_decode(struct bytes input, struct setting_edit **edits, size_t
         read[i] = (struct setting_edit){.remove = remove == 1,
                                         .name = read_bytes16(&reader, UINT16_MAX),
                                         .value = read_bytes32(&reader, SETTINGS_BYTES_MAX)};
-        good = !reader.failed && remove <= 1 && name_is_lawful(read[i].name) &&
+        good = !reader.failed && remove <= 1 && name_is_valid(read[i].name) &&
                (remove == 0 || read[i].value.size == 0);
     }
     if (!good || reader_finish(&reader) != TORC_OK) {

@@ -17,7 +17,7 @@
 enum settings_kind {
     SETTINGS_QUESTION = 1, /* a new leader asks for a node's newest set */
     SETTINGS_OFFER = 2,    /* the leader tells the number of the newest set, and may send it */
-    SETTINGS_STATE = 3,    /* a node tells its newest set: an answer, or a wish for an offer */
+    SETTINGS_STATE = 3,    /* a node tells its newest set: an answer, or a request for an offer */
     SETTINGS_REQUEST = 4,  /* a node asks the leader for a change */
     SETTINGS_OUTCOME = 5,  /* the leader answers a request */
 };

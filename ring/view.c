@@ -315,7 +315,7 @@ static bool text_is_clean(const char *text, size_t array_size, char lowest)
     return size < array_size;
 }
 
-bool view_node_is_lawful(const struct view_node *node)
+bool view_node_is_well_formed(const struct view_node *node)
 {
     return node->host[0] != '\0' && text_is_clean(node->host, sizeof(node->host), '!') &&
            text_is_clean(node->zone, sizeof(node->zone), '!') &&
@@ -326,7 +326,7 @@ bool view_node_is_lawful(const struct view_node *node)
 
 static bool node_is_valid(const struct view *view, const struct view_node *node)
 {
-    return view_node_is_lawful(node) &&
+    return view_node_is_well_formed(node) &&
            (node->status != NODE_UP || (node->last_up == 0 && !node->lost)) &&
            (!node->left_out ||
             (view_node_is_missing(node) && level_has(view->level, FEATURE_LEFT_OUT_NODES))) &&

@@ -138,7 +138,7 @@ void view_release(const struct view *view); /* NULL is allowed */
 
 /* True if a view may have such a node: its texts can be printed, its status is known, and its
  * weights are within the limit. */
-bool view_node_is_lawful(const struct view_node *node);
+bool view_node_is_well_formed(const struct view_node *node);
 /* The ports for a client that uses TLS, or does not. If the node has no port of that kind, the
  * result is its other one, where the client gets an error. */
 static inline uint16_t view_node_client_port(const struct view_node *node, bool tls)

@@ -15,8 +15,9 @@ double group_plan_wait_seconds(const struct group_plan *plan)
         return 0;
     }
     /* The keys of a group that is removed lie in one slot. Others have to be found. */
-    const double scan =
-        plan->wish->prefix_count == 0 ? 0 : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
+    const double scan = plan->proposal->prefix_count == 0
+                            ? 0
+                            : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
     return !plan->is_measured
                ? -1
                : VIEWS_SECONDS + scan + (double)plan->moved.keys / COPIED_KEYS_PER_SECOND +
@@ -130,7 +131,7 @@ static void render_moves(struct buf *out, const struct group_plan *plan)
             append_word(out, plan->next->prefixes[i].text);
         }
     }
-    if (plan->wish->prefix_count == 0) {
+    if (plan->proposal->prefix_count == 0) {
         buf_append_format(out, "\nThey leave slot %u for their own slots, on all nodes.\n", slot);
         return;
     }
@@ -170,7 +171,7 @@ static const struct group_prefix *planned_group(const struct group_plan *plan)
 {
     const struct key_groups *groups = plan->next != NULL ? plan->next : plan->view->groups;
     const struct group_prefix *prefix = groups->prefixes;
-    while (!bytes_equal(bytes_of(prefix->name), plan->wish->name)) {
+    while (!bytes_equal(bytes_of(prefix->name), plan->proposal->name)) {
         prefix++;
     }
     return prefix;
@@ -179,7 +180,7 @@ static const struct group_prefix *planned_group(const struct group_plan *plan)
 void render_group_plan(struct buf *out, const struct group_plan *plan)
 {
     const struct group_prefix *group = planned_group(plan);
-    const bool removes = plan->wish->prefix_count == 0;
+    const bool removes = plan->proposal->prefix_count == 0;
     if (plan->next == NULL) {
         buf_append_format(out, "Nothing to do: the key group %s is as asked.\n", group->name);
         return;
@@ -233,10 +234,10 @@ json_t *render_groups_json(const struct view *view)
 json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome)
 {
     const double seconds = group_plan_wait_seconds(plan);
-    json_t *out =
-        json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
-                  plan->wish->prefix_count == 0 ? "group remove" : "group add", "outcome", outcome,
-                  "keys", (json_int_t)plan->moved.keys, "bytes", (json_int_t)plan->moved.bytes,
-                  "wait_seconds", seconds < 0 ? json_null() : json_real(seconds));
+    json_t *out = json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
+                            plan->proposal->prefix_count == 0 ? "group remove" : "group add",
+                            "outcome", outcome, "keys", (json_int_t)plan->moved.keys, "bytes",
+                            (json_int_t)plan->moved.bytes, "wait_seconds",
+                            seconds < 0 ? json_null() : json_real(seconds));
     return json_parts_join(out, group_json(plan->view, plan->next, planned_group(plan), true));
 }

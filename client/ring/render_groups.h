@@ -10,11 +10,11 @@
 #include <jansson.h>
 
 struct group_plan {
-    const struct view *view;       /* borrowed, like the next two */
-    const struct group_wish *wish; /* not the removal of a group that does not exist */
-    const struct key_groups *next; /* from key_groups_begin; NULL = nothing to do */
-    struct group_size moved;       /* `scanned`: by the node that has the most keys */
-    bool is_measured;              /* all nodes that are up have added to `moved` */
+    const struct view *view;               /* borrowed, like the next two */
+    const struct group_proposal *proposal; /* not the removal of a group that does not exist */
+    const struct key_groups *next;         /* from key_groups_begin; NULL = nothing to do */
+    struct group_size moved;               /* `scanned`: by the node that has the most keys */
+    bool is_measured;                      /* all nodes that are up have added to `moved` */
 };
 
 /* How long requests for the moving keys wait; negative = unknown. */

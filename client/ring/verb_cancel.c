@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TURN_TIMEOUT_MS 8000 /* the node repeats the wish for 5 s, and a view takes its time */
+#define TURN_TIMEOUT_MS 8000 /* the node proposes for 5 s; then a view takes its time */
 #define POLL_MS 50
 
-static enum exit_code send_wish(struct session *session, const struct view *view)
+static enum exit_code send_proposal(struct session *session, const struct view *view)
 {
     char tag[17];
     char answer[SESSION_ANSWER_SIZE];
@@ -75,7 +75,7 @@ static enum exit_code cancel(struct session *session, const struct view *view)
                    "%u of %u slots have moved. Turn the change back, and move these back?",
                    progress.slots_moved, progress.slots_total);
     enum exit_code code = confirm(session, question);
-    code = code == EXIT_WELL ? send_wish(session, view) : code;
+    code = code == EXIT_WELL ? send_proposal(session, view) : code;
     code = code == EXIT_WELL ? await_turn(session, view) : code;
     code = code == EXIT_WELL ? tell(session, &progress) : code;
     if (code == EXIT_WELL && session->options->watch && session_view(session)->changing) {

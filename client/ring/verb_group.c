@@ -35,20 +35,20 @@ enum exit_code verb_group_list(struct session *session)
     return print(&text);
 }
 
-static enum exit_code send_wish(struct session *session, const struct group_wish *wish)
+static enum exit_code send_proposal(struct session *session, const struct group_proposal *proposal)
 {
     struct bytes argv[WORDS_BEFORE_PREFIXES + GROUP_PREFIXES_MAX] = {
-        BYTES_LITERAL("TORC.GROUP"), bytes_of(wish->prefix_count > 0 ? "ADD" : "REMOVE"),
-        wish->name};
+        BYTES_LITERAL("TORC.GROUP"), bytes_of(proposal->prefix_count > 0 ? "ADD" : "REMOVE"),
+        proposal->name};
     size_t argc = 3;
-    if (wish->keep) {
+    if (proposal->keep) {
         argv[argc++] = BYTES_LITERAL("KEEP");
     }
-    if (wish->prefix_count > 0) {
+    if (proposal->prefix_count > 0) {
         argv[argc++] = BYTES_LITERAL("PREFIXES");
     }
-    for (size_t i = 0; i < wish->prefix_count; i++) {
-        argv[argc++] = wish->prefixes[i];
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        argv[argc++] = proposal->prefixes[i];
     }
     char answer[SESSION_ANSWER_SIZE];
     const int result = session_tell(session, argv, argc, MOVE_TIMEOUT_MS, answer);
@@ -73,7 +73,8 @@ static const char *outcome_name(enum exit_code code)
 static enum exit_code carry_out(struct session *session, const struct group_plan *plan)
 {
     if (session->options->json) {
-        const enum exit_code code = plan->next == NULL ? EXIT_WELL : send_wish(session, plan->wish);
+        const enum exit_code code =
+            plan->next == NULL ? EXIT_WELL : send_proposal(session, plan->proposal);
         const enum exit_code printed = print_json(render_group_plan_json(
             plan, plan->next == NULL ? "nothing to do" : outcome_name(code)));
         return code == EXIT_WELL ? printed : code;
@@ -86,7 +87,7 @@ static enum exit_code carry_out(struct session *session, const struct group_plan
         return code;
     }
     code = confirm(session, "Make this change?");
-    code = code == EXIT_WELL ? send_wish(session, plan->wish) : code;
+    code = code == EXIT_WELL ? send_proposal(session, plan->proposal) : code;
     if (code != EXIT_WELL) {
         return code;
     }
@@ -115,7 +116,7 @@ static enum exit_code refuse_without_room(const struct group_plan *plan,
     uint16_t owners[COPIES_MAX];
     const size_t count = view_owners(plan->view, key_groups_moving(plan->next)->slot, owners);
     struct group_size size;
-    for (size_t rank = 0; rank < count && plan->wish->prefix_count > 0; rank++) {
+    for (size_t rank = 0; rank < count && plan->proposal->prefix_count > 0; rank++) {
         if (read_size(answers->replies[owners[rank]], &size) && size.room < plan->moved.bytes) {
             char bytes[CELL_SIZE];
             char room[CELL_SIZE];
@@ -134,7 +135,7 @@ static enum exit_code refuse_without_room(const struct group_plan *plan,
 static enum exit_code measure_keys(struct session *session, struct group_plan *plan)
 {
     struct bytes argv[WORDS_OF_SIZE + GROUP_PREFIXES_MAX] = {
-        BYTES_LITERAL("TORC.GROUP"), BYTES_LITERAL("SIZE"), plan->wish->name};
+        BYTES_LITERAL("TORC.GROUP"), BYTES_LITERAL("SIZE"), plan->proposal->name};
     bool is_up[NODES_MAX];
     for (size_t i = 0; i < plan->view->node_count; i++) {
         is_up[i] = plan->view->nodes[i].status == NODE_UP;
@@ -176,12 +177,12 @@ static enum exit_code make_plan(struct session *session, struct group_plan *plan
                               "all nodes first",
                               feature_levels[FEATURE_KEY_GROUPS], view->level);
     }
-    const int result = key_groups_begin(view->groups, plan->wish, &plan->next, why);
+    const int result = key_groups_begin(view->groups, plan->proposal, &plan->next, why);
     switch (result) {
     case TORC_OK: break;
     case TORC_EINVAL: return session_refuse(EXIT_USAGE, "%s", why);
     case TORC_EEXIST:
-        return plan->wish->prefix_count > 0
+        return plan->proposal->prefix_count > 0
                    ? EXIT_WELL
                    : session_refuse(EXIT_USAGE, "there is no key group '%s': see `group list`",
                                     session->options->group.name);
@@ -205,11 +206,11 @@ enum exit_code verb_group_change(struct session *session)
     for (size_t i = 0; i < request->prefix_count; i++) {
         prefixes[i] = bytes_of(request->prefixes[i]);
     }
-    const struct group_wish wish = {.name = bytes_of(request->name),
-                                    .prefixes = prefixes,
-                                    .prefix_count = request->prefix_count,
-                                    .keep = request->keep};
-    struct group_plan plan = {.view = session_view(session), .wish = &wish};
+    const struct group_proposal proposal = {.name = bytes_of(request->name),
+                                            .prefixes = prefixes,
+                                            .prefix_count = request->prefix_count,
+                                            .keep = request->keep};
+    struct group_plan plan = {.view = session_view(session), .proposal = &proposal};
     enum exit_code code = refuse_if_mute(session);
     code = code == EXIT_WELL ? make_plan(session, &plan) : code;
     code = code == EXIT_WELL ? carry_out(session, &plan) : code;

@@ -27,27 +27,27 @@ static struct bytes next_word(struct bytes *text)
 
 bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_WHY_SIZE])
 {
-    struct group_wish *wish = &out->wish;
-    *wish = (struct group_wish){.name = next_word(&text), .prefixes = out->prefixes};
+    struct group_proposal *proposal = &out->proposal;
+    *proposal = (struct group_proposal){.name = next_word(&text), .prefixes = out->prefixes};
     bool is_plain = true;
     for (struct bytes word = next_word(&text); word.size > 0 && is_plain; word = next_word(&text)) {
         if (bytes_equal(word, BYTES_LITERAL("--keep"))) {
-            wish->keep = true;
+            proposal->keep = true;
         } else if (*word.data == '-' || *word.data == '"' || *word.data == '\'' ||
-                   wish->prefix_count == GROUP_PREFIXES_MAX) {
+                   proposal->prefix_count == GROUP_PREFIXES_MAX) {
             is_plain = false;
         } else {
-            out->prefixes[wish->prefix_count++] = word;
+            out->prefixes[proposal->prefix_count++] = word;
         }
     }
-    if (!is_plain || wish->prefix_count == 0) {
+    if (!is_plain || proposal->prefix_count == 0) {
         snprintf(why, GROUPS_WHY_SIZE,
                  "write group NAME PREFIX ... [--keep], without quotes, with up to %d prefixes",
                  GROUP_PREFIXES_MAX);
         return false;
     }
     const struct key_groups *groups = NULL;
-    const int result = key_groups_begin(NULL, wish, &groups, why);
+    const int result = key_groups_begin(NULL, proposal, &groups, why);
     key_groups_release(groups);
     return result != TORC_EINVAL;
 }

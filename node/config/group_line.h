@@ -5,7 +5,7 @@
 #include "ring/key_groups.h"
 
 struct group_line {
-    struct group_wish wish; /* borrows from the text, and from `prefixes` */
+    struct group_proposal proposal; /* borrows from the text, and from `prefixes` */
     struct bytes prefixes[GROUP_PREFIXES_MAX];
 };
 

@@ -72,11 +72,11 @@ static uint64_t room_of(const struct node *node, uint64_t lasting_bytes)
 
 void torc_group_size_command(struct call *call)
 {
-    const struct group_wish wish = {
+    const struct group_proposal proposal = {
         .name = call->argv[2], .prefixes = call->argv + 3, .prefix_count = call->argc - 3};
     struct survey survey = {0};
     char why[GROUPS_WHY_SIZE] = "out of memory";
-    if (key_groups_begin(NULL, &wish, &survey.planned, why) != TORC_OK) {
+    if (key_groups_begin(NULL, &proposal, &survey.planned, why) != TORC_OK) {
         reply_error(call->reply, "ERR %s", why);
         return;
     }

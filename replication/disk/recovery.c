@@ -539,8 +539,8 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         return false;
     }
     if (census.all_whole) {
-        plan->wish = (struct persistence_wish){
-            census.any_decided ? WISH_RECOVERY_ON : WISH_RECOVERY, RECOVER_WHOLE};
+        plan->proposal = (struct persistence_proposal){
+            census.any_decided ? PROPOSE_RECOVERY_ON : PROPOSE_RECOVERY, RECOVER_WHOLE};
         return true;
     }
     /* Slots that were away when `always` began must not take the others back to a cut. */
@@ -552,7 +552,7 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         return true; /* it may have its memory, or a later cut */
     }
     if (census.any_decided) {
-        plan->wish.kind = WISH_RECOVERY_AGAIN; /* no cut is made during a recovery */
+        plan->proposal.kind = PROPOSE_RECOVERY_AGAIN; /* no cut is made during a recovery */
         return true;
     }
     /* Without a witness, a node that has been down for long would supply its old cut. */
@@ -560,7 +560,8 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
     const uint64_t cut =
         census.has_witness ? find_common_cut(survey, &census.held, &census.damaged, &lacking) : 0;
     if (cut != 0 || (!survey->view->persistence.has_cut && slot_set_count(&census.damaged) == 0)) {
-        plan->wish = (struct persistence_wish){WISH_RECOVERY, cut != 0 ? cut : RECOVER_NOTHING};
+        plan->proposal =
+            (struct persistence_proposal){PROPOSE_RECOVERY, cut != 0 ? cut : RECOVER_NOTHING};
         return true;
     }
     plan->stuck = lacking;

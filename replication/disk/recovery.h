@@ -67,12 +67,13 @@ enum load_kind {
 };
 
 struct recovery_plan {
-    struct persistence_wish wish; /* if it has one, a view must decide before anything is loaded */
-    uint8_t loads[SLOT_COUNT];    /* enum load_kind, for this node */
-    struct slot_set decided;      /* the slots for which the view's recovery holds */
-    struct slot_set waiting;      /* for a holder that is down */
-    int awaited;                  /* one of those, in view->nodes; -1 = none */
-    struct slot_set stuck;        /* no files can give them */
+    struct persistence_proposal
+        proposal;              /* if set, a view must grant it before anything is loaded */
+    uint8_t loads[SLOT_COUNT]; /* enum load_kind, for this node */
+    struct slot_set decided;   /* the slots for which the view's recovery holds */
+    struct slot_set waiting;   /* for a holder that is down */
+    int awaited;               /* one of those, in view->nodes; -1 = none */
+    struct slot_set stuck;     /* no files can give them */
     bool must_not_serve; /* nothing can be loaded yet, or what is loaded may not be the best */
 };
 

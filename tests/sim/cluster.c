@@ -18,7 +18,7 @@
 #define SETTLE_US 1000000
 #define ROUNDS 2 /* of trouble after the faults */
 #define HEAL_LIMIT_US 30000000
-#define WISH_US 600000
+#define PROPOSAL_US 600000
 #define SETTINGS_LIMIT_US 1000000 /* for a change of the settings when all is well */
 
 static const char *const variant_names[VARIANT_COUNT] = {
@@ -308,7 +308,7 @@ static void wait_healed(struct cluster *cluster)
 {
     char why[160] = "nothing was looked at";
     uint64_t limit_us = healing_limit(cluster);
-    uint64_t wish_us = 0;
+    uint64_t proposal_us = 0;
     while (cluster->failure == NULL && why[0] != '\0') {
         if (cluster->network.now_us >= limit_us) {
             check_describe(cluster);
@@ -316,8 +316,8 @@ static void wait_healed(struct cluster *cluster)
                          (double)HEAL_LIMIT_US / 1e6, why);
             return;
         }
-        if (cluster->network.now_us >= wish_us) {
-            wish_us = cluster->network.now_us + WISH_US;
+        if (cluster->network.now_us >= proposal_us) {
+            proposal_us = cluster->network.now_us + PROPOSAL_US;
             cluster_forget_gone(cluster);
         }
         cluster_run_until(cluster, cluster->network.now_us + 100000);

@@ -220,7 +220,7 @@ void cluster_blackout(struct cluster *cluster);
 void cluster_strike_event(struct cluster *cluster, uint16_t node, uint64_t left);
 /* Ends every fault and starts what was stopped. */
 void cluster_heal(struct cluster *cluster);
-/* Somebody wishes that a node that will not come back be removed. */
+/* Somebody proposals that a node that will not come back be removed. */
 void cluster_forget_gone(struct cluster *cluster);
 
 /* A new node asks to be a member. `port`: at that address, which nobody has any more; 0 = at a new
@@ -228,10 +228,11 @@ void cluster_forget_gone(struct cluster *cluster);
 void cluster_join(struct cluster *cluster, uint16_t port);
 /* Somebody asks for another ring, as torc-ring does: another weight for a node, none, or to have it
  * removed; or, while the ring changes, for the one before. */
-void cluster_wish_ring(struct cluster *cluster, struct sim_node *by, uint16_t whom, size_t alive);
+void cluster_propose_ring(struct cluster *cluster, struct sim_node *by, uint16_t whom,
+                          size_t alive);
 /* The node starts with another weight, or asks to lead all that it has. */
 void cluster_change_weight(struct cluster *cluster, struct sim_node *node);
-void cluster_wish_prefer(struct cluster *cluster, struct sim_node *by, uint16_t whom);
+void cluster_propose_prefer(struct cluster *cluster, struct sim_node *by, uint16_t whom);
 /* True if the voters can do without this one for ever: those of the newest view, and those of the
  * one before, which is the newest again if nobody is left who knows the decision. */
 bool cluster_can_spare(const struct cluster *cluster, const struct sim_node *lost);

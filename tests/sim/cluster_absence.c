@@ -21,7 +21,7 @@ enum change {
     CHANGE_RESTART,       /* stops in an orderly way, and starts again with its state */
     CHANGE_RESTART_EMPTY, /* the same without: another node at its address */
     CHANGE_WEIGHT,
-    CHANGE_WISH,
+    CHANGE_PROPOSAL,
     CHANGE_PREFER,
     CHANGE_COUNT,
 };
@@ -141,8 +141,8 @@ static void stop(struct trouble *trouble, struct sim_node *node, enum change cha
 static void change_ring(struct trouble *trouble)
 {
     static const char *const names[CHANGE_COUNT] = {
-        "a node joins",       "leaves",        "restarts",    "restarts without its state",
-        "has another weight", "is wished for", "is preferred"};
+        "a node joins",       "leaves",      "restarts",    "restarts without its state",
+        "has another weight", "is proposed", "is preferred"};
     struct cluster *cluster = trouble->cluster;
     enum change change = (enum change)prng_below(&trouble->prng, CHANGE_COUNT);
     struct sim_node *node = pick(trouble);
@@ -161,8 +161,10 @@ static void change_ring(struct trouble *trouble)
     case CHANGE_RESTART:
     case CHANGE_RESTART_EMPTY: stop(trouble, node, change); break;
     case CHANGE_WEIGHT: cluster_change_weight(cluster, node); break;
-    case CHANGE_WISH: cluster_wish_ring(cluster, node, other->index, count_running(cluster)); break;
-    case CHANGE_PREFER: cluster_wish_prefer(cluster, node, other->index); break;
+    case CHANGE_PROPOSAL:
+        cluster_propose_ring(cluster, node, other->index, count_running(cluster));
+        break;
+    case CHANGE_PREFER: cluster_propose_prefer(cluster, node, other->index); break;
     case CHANGE_COUNT: break;
     }
 }

@@ -239,10 +239,10 @@ static void end_lasting(struct cluster *cluster, struct cluster_fault *fault)
     fault->kind = 0;
 }
 
-void cluster_wish_prefer(struct cluster *cluster, struct sim_node *by, uint16_t whom)
+void cluster_propose_prefer(struct cluster *cluster, struct sim_node *by, uint16_t whom)
 {
     if (by->state == SIM_RUNNING) {
-        sim_wish(by, &(struct quorum_wish){.prefer = &node_at(cluster, whom)->id}, 2000);
+        sim_propose(by, &(struct quorum_proposal){.prefer = &node_at(cluster, whom)->id}, 2000);
     }
 }
 
@@ -257,28 +257,28 @@ void cluster_change_weight(struct cluster *cluster, struct sim_node *node)
     }
 }
 
-void cluster_wish_ring(struct cluster *cluster, struct sim_node *by, uint16_t whom, size_t alive)
+void cluster_propose_ring(struct cluster *cluster, struct sim_node *by, uint16_t whom, size_t alive)
 {
     uint64_t what = network_random(&cluster->network, 0, 5);
     if (by->state != SIM_RUNNING || by->view == NULL) {
         return;
     }
-    struct ring_wish ring = {.tag = view_ring_tag(by->view), .cancel = by->view->changing};
-    struct ring_wish_node node = {.id = node_at(cluster, whom)->id};
+    struct ring_proposal ring = {.tag = view_ring_tag(by->view), .cancel = by->view->changing};
+    struct ring_proposal_node node = {.id = node_at(cluster, whom)->id};
     if (what == 0 && alive > 3) {
         node.remove = true;
     } else if (what > 1 || alive <= 3) {
         node.weight = WEIGHT_UNIT * (uint32_t)network_random(&cluster->network, 1, 3);
     }
-    if (!ring.cancel && ring_wish_add(&ring, &node) != TORC_OK) {
+    if (!ring.cancel && ring_proposal_add(&ring, &node) != TORC_OK) {
         abort();
     }
-    if (ring_wish_check(&ring, by->view) == TORC_OK) {
-        cluster_note(cluster, "wish: %s, weight %u%s", ring.cancel ? "turn back" : "change",
+    if (ring_proposal_check(&ring, by->view) == TORC_OK) {
+        cluster_note(cluster, "proposal: %s, weight %u%s", ring.cancel ? "turn back" : "change",
                      node.weight, node.remove ? ", remove" : "");
-        sim_wish(by, &(struct quorum_wish){.ring = &ring}, 2000);
+        sim_propose(by, &(struct quorum_proposal){.ring = &ring}, 2000);
     }
-    ring_wish_deinit(&ring);
+    ring_proposal_deinit(&ring);
 }
 
 static void happen(struct cluster *cluster, uint8_t kind, uint16_t a, uint16_t b, size_t alive)
@@ -302,7 +302,7 @@ static void happen(struct cluster *cluster, uint8_t kind, uint16_t a, uint16_t b
             node->leaving = true;
         }
         break;
-    case FAULT_PREFER: cluster_wish_prefer(cluster, node, b); break;
+    case FAULT_PREFER: cluster_propose_prefer(cluster, node, b); break;
     case FAULT_WEIGHT:
         if (cluster->setup.churn) {
             cluster_change_weight(cluster, node);
@@ -319,7 +319,7 @@ static void happen(struct cluster *cluster, uint8_t kind, uint16_t a, uint16_t b
         break;
     case FAULT_RING:
         if (cluster->setup.churn) {
-            cluster_wish_ring(cluster, node, b, alive);
+            cluster_propose_ring(cluster, node, b, alive);
         }
         break;
     case FAULT_CLOCK: node->wall_offset_ms = network_random(&cluster->network, 0, 3000); break;
@@ -543,7 +543,7 @@ void cluster_forget_gone(struct cluster *cluster)
         uint16_t by = any(cluster);
         struct sim_node *node = node_at(cluster, by);
         if (node->state == SIM_RUNNING) {
-            sim_wish(node, &(struct quorum_wish){.forget = &gone->id}, 1000);
+            sim_propose(node, &(struct quorum_proposal){.forget = &gone->id}, 1000);
         }
         return;
     }

@@ -166,9 +166,9 @@ void sim_consider(struct sim_node *node)
     quorum_consider(node->quorum, facts, count, sim_now_ms(node));
 }
 
-void sim_wish(struct sim_node *node, const struct quorum_wish *wish, uint64_t limit_ms)
+void sim_propose(struct sim_node *node, const struct quorum_proposal *proposal, uint64_t limit_ms)
 {
-    if (quorum_wish(node->quorum, wish, sim_now_ms(node) + limit_ms) != TORC_OK) {
+    if (quorum_propose(node->quorum, proposal, sim_now_ms(node) + limit_ms) != TORC_OK) {
         abort();
     }
 }

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static void post(struct call *call, const struct group_wish *wish)
+static void post(struct call *call, const struct group_proposal *proposal)
 {
     struct node *node = worker_node(call->worker);
     const char *error = node_feature_error(
@@ -15,7 +15,7 @@ static void post(struct call *call, const struct group_wish *wish)
     if (error != NULL) {
         reply_error(call->reply, "%s", error);
     } else {
-        groups_driver_post(&node->control->groups, call, wish);
+        groups_driver_post(&node->control->groups, call, proposal);
     }
 }
 
@@ -28,16 +28,16 @@ void torc_group_add_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    post(call, &(struct group_wish){.name = call->argv[2],
-                                    .prefixes = call->argv + first,
-                                    .prefix_count = call->argc - first,
-                                    .keep = keep});
+    post(call, &(struct group_proposal){.name = call->argv[2],
+                                        .prefixes = call->argv + first,
+                                        .prefix_count = call->argc - first,
+                                        .keep = keep});
 }
 
 /* TORC.GROUP REMOVE name */
 void torc_group_remove_command(struct call *call)
 {
-    post(call, &(struct group_wish){.name = call->argv[2]});
+    post(call, &(struct group_proposal){.name = call->argv[2]});
 }
 
 static bool is_listed_under(const struct group_prefix *prefix, const char *name)

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-static void refuse_wish(struct call *call, int error)
+static void refuse_proposal(struct call *call, int error)
 {
     switch (error) {
     case TORC_EAGAIN:
@@ -28,22 +28,22 @@ static void refuse_wish(struct call *call, int error)
     }
 }
 
-/* Passes the wish on, or replies why it is refused. Frees it in both cases. */
-static void make_wish(struct call *call, struct ring_wish *wish)
+/* Passes the proposal on, or replies why it is refused. Frees it in both cases. */
+static void make_proposal(struct call *call, struct ring_proposal *proposal)
 {
     struct node *node = worker_node(call->worker);
     const struct view *view = node_view(node);
-    int result = view == NULL ? TORC_EAGAIN : ring_wish_check(wish, view);
+    int result = view == NULL ? TORC_EAGAIN : ring_proposal_check(proposal, view);
     if (view == NULL) {
         reply_error(call->reply, CALL_NOT_JOINED);
     } else if (result != TORC_OK) {
-        refuse_wish(call, result);
+        refuse_proposal(call, result);
     } else {
-        quorum_driver_propose_ring(&node->control->quorum_driver, wish);
+        quorum_driver_propose_ring(&node->control->quorum_driver, proposal);
         reply_ok(call->reply);
     }
     view_release(view);
-    ring_wish_deinit(wish);
+    ring_proposal_deinit(proposal);
 }
 
 static bool parse_tag(struct bytes text, uint64_t *tag)
@@ -61,12 +61,12 @@ static bool parse_tag(struct bytes text, uint64_t *tag)
 }
 
 /* Reads ID WEIGHT or ID REMOVE. False after it has replied with an error. */
-static bool parse_node(struct call *call, size_t at, struct ring_wish_node *node)
+static bool parse_node(struct call *call, size_t at, struct ring_proposal_node *node)
 {
     struct bytes id = call->argv[at];
     struct bytes weight = call->argv[at + 1];
     uint64_t number = 0;
-    *node = (struct ring_wish_node){.remove = call_argument_is(call, at + 1, "remove")};
+    *node = (struct ring_proposal_node){.remove = call_argument_is(call, at + 1, "remove")};
     if (node_id_parse(&node->id, id) != TORC_OK) {
         reply_error(call->reply, "ERR '%.*s' is no node id", (int)(id.size < 128 ? id.size : 128),
                     id.data);
@@ -97,34 +97,34 @@ static bool is_member(struct call *call, const struct node_id *id)
 /* TORC.RING CHANGE TAG ID WEIGHT|REMOVE [ID WEIGHT|REMOVE ...] */
 void torc_ring_change_command(struct call *call)
 {
-    struct ring_wish wish = {0};
-    if (call->argc < 5 || call->argc % 2 == 0 || !parse_tag(call->argv[2], &wish.tag)) {
+    struct ring_proposal proposal = {0};
+    if (call->argc < 5 || call->argc % 2 == 0 || !parse_tag(call->argv[2], &proposal.tag)) {
         call_reply_syntax_error(call);
         return;
     }
     for (size_t at = 3; at < call->argc; at += 2) {
-        struct ring_wish_node node;
+        struct ring_proposal_node node;
         if (!parse_node(call, at, &node) || !is_member(call, &node.id)) {
-            ring_wish_deinit(&wish);
+            ring_proposal_deinit(&proposal);
             return;
         }
-        int result = ring_wish_add(&wish, &node);
+        int result = ring_proposal_add(&proposal, &node);
         if (result != TORC_OK) {
-            ring_wish_deinit(&wish);
+            ring_proposal_deinit(&proposal);
             call_reply_no_memory(call);
             return;
         }
     }
-    make_wish(call, &wish);
+    make_proposal(call, &proposal);
 }
 
 /* TORC.RING CANCEL TAG */
 void torc_ring_cancel_command(struct call *call)
 {
-    struct ring_wish wish = {.cancel = true};
-    if (!parse_tag(call->argv[2], &wish.tag)) {
+    struct ring_proposal proposal = {.cancel = true};
+    if (!parse_tag(call->argv[2], &proposal.tag)) {
         call_reply_syntax_error(call);
         return;
     }
-    make_wish(call, &wish);
+    make_proposal(call, &proposal);
 }

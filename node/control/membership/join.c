@@ -65,7 +65,7 @@ static struct view *found_cluster(struct joining *joining)
     view->databases = (uint16_t)atomic_load(&config->databases);
     view->keeps_older = config->keeps_older;
     (void)persistence_grant(&view->persistence,
-                            &(struct persistence_wish){WISH_MODE, config->persist_asked}, 1);
+                            &(struct persistence_proposal){PROPOSE_MODE, config->persist_asked}, 1);
     view->voters[0] = node->id;
     view->voter_count = 1;
     if (view_put_node(view, &self) != TORC_OK || view_seal(view) != TORC_OK) {

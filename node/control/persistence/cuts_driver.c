@@ -347,7 +347,8 @@ static void lead(struct persistence_driver *driver, uint64_t now_ms)
     }
     if (!view->persistence.has_cut &&
         driver->news.durable >= persistence_first_count(view->persistence.on_epoch)) {
-        persistence_wish(driver, (struct persistence_wish){.kind = WISH_HAS_CUT}, now_ms);
+        persistence_proposal(driver, (struct persistence_proposal){.kind = PROPOSE_HAS_CUT},
+                             now_ms);
     }
 }
 

@@ -16,7 +16,7 @@
 
 #define BUSY_TICK_SECONDS 0.002
 #define TICK_SECONDS 0.05
-#define WISH_PERIOD_MS 50
+#define PROPOSAL_PERIOD_MS 50
 #define SYNC_PERIOD_MS 1000 /* also while no cut is made */
 #define RETRY_MS_MIN 500    /* after a failure; it doubles */
 #define RETRY_MS_MAX 8000
@@ -101,13 +101,13 @@ static void take_messages(struct persistence_driver *driver, bool drops)
     }
 }
 
-void persistence_wish(struct persistence_driver *driver, struct persistence_wish wish,
-                      uint64_t now_ms)
+void persistence_proposal(struct persistence_driver *driver, struct persistence_proposal proposal,
+                          uint64_t now_ms)
 {
     struct quorum *quorum = driver->thread->quorum;
-    if (now_ms >= driver->wish_at_ms && quorum_view(quorum)->epoch == driver->view->epoch) {
-        driver->wish_at_ms = now_ms + WISH_PERIOD_MS;
-        quorum_wish_persistence(quorum, wish, clock_lease_ms());
+    if (now_ms >= driver->proposal_at_ms && quorum_view(quorum)->epoch == driver->view->epoch) {
+        driver->proposal_at_ms = now_ms + PROPOSAL_PERIOD_MS;
+        quorum_propose_persistence(quorum, proposal, clock_lease_ms());
         node_wake_control(driver->node);
     }
 }
@@ -415,7 +415,7 @@ static void ask_for_option(struct persistence_driver *driver, uint64_t now_ms)
     }
     driver->wants_option = mode_of(driver) != asked && !driver->view->persistence.pinned;
     if (driver->wants_option) {
-        persistence_wish(driver, (struct persistence_wish){WISH_MODE, asked}, now_ms);
+        persistence_proposal(driver, (struct persistence_proposal){PROPOSE_MODE, asked}, now_ms);
     } else if (mode_of(driver) != asked) {
         log_info(&driver->node->log,
                  "the cluster has persist %s, as CONFIG SET has chosen; --persist %s has no effect",
@@ -649,7 +649,7 @@ void persistence_install(struct persistence_driver *driver, const struct view *v
     driver->self = self;
     driver->first_epoch = driver->first_epoch != 0 ? driver->first_epoch : view->epoch;
     driver->moved_epoch = view->changing ? view->epoch : driver->moved_epoch;
-    driver->wish_at_ms = 0;
+    driver->proposal_at_ms = 0;
     if (persistence_is_on(&view->persistence)) {
         find_slots(driver);
     }

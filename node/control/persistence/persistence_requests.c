@@ -339,8 +339,8 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
             return false;
         }
         request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
-        persistence_wish(driver, (struct persistence_wish){WISH_PINNED_MODE, request->mode},
-                         now_ms);
+        persistence_proposal(
+            driver, (struct persistence_proposal){PROPOSE_PINNED_MODE, request->mode}, now_ms);
         return now_ms > request->until_ms &&
                refuse(writer,
                       "UNCERTAIN the mode has not changed in time: most voters cannot be reached");

@@ -51,7 +51,7 @@ struct persistence_driver {
     uint64_t left_out_epoch;         /* the last in which any slot was */
     uint64_t moved_epoch;            /* the last in which slots were moving */
     bool wants_option;               /* it has yet to ask for the mode of --persist */
-    uint64_t wish_at_ms;
+    uint64_t proposal_at_ms;
 
     /* persistence.c: the log */
     struct disk_orders orders;
@@ -124,8 +124,8 @@ static inline bool is_up(const struct persistence_driver *driver)
 /* `message` begins with its kind. It may be lost. */
 void persistence_send(struct persistence_driver *driver, size_t node, const struct buf *message);
 /* Passes it to the voters, unless the last one was a moment ago. */
-void persistence_wish(struct persistence_driver *driver, struct persistence_wish wish,
-                      uint64_t now_ms);
+void persistence_proposal(struct persistence_driver *driver, struct persistence_proposal proposal,
+                          uint64_t now_ms);
 /* True if the files have all that the mode promises of this node, but for syncs under way. */
 bool persistence_is_established(struct persistence_driver *driver);
 /* False if slots wait for files that count as whole only under the present mode. */

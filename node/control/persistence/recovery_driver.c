@@ -305,7 +305,7 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
         loader->epoch = driver->view->epoch;
         enter(driver, RECOVERY_LOADING, now_ms);
         loader_begin_load(loader);
-    } else if (plan->wish.kind != WISH_NOTHING) {
+    } else if (plan->proposal.kind != PROPOSE_NOTHING) {
         enter(driver, RECOVERY_ASKING, now_ms);
     } else {
         enter(driver,
@@ -367,8 +367,8 @@ bool recovery_driver_tick(struct persistence_driver *driver, uint64_t now_ms)
         loader_begin_scan(&driver->loader);
         return true;
     }
-    if (driver->is_planned && driver->loader.plan.wish.kind != WISH_NOTHING) {
-        persistence_wish(driver, driver->loader.plan.wish, now_ms);
+    if (driver->is_planned && driver->loader.plan.proposal.kind != PROPOSE_NOTHING) {
+        persistence_proposal(driver, driver->loader.plan.proposal, now_ms);
     }
     if (driver->is_planned && driver->answers == NULL && now_ms < driver->ask_at_ms) {
         return false;

@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WISH_PERIOD_MS 200
+#define PROPOSAL_PERIOD_MS 200
 #define BEGIN_LIMIT_MS 10000
 #define RECENT_MS (3 * REQUEST_REPEAT_LIMIT_MS) /* see group_prefix.recent */
 
@@ -28,7 +28,7 @@ struct group_request {
     struct async_reply *reply; /* NULL for a line of the config file */
     uint64_t version;          /* with which it has asked to begin; 0 = none yet */
     uint64_t until_ms;         /* unless a change is under way */
-    struct group_wish wish;
+    struct group_proposal proposal;
     struct bytes prefixes[]; /* their texts and the name follow */
 };
 
@@ -40,30 +40,30 @@ static struct bytes copy_to(char **at, struct bytes text)
 }
 
 /* NULL without memory. */
-static struct group_request *create(const struct group_wish *wish)
+static struct group_request *create(const struct group_proposal *proposal)
 {
-    size_t size = sizeof(struct group_request) + wish->name.size;
-    for (size_t i = 0; i < wish->prefix_count; i++) {
-        size += sizeof(struct bytes) + wish->prefixes[i].size;
+    size_t size = sizeof(struct group_request) + proposal->name.size;
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        size += sizeof(struct bytes) + proposal->prefixes[i].size;
     }
     struct group_request *request = calloc(1, size);
     if (request == NULL) {
         return NULL;
     }
-    char *texts = (char *)(request->prefixes + wish->prefix_count);
-    request->wish = *wish;
-    request->wish.name = copy_to(&texts, wish->name);
-    request->wish.prefixes = request->prefixes;
-    for (size_t i = 0; i < wish->prefix_count; i++) {
-        request->prefixes[i] = copy_to(&texts, wish->prefixes[i]);
+    char *texts = (char *)(request->prefixes + proposal->prefix_count);
+    request->proposal = *proposal;
+    request->proposal.name = copy_to(&texts, proposal->name);
+    request->proposal.prefixes = request->prefixes;
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        request->prefixes[i] = copy_to(&texts, proposal->prefixes[i]);
     }
     return request;
 }
 
 void groups_driver_post(struct groups_driver *driver, struct call *call,
-                        const struct group_wish *wish)
+                        const struct group_proposal *proposal)
 {
-    struct group_request *request = create(wish);
+    struct group_request *request = create(proposal);
     struct async_reply *reply = request == NULL ? NULL : async_reply_begin(call);
     if (reply == NULL) {
         free(request);
@@ -88,7 +88,7 @@ static void take_config_line(struct groups_driver *driver)
     char why[GROUPS_WHY_SIZE];
     const bool is_lawful = group_line_read(&line, rest, why);
     assert(is_lawful); /* the node would not have started */
-    driver->first = create(&line.wish);
+    driver->first = create(&line.proposal);
     driver->lines_read += driver->first != NULL ? rest.size + 1 : 0;
 }
 
@@ -115,19 +115,20 @@ static void answer(struct groups_driver *driver, const char *error, const char *
     } else if (error != NULL) {
         log_warning(&driver->thread->node->log,
                     "the key group '%.*s' of the config file is not made: %s",
-                    (int)request->wish.name.size, request->wish.name.data, cause);
+                    (int)request->proposal.name.size, request->proposal.name.data, cause);
     }
     driver->first = request->next;
-    driver->wish_at_ms = 0;
+    driver->proposal_at_ms = 0;
     free(request);
 }
 
 /* Takes the reference over; `next` may be NULL. */
-static void wish_for(struct groups_driver *driver, const struct key_groups *next, uint64_t now_ms)
+static void propose_for(struct groups_driver *driver, const struct key_groups *next,
+                        uint64_t now_ms)
 {
-    if (next != NULL && now_ms >= driver->wish_at_ms) {
-        driver->wish_at_ms = now_ms + WISH_PERIOD_MS;
-        quorum_wish_groups(driver->thread->quorum, next, clock_lease_ms());
+    if (next != NULL && now_ms >= driver->proposal_at_ms) {
+        driver->proposal_at_ms = now_ms + PROPOSAL_PERIOD_MS;
+        quorum_propose_groups(driver->thread->quorum, next, clock_lease_ms());
     }
     key_groups_release(next);
 }
@@ -139,7 +140,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
     const bool has_lease = node_has_lease(driver->thread->node);
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE];
-    const int result = key_groups_begin(groups, &request->wish, &next, why);
+    const int result = key_groups_begin(groups, &request->proposal, &next, why);
     if (request->until_ms == 0 || (result == TORC_EAGAIN && has_lease)) {
         request->until_ms = now_ms + BEGIN_LIMIT_MS;
     }
@@ -162,7 +163,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
                          : "this node has lost contact with the others");
     } else if (result == TORC_OK) {
         request->version = next->version;
-        wish_for(driver, key_groups_retain(next), now_ms);
+        propose_for(driver, key_groups_retain(next), now_ms);
     }
     key_groups_release(next);
 }
@@ -174,7 +175,7 @@ static void note_version(struct groups_driver *driver, const struct key_groups *
     driver->seen_version = groups->version;
     driver->seen_ms = now_ms;
     driver->ended_count = 0;
-    driver->wish_at_ms = 0;
+    driver->proposal_at_ms = 0;
     if (moving != NULL && groups->step == GROUPS_SWITCH && groups->failure != GROUPS_NO_FAILURE) {
         log_warning(&driver->thread->node->log, "key group '%s': the change is undone: %s",
                     moving->name, key_groups_failure_text(groups->failure));
@@ -244,7 +245,7 @@ void groups_driver_tick(struct groups_driver *driver)
     enum key_groups_failure failure = GROUPS_NO_FAILURE;
     if (groups != NULL && (has_ended_step(driver, groups, &failure) ||
                            (driver->first == NULL && past_is_due(driver, groups, now_ms)))) {
-        wish_for(driver, key_groups_next(groups, failure), now_ms);
+        propose_for(driver, key_groups_next(groups, failure), now_ms);
     }
     if (driver->first != NULL) {
         serve_first(driver, groups, now_ms);

@@ -24,14 +24,14 @@ struct groups_driver {
     struct group_request *first; /* they are carried out one after the other */
     uint64_t seen_version, seen_ms;
     uint64_t kept_version; /* the oldest that is not freed */
-    uint64_t wish_at_ms;
+    uint64_t proposal_at_ms;
     uint64_t ended_count; /* see persistence_has_saved */
     size_t lines_read;    /* bytes of config.group_lines */
 };
 
 /* On a worker. The client gets its reply when the change has ended. */
 void groups_driver_post(struct groups_driver *driver, struct call *call,
-                        const struct group_wish *wish);
+                        const struct group_proposal *proposal);
 void groups_driver_tick(struct groups_driver *driver);
 /* Answers the clients that still wait. */
 void groups_driver_stop(struct groups_driver *driver);

@@ -70,13 +70,13 @@ void quorum_driver_propose(struct quorum_driver *driver, bool prefer, const stru
     node_wake_control(driver->thread->node);
 }
 
-void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_wish *ring)
+void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_proposal *ring)
 {
     pthread_mutex_lock(&driver->lock);
-    ring_wish_deinit(&driver->proposed.ring);
+    ring_proposal_deinit(&driver->proposed.ring);
     driver->proposed.ring = *ring;
     pthread_mutex_unlock(&driver->lock);
-    *ring = (struct ring_wish){0};
+    *ring = (struct ring_proposal){0};
     node_wake_control(driver->thread->node);
 }
 
@@ -367,22 +367,22 @@ static void pass_on_proposals(struct quorum_driver *driver)
     pthread_mutex_lock(&driver->lock);
     bool prefer = driver->proposed.prefer;
     struct node_id forget = driver->proposed.forget;
-    struct ring_wish ring = driver->proposed.ring;
+    struct ring_proposal ring = driver->proposed.ring;
     driver->proposed.prefer = false;
     driver->proposed.forget = (struct node_id){0};
-    driver->proposed.ring = (struct ring_wish){0};
+    driver->proposed.ring = (struct ring_proposal){0};
     pthread_mutex_unlock(&driver->lock);
     if (prefer || !node_id_is_zero(&forget) || ring.tag != 0) {
-        struct quorum_wish wish = {.prefer = prefer ? &driver->thread->node->id : NULL,
-                                   .forget = node_id_is_zero(&forget) ? NULL : &forget,
-                                   .ring = ring.tag == 0 ? NULL : &ring};
-        if (quorum_wish(driver->thread->quorum, &wish, clock_lease_ms() + PROPOSAL_LIMIT_MS) !=
-            TORC_OK) {
+        struct quorum_proposal proposal = {.prefer = prefer ? &driver->thread->node->id : NULL,
+                                           .forget = node_id_is_zero(&forget) ? NULL : &forget,
+                                           .ring = ring.tag == 0 ? NULL : &ring};
+        if (quorum_propose(driver->thread->quorum, &proposal,
+                           clock_lease_ms() + PROPOSAL_LIMIT_MS) != TORC_OK) {
             log_warning(&driver->thread->node->log,
                         "out of memory for a requested change of the cluster");
         }
     }
-    ring_wish_deinit(&ring);
+    ring_proposal_deinit(&ring);
 }
 
 void quorum_driver_consider_soon(struct quorum_driver *driver)
@@ -454,7 +454,7 @@ void quorum_driver_deinit(struct quorum_driver *driver)
     quorum_destroy(driver->thread->quorum);
     driver->thread->quorum = NULL;
     empty_inbox(driver); /* without a quorum this only frees the messages */
-    ring_wish_deinit(&driver->proposed.ring);
+    ring_proposal_deinit(&driver->proposed.ring);
     old_members_deinit(&driver->old_members);
     pthread_mutex_destroy(&driver->lock);
 }

@@ -24,9 +24,9 @@ struct voter_report;
 
 /* Changes of the view that clients have asked for, and that the quorum has not been given yet. */
 struct view_proposals {
-    bool prefer;           /* this node is to lead every slot that it owns */
-    struct node_id forget; /* the node to remove; zero = none */
-    struct ring_wish ring; /* owned */
+    bool prefer;               /* this node is to lead every slot that it owns */
+    struct node_id forget;     /* the node to remove; zero = none */
+    struct ring_proposal ring; /* owned */
 };
 
 struct quorum_driver {
@@ -79,6 +79,6 @@ int quorum_driver_post(struct quorum_driver *driver, struct bytes message) TORC_
  * every slot that it owns. `forget`: that node is removed, if it is down; NULL = none. */
 void quorum_driver_propose(struct quorum_driver *driver, bool prefer, const struct node_id *forget);
 /* Any thread. Asks the voters for a change of the ring. Moves *ring, and leaves it empty. */
-void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_wish *ring);
+void quorum_driver_propose_ring(struct quorum_driver *driver, struct ring_proposal *ring);
 
 #endif

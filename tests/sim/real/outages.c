@@ -763,14 +763,14 @@ void outages_after_a_save_at_a_late_node(struct client *client)
     journals_check(client);
 }
 
-/* A node whose view is old must not say that a wish is granted already. */
-void outages_with_wishes_at_a_late_node(struct client *client)
+/* A node whose view is old must not say that a proposal is granted already. */
+void outages_with_proposals_at_a_late_node(struct client *client)
 {
-    static const char *const wishes[][2] = {
+    static const char *const proposals[][2] = {
         {"TORC.GROUP ADD late PREFIXES late:", "TORC.GROUP REMOVE late"},
         {"CONFIG SET persist everysec", "CONFIG SET persist off"},
         {"CONFIG SET persist off", "CONFIG SET persist always"}};
-    const char *const *pair = wishes[draw_index(COUNT_OF(wishes))];
+    const char *const *pair = proposals[draw_index(COUNT_OF(proposals))];
     client_connect_to(client, host_at(2));
     must(client, client_call(client, "%s", pair[1]));
     fiber_sleep(LEASE);

@@ -29,7 +29,7 @@ void outages_set_up_small_nodes(void);
 void outages_with_a_large_slot(struct client *client);
 void outages_before_a_lower_limit(struct client *client);
 void outages_after_a_save_at_a_late_node(struct client *client);
-void outages_with_wishes_at_a_late_node(struct client *client);
+void outages_with_proposals_at_a_late_node(struct client *client);
 
 void outages_set_up_without_acks(void);
 void outages_after_a_slow_replica(struct client *client);

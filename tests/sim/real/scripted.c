@@ -593,5 +593,5 @@ const struct script scripts[] = {
     {"outage-before-a-lower-limit", outages_set_up_two_logs, outages_before_a_lower_limit},
     {"outage-with-a-large-slot", outages_set_up_small_nodes, outages_with_a_large_slot},
     {"outage-after-a-late-save", outages_set_up_two_copies, outages_after_a_save_at_a_late_node},
-    {"wishes-at-a-late-node", outages_set_up_two_copies, outages_with_wishes_at_a_late_node},
+    {"proposals-at-a-late-node", outages_set_up_two_copies, outages_with_proposals_at_a_late_node},
     {NULL, NULL, NULL}};

@@ -69,20 +69,21 @@ static int load_of(int node)
     return plan.loads[SLOT];
 }
 
-/* Nothing is loaded until a view has granted the wish. */
-static void expect_and_grant(enum persistence_wish_kind kind, uint64_t value)
+/* Nothing is loaded until a view has granted the proposal. */
+static void expect_and_grant(enum persistence_proposal_kind kind, uint64_t value)
 {
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
-    ck_assert_uint_eq(plan.wish.kind, kind);
-    ck_assert_uint_eq(plan.wish.value, value);
-    CHANGE_VIEW(&rig, ck_assert(persistence_grant(&view->persistence, &plan.wish, ++view->epoch)));
+    ck_assert_uint_eq(plan.proposal.kind, kind);
+    ck_assert_uint_eq(plan.proposal.value, value);
+    CHANGE_VIEW(&rig,
+                ck_assert(persistence_grant(&view->persistence, &plan.proposal, ++view->epoch)));
     ck_assert(recovery_is_under_way(rig.view));
 }
 
-static void expect_no_wish(void)
+static void expect_no_proposal(void)
 {
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
-    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+    ck_assert_uint_eq(plan.proposal.kind, PROPOSE_NOTHING);
 }
 
 START_TEST(the_highest_cut_that_covers_all_slots_is_chosen)
@@ -92,7 +93,7 @@ START_TEST(the_highest_cut_that_covers_all_slots_is_chosen)
     claim(other, 6);
     claim(other, 7); /* but one has not */
     ck_assert(!recovery_is_under_way(rig.view));
-    expect_and_grant(WISH_RECOVERY, 6);
+    expect_and_grant(PROPOSE_RECOVERY, 6);
     ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
     ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
     ck_assert_int_eq(load_of(other), LOAD_NOTHING);
@@ -102,7 +103,7 @@ END_TEST
 START_TEST(whole_copies_need_no_cut_and_no_further_node)
 {
     held[owners[1]].is_whole = held[other].is_whole = true;
-    expect_and_grant(WISH_RECOVERY, RECOVER_WHOLE);
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_WHOLE);
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING); /* a short copy does not count */
     take_down(owners[0]);
     ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
@@ -114,7 +115,7 @@ START_TEST(a_cut_applies_to_whole_copies_too)
 {
     claim_at_all(5);
     held[owners[0]].is_whole = true;
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
 }
 END_TEST
@@ -123,7 +124,7 @@ START_TEST(short_copies_wait_for_a_holder_that_is_down)
 {
     claim_at_all(5);
     take_down(owners[1]);
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert_int_eq(plan.awaited, owners[1]);
     ck_assert(slot_set_has(&plan.waiting, SLOT));
 }
@@ -134,7 +135,7 @@ START_TEST(memory_wins_and_other_slots_load_all_that_they_have)
     claim_at_all(5);
     held[other].in_memory = placed[other];
     ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
-    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+    ck_assert_uint_eq(plan.proposal.kind, PROPOSE_NOTHING);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         ck_assert((plan.loads[slot] == LOAD_NOTHING) == slot_set_has(&placed[other], slot));
     }
@@ -147,7 +148,7 @@ START_TEST(a_former_owner_supplies_what_no_holder_can)
     for (int node = 0; node < NODES; node++) {
         slot_set_put(&held[node].cuts[0].slots, SLOT, node == other);
     }
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     ck_assert_int_eq(load_of(other), LOAD_CUT);
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
 }
@@ -160,7 +161,7 @@ START_TEST(a_slot_that_the_cut_left_out_loads_what_it_had_by_then)
         slot_set_put(&held[node].cuts[0].slots, SLOT, false);
     }
     slot_set_put(&held[other].cuts[0].left_out, SLOT, true);
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
 }
 END_TEST
@@ -174,7 +175,7 @@ START_TEST(a_former_owner_gives_a_slot_whose_holders_have_fallen_behind)
     slot_set_put(&held[owners[0]].cuts[1].slots, SLOT, false);
     slot_set_put(&held[owners[1]].cuts[1].slots, SLOT, false);
     slot_set_put(&held[other].cuts[2].left_out, SLOT, true);
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     ck_assert_int_eq(load_of(other), LOAD_FORMER_BELOW_CUT);
     ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
 }
@@ -190,7 +191,7 @@ START_TEST(a_former_owner_gives_it_also_while_others_have_kept_their_memory)
     slot_set_put(&held[other].cuts[1].slots, SLOT, true);
     ck_assert_int_eq(load_of(other), LOAD_FORMER);
     ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
-    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+    ck_assert_uint_eq(plan.proposal.kind, PROPOSE_NOTHING);
 }
 END_TEST
 
@@ -200,7 +201,7 @@ START_TEST(a_slot_without_a_good_file_waits_for_the_operator)
     const struct slot_set everything = placed[owners[0]];
     holdings_drop_files(&held[owners[0]], &everything);
     holdings_drop_files(&held[owners[1]], &everything);
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert(slot_set_has(&plan.stuck, SLOT));
     ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT - slot_set_count(&placed[other]));
     held[other].accepts_loss = true;
@@ -213,10 +214,10 @@ START_TEST(damage_does_not_take_the_cluster_back_to_an_earlier_cut)
     claim_at_all(5);
     claim(other, 6);
     held[owners[0]].is_damaged = true; /* it may have claimed that one too */
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert(slot_set_has(&plan.stuck, SLOT));
     claim(owners[1], 6);
-    expect_and_grant(WISH_RECOVERY, 6);
+    expect_and_grant(PROPOSE_RECOVERY, 6);
 }
 END_TEST
 
@@ -226,7 +227,7 @@ START_TEST(a_node_that_was_down_does_not_replace_damaged_files)
     claim(other, 5);
     memset(&held[other].cuts[0].slots, UINT8_MAX, sizeof(struct slot_set));
     held[owners[0]].is_damaged = held[owners[1]].is_damaged = true;
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT);
 }
 END_TEST
@@ -236,7 +237,7 @@ START_TEST(no_short_copy_replaces_a_whole_one_that_is_damaged)
     claim_at_all(5);
     held[owners[0]].is_whole = held[other].is_whole = true;
     holdings_drop_files(&held[owners[0]], &placed[owners[0]]);
-    expect_and_grant(WISH_RECOVERY, RECOVER_WHOLE);
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_WHOLE);
     ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
     ck_assert(slot_set_has(&plan.stuck, SLOT));
 }
@@ -244,10 +245,10 @@ END_TEST
 
 START_TEST(files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one)
 {
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT);
     CHANGE_VIEW(&rig, view->persistence.has_cut = false);
-    expect_and_grant(WISH_RECOVERY, RECOVER_NOTHING);
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_NOTHING);
     ck_assert_int_eq(load_of(owners[0]), LOAD_EMPTY);
     ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
 }
@@ -256,7 +257,7 @@ END_TEST
 START_TEST(a_crash_during_a_recovery_leads_to_the_same_state)
 {
     claim_at_all(5);
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     claim(owners[0], rig.view->persistence.recovery.result);
     ck_assert_int_eq(load_of(owners[0]), LOAD_RESULT);
     ck_assert_int_eq(load_of(owners[1]), LOAD_CUT);
@@ -310,7 +311,7 @@ START_TEST(a_slot_that_has_returned_after_the_cut_loads_its_first_return)
     claim_without_the_slot(5);
     claim_only_the_slot(owners[1], persistence_last_count(6));
     claim_only_the_slot(owners[0], persistence_last_count(8));
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     ck_assert_int_eq(load_of(owners[1]), LOAD_RETURN);
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
 }
@@ -319,7 +320,7 @@ END_TEST
 START_TEST(a_node_that_serves_still_tells_what_the_cut_left_out)
 {
     claim_without_the_slot(5);
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     holdings_withdraw_files(&held[other], 5);
     ck_assert_uint_eq(slot_set_count(&held[other].cuts[0].slots), 0);
     ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
@@ -330,10 +331,10 @@ START_TEST(an_orderly_stop_during_a_recovery_keeps_what_was_served)
 {
     claim_at_all(5);
     CHANGE_VIEW(&rig, view->epoch = 10);
-    expect_and_grant(WISH_RECOVERY, 5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
     CHANGE_VIEW(&rig, (view->nodes[other].last_up = 12, view->epoch = 13));
     held[other].is_whole = true;
-    expect_and_grant(WISH_RECOVERY_ON, 0);
+    expect_and_grant(PROPOSE_RECOVERY_ON, 0);
     ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
     (void)load_of(other);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
@@ -352,7 +353,7 @@ START_TEST(damage_at_a_former_owner_does_not_lead_to_an_earlier_cut)
         slot_set_put(&held[node].cuts[1].slots, SLOT, false);
     }
     held[other].is_damaged = true;
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert(slot_set_has(&plan.stuck, SLOT));
 }
 END_TEST
@@ -389,10 +390,10 @@ START_TEST(with_always_short_slots_that_ended_earlier_take_no_others_back)
     CHANGE_VIEW(&rig, view->persistence.mode = PERSIST_ALWAYS);
     held[other].is_whole = true;
     ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
-    ck_assert_uint_eq(plan.wish.value, 5);
+    ck_assert_uint_eq(plan.proposal.value, 5);
     CHANGE_VIEW(&rig, view->nodes[owners[0]].last_up = view->nodes[owners[1]].last_up = 8);
     ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
-    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+    ck_assert_uint_eq(plan.proposal.kind, PROPOSE_NOTHING);
 }
 END_TEST
 
@@ -402,7 +403,7 @@ START_TEST(damage_at_an_owner_that_went_down_earlier_does_not_lead_to_an_earlier
     claim(other, 6);
     held[owners[1]] = (struct holdings){.is_damaged = true};
     CHANGE_VIEW(&rig, view->nodes[owners[1]].last_up = 8);
-    expect_no_wish();
+    expect_no_proposal();
     ck_assert(slot_set_has(&plan.stuck, SLOT));
 }
 END_TEST

@@ -97,10 +97,11 @@ END_TEST
 
 START_TEST(a_node_is_not_drained_into_full_ones)
 {
-    struct ring_wish_node drained = {.id = id_of(4)};
+    struct ring_proposal_node drained = {.id = id_of(4)};
     rig_init(&rig, 4);
-    const struct ring_wish wish = {.tag = view_ring_tag(rig.view), .count = 1, .nodes = &drained};
-    rig.input.ring = &wish;
+    const struct ring_proposal proposal = {
+        .tag = view_ring_tag(rig.view), .count = 1, .nodes = &drained};
+    rig.input.ring = &proposal;
     report(110);
     expect_nothing(&rig);
     ck_assert_uint_gt(shortage.bytes, 0);

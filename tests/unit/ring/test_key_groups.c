@@ -18,10 +18,10 @@ static uint16_t slot_in(const struct key_groups *groups, const char *key)
 static void expect_refusal(const struct key_groups *groups, const char *text, int error,
                            const char *part)
 {
-    struct worded_wish wish;
+    struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_int_eq(key_groups_begin(groups, wish_of(&wish, text), &next, why), error);
+    ck_assert_int_eq(key_groups_begin(groups, proposal_of(&proposal, text), &next, why), error);
     ck_assert_ptr_null(next);
     ck_assert_msg(strstr(why, part) != NULL, "%s", why);
 }
@@ -175,7 +175,7 @@ START_TEST(each_step_says_what_happens_to_a_key)
     const bool removes = _i == 1;
     const struct bytes key = BYTES_LITERAL("q:{tag}");
     const uint16_t ends[] = {own_slot("tag"), own_slot("jobs")};
-    struct worded_wish wish;
+    struct worded_proposal proposal;
     const char *words = removes ? "jobs" : "jobs q:";
     const struct key_groups *groups =
         removes ? groups_stepped(groups_changed(NULL, "jobs q:"), GROUPS_NO_FAILURE) : NULL;
@@ -186,7 +186,7 @@ START_TEST(each_step_says_what_happens_to_a_key)
         ck_assert(key_groups_hold_keys(groups) == steps[i].holds);
         ck_assert(key_groups_protect_key(groups, key) == steps[i].holds);
         ck_assert(key_groups_move_key(groups, key) == steps[i].moves);
-        ck_assert(key_groups_grant(groups, wish_of(&wish, words)) == !steps[i].moves);
+        ck_assert(key_groups_grant(groups, proposal_of(&proposal, words)) == !steps[i].moves);
         ck_assert(!key_groups_move_key(groups, BYTES_LITERAL("q")));
         ck_assert(key_groups_move_any(groups, BYTES_LITERAL("q")) == steps[i].moves);
         ck_assert(key_groups_move_any(groups, key) == steps[i].moves);
@@ -207,7 +207,7 @@ END_TEST
 START_TEST(a_change_that_is_undone_leaves_keys_where_they_were)
 {
     const char *words = _i % 2 == 0 ? "jobs r:" : "jobs";
-    struct worded_wish wish;
+    struct worded_proposal proposal;
     const struct key_groups *groups = groups_begun(groups_changed(NULL, "jobs q:"), words);
     groups =
         groups_stepped(groups_at(groups, _i < 2 ? GROUPS_DRAIN : GROUPS_COPY), GROUPS_NO_MEMORY);
@@ -217,7 +217,7 @@ START_TEST(a_change_that_is_undone_leaves_keys_where_they_were)
     ck_assert_uint_eq(groups->switches, 1);
     ck_assert_uint_eq(slot_in(groups, "q:1"), own_slot("jobs"));
     ck_assert_uint_eq(slot_in(groups, "r:1"), own_slot("r:1"));
-    ck_assert(!key_groups_grant(groups, wish_of(&wish, words)));
+    ck_assert(!key_groups_grant(groups, proposal_of(&proposal, words)));
     groups = groups_changed(groups, words);
     ck_assert(groups->failure == GROUPS_NO_FAILURE);
     key_groups_release(groups);
@@ -244,7 +244,7 @@ START_TEST(keep_moves_nothing_and_lasts_as_long_as_the_group)
 }
 END_TEST
 
-START_TEST(wrong_wishes_are_refused_with_the_cause)
+START_TEST(wrong_proposals_are_refused_with_the_cause)
 {
     const struct key_groups *groups = groups_changed(NULL, "jobs bull:");
     expect_refusal(groups, "mail bull:mail:", TORC_EINVAL,
@@ -328,7 +328,7 @@ int main(void)
     tcase_add_loop_test(tests, each_step_says_what_happens_to_a_key, 0, 2);
     tcase_add_loop_test(tests, a_change_that_is_undone_leaves_keys_where_they_were, 0, 4);
     tcase_add_test(tests, keep_moves_nothing_and_lasts_as_long_as_the_group);
-    tcase_add_test(tests, wrong_wishes_are_refused_with_the_cause);
+    tcase_add_test(tests, wrong_proposals_are_refused_with_the_cause);
     tcase_add_test(tests, the_number_of_prefixes_has_a_limit);
     tcase_add_test(tests, routing_keys_are_in_no_group);
     tcase_add_loop_test(tests, damaged_bytes_are_refused_or_read_as_they_are, 0, GROUPS_CLEAN + 1);

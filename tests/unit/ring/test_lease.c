@@ -361,7 +361,7 @@ START_TEST(what_earlier_voters_granted_is_carried_on)
 }
 END_TEST
 
-/* The slowest lawful clock of a holder ends before the fastest of a voter, whatever the length. */
+/* The slowest valid clock of a holder ends before the fastest of a voter, whatever the length. */
 START_TEST(a_slow_holder_ends_before_a_fast_voter)
 {
     for (uint64_t length = LEASE_MS_MIN; length <= LEASE_MS_MAX; length += 97) {

@@ -481,14 +481,14 @@ START_TEST(facts_that_stay_the_same_lead_to_a_view_that_stays)
                          (uint32_t)(prng_below(&prng, 3) * WEIGHT_UNIT));
             }
         }
-        struct node_id wish = id_of(1 + (size_t)prng_below(&prng, 6));
+        struct node_id proposal = id_of(1 + (size_t)prng_below(&prng, 6));
         for (unsigned step = 0; step < 6; step++) {
-            rig.input.prefer = prng_below(&prng, 4) == 0 ? &wish : NULL;
-            rig.input.forget = prng_below(&prng, 4) == 0 ? &wish : NULL;
+            rig.input.prefer = prng_below(&prng, 4) == 0 ? &proposal : NULL;
+            rig.input.forget = prng_below(&prng, 4) == 0 ? &proposal : NULL;
             shake(&rig, &prng);
             struct view *next = membership_next(&rig.input);
             if (next != NULL) {
-                ck_assert_msg(view_seal(next) == 0, "unlawful, seed %" PRIu64, seed);
+                ck_assert_msg(view_seal(next) == 0, "invalid, seed %" PRIu64, seed);
                 view_release(rig.view);
                 rig.view = next;
                 refresh(&rig);

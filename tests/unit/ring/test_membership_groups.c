@@ -1,4 +1,4 @@
-/* Key groups in views: their encoding, the view that follows, and a wish at a voter. */
+/* Key groups in views: their encoding, the view that follows, and a proposal at a voter. */
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 #include "tests/unit/ring/support/groups_rig.h"
@@ -16,14 +16,14 @@ static void begin(struct rig *rig, size_t count, const struct key_groups *groups
     });
 }
 
-/* The view that grants the wish, which is taken over. */
-static const struct view *grant(struct rig *rig, const struct key_groups *wish)
+/* The view that grants the proposal, which is taken over. */
+static const struct view *grant(struct rig *rig, const struct key_groups *proposal)
 {
-    rig->input.groups = wish;
+    rig->input.groups = proposal;
     const struct view *view = next_of(rig);
-    ck_assert_ptr_eq(view->groups, wish);
+    ck_assert_ptr_eq(view->groups, proposal);
     rig->input.groups = NULL;
-    key_groups_release(wish);
+    key_groups_release(proposal);
     return view;
 }
 
@@ -47,7 +47,7 @@ START_TEST(only_readers_of_their_level_get_the_groups)
 }
 END_TEST
 
-START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_wish)
+START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_proposal)
 {
     struct rig rig;
     begin(&rig, 3, NULL);
@@ -69,19 +69,19 @@ START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_wish)
 }
 END_TEST
 
-START_TEST(a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once)
+START_TEST(a_proposal_waits_for_the_level_and_for_all_nodes_and_counts_once)
 {
     struct rig rig;
-    const struct key_groups *wish = groups_begun(NULL, "jobs q:");
+    const struct key_groups *proposal = groups_begun(NULL, "jobs q:");
     rig_init(&rig, 3);
-    rig.input.groups = wish;
+    rig.input.groups = proposal;
     expect_nothing(&rig);
     CHANGE_VIEW(&rig, view->level = feature_levels[FEATURE_KEY_GROUPS]);
     rig.states[1].complete_epoch--;
     expect_nothing(&rig);
     CHANGE_VIEW(&rig, view->groups = groups_changed(NULL, "mail m:"));
     expect_nothing(&rig); /* it was made for other groups */
-    key_groups_release(wish);
+    key_groups_release(proposal);
     rig_deinit(&rig);
 }
 END_TEST
@@ -126,7 +126,7 @@ static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
     }
 }
 
-START_TEST(the_voters_hear_a_wish_of_any_node)
+START_TEST(the_voters_hear_a_proposal_of_any_node)
 {
     struct rig rig;
     struct quorum *nodes[2];
@@ -141,14 +141,14 @@ START_TEST(the_voters_hear_a_wish_of_any_node)
         nodes[i] = quorum_create(&options, rig.view, (struct bytes){NULL, 0}, now_ms);
     }
     run(nodes, &now_ms, 2000);
-    const struct key_groups *wish = groups_begun(NULL, "jobs q:");
+    const struct key_groups *proposal = groups_begun(NULL, "jobs q:");
     for (size_t repeat = 0; repeat < 2; repeat++) {
-        quorum_wish_groups(nodes[_i], wish, now_ms);
+        quorum_propose_groups(nodes[_i], proposal, now_ms);
         run(nodes, &now_ms, 2000);
         ck_assert(key_groups_step(quorum_view(nodes[1])->groups) == GROUPS_MEASURE);
         ck_assert_uint_eq(quorum_view(nodes[1])->epoch, rig.view->epoch + 1);
     }
-    key_groups_release(wish);
+    key_groups_release(proposal);
     quorum_destroy(nodes[0]);
     quorum_destroy(nodes[1]);
     rig_deinit(&rig);
@@ -162,11 +162,11 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, only_readers_of_their_level_get_the_groups, 0,
                         feature_levels[FEATURE_KEY_GROUPS] + 1);
-    tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_wish);
-    tcase_add_test(tests, a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once);
+    tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_proposal);
+    tcase_add_test(tests, a_proposal_waits_for_the_level_and_for_all_nodes_and_counts_once);
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
                         GROUPS_MEASURE, GROUPS_CLEAN);
-    tcase_add_loop_test(tests, the_voters_hear_a_wish_of_any_node, 0, 2);
+    tcase_add_loop_test(tests, the_voters_hear_a_proposal_of_any_node, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

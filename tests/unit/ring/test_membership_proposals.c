@@ -2,13 +2,13 @@
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* What torc-ring asks for; one node. */
-static void wish_weight(struct rig *rig, struct ring_wish *wish, size_t number, uint32_t weight,
-                        bool remove)
+static void propose_weight(struct rig *rig, struct ring_proposal *proposal, size_t number,
+                           uint32_t weight, bool remove)
 {
-    struct ring_wish_node node = {id_of(number), weight, remove};
-    *wish = (struct ring_wish){.tag = view_ring_tag(rig->view)};
-    ck_assert_int_eq(ring_wish_add(wish, &node), TORC_OK);
-    rig->input.ring = wish;
+    struct ring_proposal_node node = {id_of(number), weight, remove};
+    *proposal = (struct ring_proposal){.tag = view_ring_tag(rig->view)};
+    ck_assert_int_eq(ring_proposal_add(proposal, &node), TORC_OK);
+    rig->input.ring = proposal;
 }
 
 /* Until nothing is to be done any more; whoever leads a slot says that it may move. */
@@ -26,20 +26,20 @@ static const struct view *run_to_the_end(struct rig *rig)
     return rig->view;
 }
 
-START_TEST(a_wish_for_another_weight_is_granted_once_and_lasts)
+START_TEST(a_proposal_for_another_weight_is_granted_once_and_lasts)
 {
     struct rig rig;
-    struct ring_wish wish;
+    struct ring_proposal proposal;
     rig_init(&rig, 3);
     add_fact(&rig, 1, 10, WEIGHT_UNIT); /* it still asks for what it always did */
-    wish_weight(&rig, &wish, 1, 3 * WEIGHT_UNIT, false);
+    propose_weight(&rig, &proposal, 1, 3 * WEIGHT_UNIT, false);
     const struct view *view = run_to_the_end(&rig);
     ck_assert_uint_eq(view->nodes[0].weight_current, 3 * WEIGHT_UNIT);
     ck_assert(!view->changing);
     rig.facts[0].node.weight_asked = 2 * WEIGHT_UNIT; /* its operator starts it with another */
     view = run_to_the_end(&rig);
     ck_assert_uint_eq(view->nodes[0].weight_current, 2 * WEIGHT_UNIT);
-    ring_wish_deinit(&wish);
+    ring_proposal_deinit(&proposal);
     rig_deinit(&rig);
 }
 END_TEST
@@ -47,7 +47,7 @@ END_TEST
 START_TEST(a_joiner_that_waits_gets_its_share_when_somebody_says_so)
 {
     struct rig rig;
-    struct ring_wish wish;
+    struct ring_proposal proposal;
     rig_init(&rig, 2);
     add_fact(&rig, 3, 10, 2 * WEIGHT_UNIT);
     rig.facts[0].waits = true;
@@ -56,10 +56,10 @@ START_TEST(a_joiner_that_waits_gets_its_share_when_somebody_says_so)
     ck_assert_uint_eq(view->nodes[2].weight_current, 0);
     ck_assert_uint_eq(view->nodes[2].weight_asked, 2 * WEIGHT_UNIT);
     ck_assert_uint_eq(view->epoch, 11); /* nothing had to move */
-    wish_weight(&rig, &wish, 3, view->nodes[2].weight_asked, false);
+    propose_weight(&rig, &proposal, 3, view->nodes[2].weight_asked, false);
     view = run_to_the_end(&rig);
     ck_assert_uint_eq(view->nodes[2].weight_current, 2 * WEIGHT_UNIT);
-    ring_wish_deinit(&wish);
+    ring_proposal_deinit(&proposal);
     rig_deinit(&rig);
 }
 END_TEST
@@ -85,10 +85,10 @@ END_TEST
 START_TEST(a_live_node_is_removed_once_it_owns_nothing)
 {
     struct rig rig;
-    struct ring_wish wish;
+    struct ring_proposal proposal;
     uint16_t owners[COPIES_MAX];
     rig_init(&rig, 3);
-    wish_weight(&rig, &wish, 1, 0, true);
+    propose_weight(&rig, &proposal, 1, 0, true);
     const struct view *view = next_of(&rig);
     ck_assert(view->changing);
     ck_assert(view->nodes[0].removing);
@@ -98,10 +98,10 @@ START_TEST(a_live_node_is_removed_once_it_owns_nothing)
     }
     view = run_to_the_end(&rig);
     ck_assert_uint_eq(view->node_count, 2);
-    ck_assert(view_was_removed(view, &wish.nodes[0].id));
-    ck_assert(!view_is_voter(view, &wish.nodes[0].id));
+    ck_assert(view_was_removed(view, &proposal.nodes[0].id));
+    ck_assert(!view_is_voter(view, &proposal.nodes[0].id));
     ck_assert_uint_eq(view->voter_count, 1);
-    ring_wish_deinit(&wish);
+    ring_proposal_deinit(&proposal);
     rig_deinit(&rig);
 }
 END_TEST
@@ -109,9 +109,9 @@ END_TEST
 START_TEST(a_change_is_turned_back)
 {
     struct rig rig;
-    struct ring_wish wish;
+    struct ring_proposal proposal;
     rig_init(&rig, 3);
-    wish_weight(&rig, &wish, 1, 0, true);
+    propose_weight(&rig, &proposal, 1, 0, true);
     next_of(&rig);
     ready_all(&rig);
     for (size_t i = 1; i < 3; i++) {
@@ -123,13 +123,13 @@ START_TEST(a_change_is_turned_back)
         moved += view_slot_moved(view, (uint16_t)slot);
     }
     ck_assert_uint_gt(moved, 0);
-    ring_wish_deinit(&wish);
-    wish = (struct ring_wish){.tag = view_ring_tag(view), .cancel = true};
+    ring_proposal_deinit(&proposal);
+    proposal = (struct ring_proposal){.tag = view_ring_tag(view), .cancel = true};
     view = next_of(&rig);
     ck_assert(view->turned_back);
     ck_assert(!view->nodes[0].removing);
     ck_assert_uint_eq(view->nodes[0].weight_target, WEIGHT_UNIT);
-    ck_assert_int_eq(ring_wish_check(&wish, view), TORC_EEXIST);
+    ck_assert_int_eq(ring_proposal_check(&proposal, view), TORC_EEXIST);
     view = run_to_the_end(&rig);
     ck_assert(!view->changing);
     ck_assert(!view->turned_back);
@@ -141,10 +141,10 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("membership_wishes");
-    TCase *tcase = tcase_create("membership_wishes");
+    Suite *suite = suite_create("membership_proposals");
+    TCase *tcase = tcase_create("membership_proposals");
     tcase_set_timeout(tcase, 120);
-    tcase_add_test(tcase, a_wish_for_another_weight_is_granted_once_and_lasts);
+    tcase_add_test(tcase, a_proposal_for_another_weight_is_granted_once_and_lasts);
     tcase_add_test(tcase, a_joiner_that_waits_gets_its_share_when_somebody_says_so);
     tcase_add_test(tcase, one_that_starts_anew_while_it_is_removed_stays_syncing);
     tcase_add_test(tcase, a_live_node_is_removed_once_it_owns_nothing);

@@ -471,12 +471,12 @@ START_TEST(an_accusation_that_is_withdrawn_leads_to_nothing)
 }
 END_TEST
 
-static void wish(struct net *net, size_t node, const struct quorum_wish *wished)
+static void proposal(struct net *net, size_t node, const struct quorum_proposal *proposed)
 {
-    ck_assert_int_eq(quorum_wish(net->nodes[node], wished, net->now_ms + 1000), TORC_OK);
+    ck_assert_int_eq(quorum_propose(net->nodes[node], proposed, net->now_ms + 1000), TORC_OK);
 }
 
-START_TEST(wishes_are_heard)
+START_TEST(proposals_are_heard)
 {
     struct net net;
     net_init(&net, 4, 3);
@@ -484,7 +484,7 @@ START_TEST(wishes_are_heard)
     struct node_id third = id_of(2);
     struct node_id fourth = id_of(3);
     /* Of a node that does not vote. */
-    wish(&net, 3, &(struct quorum_wish){.prefer = &third});
+    proposal(&net, 3, &(struct quorum_proposal){.prefer = &third});
     run(&net, 500);
     ck_assert(view_of(&net, 0)->nodes[2].preferred);
     ck_assert_uint_eq(view_of(&net, 0)->epoch, 6);
@@ -493,7 +493,7 @@ START_TEST(wishes_are_heard)
 
     net.dead[3] = true;
     run_until_status(&net, 0, 3, NODE_DOWN, 3 * LEASE);
-    wish(&net, 0, &(struct quorum_wish){.forget = &fourth});
+    proposal(&net, 0, &(struct quorum_proposal){.forget = &fourth});
     run(&net, 500);
     ck_assert(view_of(&net, 1)->nodes[3].removing);
     net_deinit(&net);
@@ -501,14 +501,14 @@ START_TEST(wishes_are_heard)
 END_TEST
 
 /* Each is granted once, though the next comes before the one who made it asks again. */
-START_TEST(wishes_of_two_nodes_follow_each_other)
+START_TEST(proposals_of_two_nodes_follow_each_other)
 {
     struct net net;
     net_init(&net, 3, 3);
     run(&net, LEASE);
     for (size_t i = 0; i < 4; i++) {
         struct node_id id = id_of(i % 2);
-        wish(&net, i % 2, &(struct quorum_wish){.prefer = &id});
+        proposal(&net, i % 2, &(struct quorum_proposal){.prefer = &id});
         run(&net, 110);
         ck_assert_uint_eq(view_of(&net, 2)->epoch, 6 + i);
         ck_assert(view_of(&net, 2)->nodes[i % 2].preferred);
@@ -772,8 +772,8 @@ int main(void)
     tcase_add_test(tcase, an_accusation_ends_although_its_withdrawal_is_lost);
     tcase_add_test(tcase, of_two_that_accuse_each_other_one_gives_way);
     tcase_add_test(tcase, an_accusation_that_is_withdrawn_leads_to_nothing);
-    tcase_add_test(tcase, wishes_are_heard);
-    tcase_add_test(tcase, wishes_of_two_nodes_follow_each_other);
+    tcase_add_test(tcase, proposals_are_heard);
+    tcase_add_test(tcase, proposals_of_two_nodes_follow_each_other);
     tcase_add_test(tcase, a_farewell_spares_the_wait);
     tcase_add_test(tcase, a_newer_view_is_taken_over_and_an_older_is_not);
     tcase_add_test(tcase, a_voter_renews_nothing_under_an_epoch_it_has_voted_to_end);

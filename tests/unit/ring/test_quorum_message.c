@@ -201,7 +201,7 @@ static int agreement_result(uint8_t kind, uint64_t ballot, uint64_t other, uint6
     return result;
 }
 
-START_TEST(unlawful_agreement_is_refused)
+START_TEST(invalid_agreement_is_refused)
 {
     struct view *view = make_view(21);
     ck_assert_int_eq(agreement_result(AGREEMENT_ACCEPT, 1, 0, 21, view), TORC_OK);
@@ -263,9 +263,9 @@ START_TEST(reports)
 }
 END_TEST
 
-START_TEST(wishes)
+START_TEST(proposals)
 {
-    struct quorum_wire wire = begin(QUORUM_WISH);
+    struct quorum_wire wire = begin(QUORUM_PROPOSAL);
     struct quorum_wire back;
     wire.prefer = id_of(3);
     round_trip(&wire, &back);
@@ -278,8 +278,8 @@ START_TEST(wishes)
     ck_assert(node_id_equal(&back.forget, &wire.forget));
     ck_assert_uint_eq(back.ring.tag, 0);
 
-    struct ring_wish_node nodes[] = {{id_of(1), 2000, false}, {id_of(2), 0, true}};
-    wire.ring = (struct ring_wish){.tag = 77, .count = 2, .nodes = nodes};
+    struct ring_proposal_node nodes[] = {{id_of(1), 2000, false}, {id_of(2), 0, true}};
+    wire.ring = (struct ring_proposal){.tag = 77, .count = 2, .nodes = nodes};
     round_trip(&wire, &back);
     ck_assert_uint_eq(back.ring.tag, 77);
     ck_assert(!back.ring.cancel);
@@ -294,7 +294,7 @@ END_TEST
 
 START_TEST(strange_headers_are_refused)
 {
-    struct quorum_wire wire = begin(QUORUM_WISH);
+    struct quorum_wire wire = begin(QUORUM_PROPOSAL);
     for (size_t i = 0; i < 4; i++) {
         ck_assert_int_eq(decode_patched(&wire, i, 'x'), TORC_ECORRUPT);
     }
@@ -302,9 +302,9 @@ START_TEST(strange_headers_are_refused)
     ck_assert_int_eq(decode_patched(&wire, AT_VERSION, 1), TORC_EVERSION);
     ck_assert_int_eq(decode_patched(&wire, AT_KIND, 0), TORC_ECORRUPT);
     ck_assert_int_eq(decode_patched(&wire, AT_KIND, 7), TORC_ECORRUPT);
-    ck_assert_int_eq(decode_patched(&wire, AT_KIND, QUORUM_WISH), TORC_OK);
+    ck_assert_int_eq(decode_patched(&wire, AT_KIND, QUORUM_PROPOSAL), TORC_OK);
     wire.sender = (struct node_id){0};
-    ck_assert_int_eq(decode_patched(&wire, AT_KIND, QUORUM_WISH), TORC_ECORRUPT);
+    ck_assert_int_eq(decode_patched(&wire, AT_KIND, QUORUM_PROPOSAL), TORC_ECORRUPT);
 }
 END_TEST
 
@@ -317,10 +317,10 @@ int main(void)
     tcase_add_test(tcase, a_lease_request_may_report_memory);
     tcase_add_test(tcase, a_full_lease_request_is_one_datagram);
     tcase_add_test(tcase, agreement_of_every_kind);
-    tcase_add_test(tcase, unlawful_agreement_is_refused);
+    tcase_add_test(tcase, invalid_agreement_is_refused);
     tcase_add_test(tcase, views);
     tcase_add_test(tcase, reports);
-    tcase_add_test(tcase, wishes);
+    tcase_add_test(tcase, proposals);
     tcase_add_test(tcase, strange_headers_are_refused);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);

@@ -76,7 +76,7 @@ START_TEST(names_and_values_are_any_bytes)
 }
 END_TEST
 
-START_TEST(a_change_that_is_not_lawful_changes_nothing)
+START_TEST(a_change_that_is_not_valid_changes_nothing)
 {
     struct settings *settings = settings_create();
     struct settings *next = NULL;
@@ -235,7 +235,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, names_are_set_changed_and_removed);
     tcase_add_test(tcase, names_and_values_are_any_bytes);
-    tcase_add_test(tcase, a_change_that_is_not_lawful_changes_nothing);
+    tcase_add_test(tcase, a_change_that_is_not_valid_changes_nothing);
     tcase_add_test(tcase, the_whole_is_bounded);
     tcase_add_test(tcase, there_are_only_so_many_names);
     tcase_add_test(tcase, the_last_changes_are_remembered);

@@ -83,15 +83,15 @@ static bool answer(struct fake *fake, unsigned connection, const struct argument
     return true;
 }
 
-/* `wish` as in groups_rig.h; NULL = none. Unless `shows`, the handle cannot learn of it. */
-static void next_view(const char *wish, bool shows)
+/* `proposal` as in groups_rig.h; NULL = none. Unless `shows`, the handle cannot learn of it. */
+static void next_view(const char *proposal, bool shows)
 {
     pthread_mutex_lock(&cluster.lock);
     struct view *view = view_clone(cluster.view);
     view->epoch++;
     view->level = FEATURE_LEVEL;
     view->databases = 16;
-    view->groups = wish == NULL ? view->groups : groups_changed(view->groups, wish);
+    view->groups = proposal == NULL ? view->groups : groups_changed(view->groups, proposal);
     for (size_t i = 0; i < view->node_count; i++) {
         strcpy(view->nodes[i].host, "127.0.0.1");
         view->nodes[i].direct_port = (uint16_t)cluster.ports[i].port;
@@ -107,7 +107,7 @@ static void next_view(const char *wish, bool shows)
     pthread_mutex_unlock(&cluster.lock);
 }
 
-static struct torc *begin(const char *wish)
+static struct torc *begin(const char *proposal)
 {
     struct torc *torc;
     memset(&cluster, 0, sizeof(cluster));
@@ -116,7 +116,7 @@ static struct torc *begin(const char *wish)
         fake_start(&cluster.ports[i], answer, NULL);
     }
     cluster.view = made_view(1, 2, 1, 0);
-    next_view(wish, true);
+    next_view(proposal, true);
     const struct torc_options options = {.seeds = cluster.ports[CLIENT_PORT].address,
                                          .timeout_ms = PATIENCE_MS,
                                          .connect_timeout_ms = PATIENCE_MS};

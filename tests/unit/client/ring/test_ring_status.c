@@ -479,13 +479,13 @@ START_TEST(key_groups_are_shown_while_they_change)
     const struct bytes prefixes[] = {
         BYTES_LITERAL("a b"),
         BYTES_LITERAL("one-prefix-that-is-too-long-to-fit-behind-the-columns:")};
-    const struct group_wish wish = {BYTES_LITERAL("jobs"), prefixes, 2, true};
+    const struct group_proposal proposal = {BYTES_LITERAL("jobs"), prefixes, 2, true};
     char why[GROUPS_WHY_SIZE];
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(key_groups_begin(NULL, &wish, &view->groups, why), 0);
-    render_group_plan(
-        &text,
-        &(struct group_plan){view, &wish, view->groups, {2000000, 100000000, 3000000, 0}, true});
+    ck_assert_int_eq(key_groups_begin(NULL, &proposal, &view->groups, why), 0);
+    render_group_plan(&text,
+                      &(struct group_plan){
+                          view, &proposal, view->groups, {2000000, 100000000, 3000000, 0}, true});
     step_groups();
     step_groups();
     render_groups(&text, view, (struct look){0});

@@ -9,35 +9,36 @@
 #include <check.h>
 #include <string.h>
 
-#define WISH_WORDS_MAX 8
+#define PROPOSAL_WORDS_MAX 8
 
-struct worded_wish {
-    struct group_wish wish;
-    struct bytes words[WISH_WORDS_MAX];
+struct worded_proposal {
+    struct group_proposal proposal;
+    struct bytes words[PROPOSAL_WORDS_MAX];
 };
 
-static inline const struct group_wish *wish_of(struct worded_wish *out, const char *text)
+static inline const struct group_proposal *proposal_of(struct worded_proposal *out,
+                                                       const char *text)
 {
     const bool keep = *text == '+';
     size_t count = 0;
     for (text += keep; count == 0 || *text != '\0'; count++) {
-        ck_assert_uint_lt(count, WISH_WORDS_MAX);
+        ck_assert_uint_lt(count, PROPOSAL_WORDS_MAX);
         out->words[count] = (struct bytes){text, strcspn(text, " ")};
         text += out->words[count].size;
         text += *text == ' ';
     }
-    out->wish = (struct group_wish){out->words[0], out->words + 1, count - 1, keep};
-    return &out->wish;
+    out->proposal = (struct group_proposal){out->words[0], out->words + 1, count - 1, keep};
+    return &out->proposal;
 }
 
 static inline const struct key_groups *groups_begun(const struct key_groups *groups,
                                                     const char *text)
 {
-    struct worded_wish wish;
+    struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_msg(key_groups_begin(groups, wish_of(&wish, text), &next, why) == TORC_OK, "%s: %s",
-                  text, why);
+    ck_assert_msg(key_groups_begin(groups, proposal_of(&proposal, text), &next, why) == TORC_OK,
+                  "%s: %s", text, why);
     key_groups_release(groups);
     return next;
 }
