@@ -1,6 +1,7 @@
 /*
- * From an accepted socket to a client or a peer. A socket that needs a TLS handshake visits a
- * handshaker's thread first, and then returns to its worker. The worker's thread, unless noted.
+ * Turns an accepted socket into a connection of a client or a peer. A socket that needs a TLS
+ * handshake first goes to a handshaker thread, and then returns to its worker. Functions run on the
+ * worker's thread, unless noted.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_ACCEPTED_SOCKET_H
 #define TORC_NODE_REQUESTS_CLIENT_ACCEPTED_SOCKET_H

@@ -32,8 +32,8 @@ static inline bool has_read(const struct connection *connection)
     return TORC_LIKELY(unread == 0) || unread_allows(connection->worker->node, unread);
 }
 
-/* True if the requests under way, or their replies, may come to too much. The replies to
- * subscriptions need no estimate: they are about as small as their requests. */
+/* True if the replies to the pending requests may take too much memory. Subscriptions are exempt:
+ * their replies are about as small as their requests. */
 static inline bool awaits_much(const struct connection *connection)
 {
     return connection->pending_count > 0 &&
@@ -42,7 +42,7 @@ static inline bool awaits_much(const struct connection *connection)
             ledger_is_under_pressure(&connection->worker->node->ledger));
 }
 
-/* Call is_held. */
+/* The slow path of is_held. */
 static bool begin_hold(struct connection *connection, const struct prepared *prepared)
 {
     const enum client_hold hold = hold_of_command(connection, prepared);
@@ -81,9 +81,9 @@ static bool may_begin(const struct connection *connection)
             !hold_lasts(connection->worker, (enum client_hold)connection->hold));
 }
 
-/* True if the rest of a batch has to wait: because the client has left
- * too much unread, or because others must have their turn. A batch of small replies that are
- * awaited cannot come to too much. */
+/* True if the rest of a batch has to wait: the client has too much unread or pending output, or
+ * other clients must have their turn. With small replies, one batch cannot exceed the pending
+ * limit. */
 static inline bool must_stop(const struct connection *connection)
 {
     return connection->worker->made >= CONNECTION_TURN_BYTES || !has_read(connection) ||
@@ -104,7 +104,8 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
 {
     struct connection *connection = input->connection;
     connection->stalled = false;
-    /* A large request is a fence: it cannot be put back, and takes its memory last. */
+    /* A large request is a fence: it cannot be put back into the input, and so waits until the
+     * queue is empty. */
     connection->order.stalled =
         TORC_UNLIKELY(connection->order.stalled || request_is_large(input->size)) &&
         connection->first != NULL;
@@ -168,7 +169,7 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
     size_t done = 0;
     while (done < count && !connection->session.halted) {
         const struct prepared *prepared = &batch[done];
-        if (done > 0 && is_held(connection, prepared)) { /* the caller has asked for the first */
+        if (done > 0 && is_held(connection, prepared)) { /* the caller has checked the first */
             break;
         }
         if (prepared->request.count == 0) {
@@ -195,8 +196,9 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
     return done;
 }
 
-/* Keeps requests that were parsed but must wait. They are written anew, because parsing may have
- * changed their bytes. An invalid request is left out: it was not consumed, and is parsed again. */
+/* Saves requests that were parsed but must wait. They are encoded again, because parsing may have
+ * modified their bytes. An invalid request is left out: it was not consumed, and is parsed
+ * again. */
 static void keep_rest(struct connection *connection, const struct prepared *batch, size_t count,
                       struct buf *rest)
 {
@@ -222,21 +224,21 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
         return false;
     }
     connection->large_request = (struct bytes){data + end - size, size};
-    worker->may_execute = false; /* a helper does it: see long_command.h */
+    worker->may_execute = false; /* a helper executes it: see long_command.h */
     worker->has_large_request = true;
     order_note_progress(connection);
     const size_t done = execute_requests(connection, prepared, 1);
-    assert(done == 1 || connection->session.halted); /* nothing is before it */
+    assert(done == 1 || connection->session.halted); /* no request is ahead of it */
     worker->has_large_request = false;
     large_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
-    order_fence(connection, FRAME_NO_SLOT); /* it leaves in parts: others would overtake it */
+    order_fence(connection, FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     bool taken = connection->large_request.size == 0;
     connection->large_request = (struct bytes){NULL, 0};
     return taken;
 }
 
-/* The connection keeps `rest`, and behind it what was not parsed. */
+/* Saves `rest`, followed by the unparsed input, in the connection's own buffer. */
 static void keep_input(const struct client_input *input, struct buf *rest)
 {
     struct connection *connection = input->connection;
@@ -393,8 +395,8 @@ void client_batch_take_turns(struct worker *worker)
             client_batch_run(&input, 1);
         }
         connection_want_flush(connection);
-        /* One that makes large replies is the last for now, so that new requests need not wait for
-         * all of them. */
+        /* After a client with large replies, return to the event loop, so that new requests need
+         * not wait for all such clients. */
         more = connection != last && input.made < CONNECTION_TURN_BYTES;
     }
 }

@@ -15,27 +15,28 @@ struct worker;
 /* A client's bytes that have not been executed. */
 struct client_input {
     struct connection *connection;
-    char *data; /* parsing may change it */
+    char *data; /* the parser may modify it */
     size_t size;
     bool borrowed; /* `data` is not the connection's own input, which is empty */
 
     /* for client_batch_run; 0 at first */
-    bool ended;   /* nothing more of it can be executed now */
+    bool ended;   /* no more of this input can be executed now */
     size_t used;  /* bytes parsed */
     size_t count; /* its requests in the present batch */
-    size_t made;  /* bytes of large replies to it so far */
+    size_t made;  /* bytes of large replies produced for it so far */
 };
 
-/* The input that the connection keeps itself. */
+/* The connection's own input buffer, as a client_input. */
 struct client_input client_input_kept(struct connection *connection);
 /* Executes the inputs of one or more clients. Each connection keeps what has to wait or is
  * incomplete. No connection is closed. */
 void client_batch_run(struct client_input *inputs, size_t count);
-/* True if more requests may be read. During a pause too: it holds only clients that send some. */
+/* True if more requests may be read. CLIENT PAUSE does not matter here: a client is held only once
+ * it sends a command. */
 bool client_batch_accepts(const struct connection *connection);
-/* Gives a stalled client a turn, unless it still has to wait. */
+/* Schedules a stalled client for a turn, unless it still has to wait. */
 void client_batch_resume(struct connection *connection);
-/* Executes the requests of those that have a turn. */
+/* Executes the input of the clients that client_batch_resume has scheduled. */
 void client_batch_take_turns(struct worker *worker);
 
 #endif

@@ -30,11 +30,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES /* until some are known */
+#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES /* the estimate until real replies are seen   \
+                                                      */
 
 static const struct transport_owner client_owner;
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 /* As in Redis, both ends of a Unix socket have its path and port 0. */
 static void name_addresses(struct session *session, const struct config *config)
@@ -94,11 +95,11 @@ static void forget_requests(struct connection *connection)
         request->connection = NULL; /* it is freed when it finishes */
         request->deferred = false;
         if (is_behind && request->state >= STATE_EXECUTED && request->wait != WAIT_PUBLISH) {
-            buf_reset(&request->answer.messages, 0); /* they would overtake that one */
+            buf_reset(&request->answer.messages, 0); /* they would overtake the earlier request */
         }
         is_behind = is_behind || request->state != STATE_COMMITTED;
         if (request->state == STATE_COMMITTED) {
-            client_asker.deliver(request); /* its messages still leave */
+            client_asker.deliver(request); /* its messages are still published */
         } else if (request->wait == WAIT_ORDER) {
             request_destroy(request);
         } else if (request->blocked != NULL) {
@@ -167,8 +168,8 @@ static struct bytes next_output(void *context)
     return buf_bytes(&connection->out);
 }
 
-/* True if nothing more is to be said. A client that is blocked and has stopped sending looks the
- * same as one that is gone. */
+/* True if the connection can be closed. A blocked client that has shut down its sending side cannot
+ * be told from one that is gone. */
 static bool is_finished(const struct connection *connection)
 {
     if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
@@ -208,7 +209,8 @@ static bool has_unsent_messages(const struct connection *connection)
 }
 
 /* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
- * be executed, also what waits for its turn. False: nothing does, and the connection is closed. */
+ * be executed, including commands that wait for their turn. False: no command waits, and the
+ * connection was closed. */
 static bool outlive_socket(struct connection *connection)
 {
     if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
@@ -260,9 +262,9 @@ static bool on_sent(void *context, ssize_t size)
 
 /* ---- reading ---- */
 
-/* The room for the next read: enough for the rest of a large request, so that it is read directly
- * into place, and never copied as it grows. But the size is the client's claim, so only a little is
- * reserved until a part of it has come. */
+/* The buffer size for the next read: enough for the rest of a large request, so that it is read
+ * into place and never copied. But the size is only the client's claim, so little is allocated
+ * until a part of the request has arrived. */
 static size_t room_wanted(const struct connection *connection, size_t most)
 {
     const size_t room = buf_room(&connection->in);

@@ -68,8 +68,8 @@ static bool is_node_wide(enum command_route route)
     return route != ROUTE_LOCAL && route != ROUTE_SLOT && route != ROUTE_SPLIT;
 }
 
-/* EVAL and its kin are counted before they turn into a command for a slot. Whoever sees the reply
- * at the client's node counts a failure. NULL for other commands. */
+/* The EVAL, EVALSHA or FCALL from which this command was rewritten; otherwise NULL. The call was
+ * counted before the rewrite, but a failure is counted when the client's node sees the reply. */
 static const struct command *rewritten_script(const struct execution *execution)
 {
     const struct command *sent = execution->sent->command;
@@ -148,7 +148,7 @@ static void refuse_without_memory(struct connection *connection, const struct ex
     refuse_execution(connection, execution, "ERR out of memory");
 }
 
-/* Queues the request that waits for the parts of a command. NULL: it has replied with an error. */
+/* Queues the parent request, which waits for the parts of a command. NULL after an error reply. */
 static struct request *begin_parent(struct connection *connection,
                                     const struct execution *execution)
 {
@@ -159,7 +159,7 @@ static struct request *begin_parent(struct connection *connection,
     }
     request->slot = FRAME_NO_SLOT;
     large_logs_remember(request, execution->sent);
-    if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
+    if (execution->asker != NULL) { /* the asker may need the command as well as the reply */
         request_append(&request->text, execution->argc, execution->argv);
     }
     replies_push(connection, request);
@@ -167,7 +167,7 @@ static struct request *begin_parent(struct connection *connection,
     return request;
 }
 
-/* The command was executed at once, in that slot or in several. Its reply may wait for replicas. */
+/* Notes a command that was executed at once, and whose reply may still wait for replicas. */
 static inline void note_executed(struct connection *connection, const struct execution *execution,
                                  uint16_t slot)
 {
@@ -177,7 +177,7 @@ static inline void note_executed(struct connection *connection, const struct exe
     }
 }
 
-/* For keys in several slots, each of which has its own part of the command. */
+/* Splits a command like MGET into one part for each slot. */
 static void carry_out_by_slot(struct connection *connection, const struct execution *execution)
 {
     struct gather *gather = gather_execute(connection, execution);
@@ -208,7 +208,8 @@ static void begin_request(struct connection *connection, const struct execution 
         refuse_without_memory(connection, execution);
         return;
     }
-    if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) { /* it has the request now */
+    /* the request takes over the reservation */
+    if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) {
         request->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
@@ -216,7 +217,7 @@ static void begin_request(struct connection *connection, const struct execution 
     order_note_if_read(connection, request, execution);
     if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
         order_fence(connection,
-                    FRAME_NO_SLOT); /* it leaves in parts: what follows would overtake it */
+                    FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     }
     request_start(request);
 }
@@ -297,7 +298,7 @@ static void refuse_unlawful(struct connection *connection, const struct prepared
     refuse(connection, command, &connection->worker->chunk.bytes);
 }
 
-/* True if the request goes to another node without a look at the slot. */
+/* True if the request can be forwarded without locking the slot to check its role. */
 static inline bool is_forwarded(const struct connection *connection,
                                 const struct execution *execution)
 {
@@ -314,8 +315,8 @@ static bool may_cross(const struct connection *connection, const struct executio
            node_may_use(connection->worker->node, FEATURE_TRANSACTIONS);
 }
 
-/* True if it waits for what comes behind the last entry of a stream: which one that is has to be
- * known before it waits anywhere. See transactions/stream_waits.h. */
+/* True for an XREAD with the ID `$`. That ID must be resolved before the command waits anywhere:
+ * see transactions/stream_waits.h. */
 static bool waits_behind_last(const struct execution *execution)
 {
     const struct command *command = execution->command;
@@ -352,17 +353,17 @@ static void wait_for_keys(struct connection *connection, const struct execution 
     }
 }
 
-/* True if a command for all nodes means this one alone. So it is on the direct port; and on the
- * client port for DBSIZE, once a client has asked for CLUSTER NODES: `redis-cli --cluster` then
- * asks each of them, and adds up. */
+/* True if a command for all nodes is to run on this node alone. That is so on the direct port. It
+ * is also so for DBSIZE on the client port after CLUSTER NODES: `redis-cli --cluster` then asks
+ * each node, and adds the results. */
 static bool means_this_node(const struct session *session, const struct execution *execution)
 {
     return (session->access == ACCESS_DIRECT && !execution->is_rewritten) ||
            (session->counts_nodes && execution->command->handler == dbsize_command);
 }
 
-/* True if the reply repeats a large argument, which would stall the worker. A subscriber's PING has
- * another reply, and a helper knows no subscriptions. */
+/* True if the reply repeats a large argument, so that a helper should copy it. A subscriber's PING
+ * is exempt: its reply has another format, and a helper does not know the subscriptions. */
 static bool echoes_much(const struct connection *connection, const struct execution *execution)
 {
     return (execution->command->flags & COMMAND_ECHOES) != 0 &&
@@ -386,7 +387,7 @@ static void carry_out_large(struct connection *connection, const struct executio
     }
 }
 
-/* True if a look at each key would stall the worker. */
+/* True if hashing all keys would stall the worker. */
 static bool has_many_keys(const struct connection *connection, const struct execution *execution)
 {
     return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->is_rewritten &&
@@ -432,7 +433,7 @@ static void carry_out_on_all_keys(struct connection *connection, const struct ex
     carry_out_rewrite(connection, execution, in_group);
 }
 
-/* Handles what is long from the start, WAIT, and the commands that wait for values. */
+/* Handles commands that always go to a helper, WAIT, and blocking commands. */
 static void carry_out_blocking(struct connection *connection, struct execution *execution)
 {
     if ((execution->command->flags & COMMAND_LONG) != 0) {
@@ -503,8 +504,9 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
 }
 
-/* The asker of what a command is rewritten to. While keys move, a fence needs one: it may use keys
- * that it does not name, so its reply must be seen before the client gets it. See moving_keys.h. */
+/* Chooses the asker for a rewritten command. While keys move, a fence needs one: it may use keys
+ * that it does not name, so its reply must be checked before the client gets it. See
+ * moving_keys.h. */
 static const struct asker *asker_for(const struct connection *connection,
                                      const struct execution *execution, const struct asker *wanted)
 {
@@ -520,8 +522,8 @@ static void carry_out_first(struct connection *connection, struct execution *exe
     order_fence(connection, FRAME_NO_SLOT);
 }
 
-/* Carries out a command whose keys are in several slots. The node that leads the slot of the first
- * one sees to it: see transactions/coordinator.h. */
+/* Runs a command with keys in several slots as a transaction. The primary of the first key's slot
+ * coordinates it: see transactions/coordinator.h. */
 static void carry_out_together(struct connection *connection, const struct execution *execution)
 {
     struct worker *worker = connection->worker;
@@ -548,7 +550,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     free(argv);
 }
 
-/* Carries out what a handler wants instead of its command. */
+/* Carries out the command by which a handler has replaced the client's. */
 static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
                               struct rewrite *rewrite)
 {
@@ -585,9 +587,9 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     large_copy_finish(connection, rewrite);
 }
 
-/* The first attempt of a repeated write may have been made before its key moved to or from a key
- * group. Only the former slot knows, so the write goes there first. False: the key has not moved.
- */
+/* The first attempt of a retried write may have been applied before its key moved to or from a key
+ * group. Only the former slot knows, so the write goes there first. False: the key has not
+ * moved. */
 static bool carry_out_by_detour(struct connection *connection, struct execution *execution)
 {
     const size_t count =
@@ -668,8 +670,8 @@ static void take_filtered(struct connection *connection, const struct execution 
     }
 }
 
-/* True if the reply at that offset confirms a subscription, or its end. It is a push, which CLIENT
- * REPLY does not silence. */
+/* True if the reply at offset `at` confirms a SUBSCRIBE or UNSUBSCRIBE. Such a reply is a push,
+ * which CLIENT REPLY does not silence. */
 static bool is_confirmation(const struct command *command, const struct buf *replies, size_t at)
 {
     return order_is_subscription(command) && buf_size(replies) > at &&

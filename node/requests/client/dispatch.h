@@ -17,8 +17,9 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared);
 /* Executes or forwards the request. Replies go to the worker's chunk or to the connection's
  * queue. False: its turn has not come (order.h), and nothing was done. */
 bool dispatch(struct connection *connection, const struct prepared *prepared);
-/* The same for a command without keys that a transaction has queued: see late_commands.h. It has
- * passed the filters then, and its turn is that of the EXEC. */
+/* As dispatch, for a command without keys that runs after its transaction has committed: see
+ * late_commands.h. It passed the filters when it was queued, and takes the EXEC's place in the
+ * order. */
 void dispatch_late(struct connection *connection, const struct prepared *prepared);
 
 #endif

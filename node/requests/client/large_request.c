@@ -12,16 +12,16 @@
 
 #include <assert.h>
 
-#define BURST_WAIT_MS 100 /* then one small read: a connection may serve many users */
-#define IDLE_STEP_MS 5    /* more between two looks is the worker's delay, not the client's */
+#define BURST_WAIT_MS 100 /* then read a little anyway: a connection may serve many users */
+#define IDLE_STEP_MS 5    /* a longer gap between checks is the worker's delay, not the client's */
 
-/* A node takes the way of large requests with all that only nodes of that level accept. */
+/* Only the path for large requests checks whether older nodes accept the number of arguments. */
 static_assert(REQUEST_ARGUMENTS_LEVEL_0 == REQUEST_ARGUMENTS_MAX ||
                   REQUEST_ARGUMENTS_LEVEL_0 >= REQUEST_LARGE / 6, /* "$0\r\n\r\n" */
               "a request with more arguments is large");
 
-/* The size of the request as far as it is known, with what the parser needs for its arguments: for
- * short ones that is more than they have themselves. */
+/* The known size of the request so far, plus the parser's memory for its arguments. For short
+ * arguments, that memory exceeds their own size. */
 static uint64_t size_so_far(const struct connection *connection)
 {
     const struct request_parser *parser = &connection->parser;
@@ -31,9 +31,9 @@ static uint64_t size_so_far(const struct connection *connection)
     return (end > got ? end : got) + parsed;
 }
 
-/* Drops what has come of the argument that is being read, and lets the parser see an empty one, so
- * that it finds the end of the request. False: the request is large by the number of its arguments.
- */
+/* Drops the argument that is being read, and lets the parser see an empty one, so that it still
+ * finds the end of the request. False: there is no such argument; the request is large because it
+ * has many. */
 static bool drop_argument(struct connection *connection)
 {
     struct request_parser *parser = &connection->parser;
@@ -71,7 +71,8 @@ static void release_buffer(struct connection *connection)
     update_list(connection);
 }
 
-/* Frees the memory of the request. If most of it is in other arguments, that takes closing. */
+/* Refuses the request and frees its memory. If dropping the present argument is not enough, closes
+ * the connection. */
 static void refuse_arriving(struct connection *connection, size_t kept_max)
 {
     large_request_end(connection);
@@ -94,7 +95,7 @@ static enum intake_answer ask_for_large(struct connection *connection)
     return answer;
 }
 
-/* Sets *reserved to the size of the input that is provided for. */
+/* Asks for memory to read on. Sets *reserved to the input size that the reservation covers. */
 static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
 {
     struct node *node = connection->worker->node;
@@ -104,13 +105,13 @@ static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
         *reserved = CONNECTION_INPUT_MAX;
         return ask_for_large(connection);
     }
-    /* Otherwise the input holds whole requests, for which more memory does nothing. */
+    /* A stalled or blocked client's input holds complete requests, which need no more memory. */
     const bool is_arriving = got > 0 && !connection->stalled && connection->blocked == NULL;
     const uint64_t size = is_arriving ? size_so_far(connection) : 0;
     *reserved = size < INTAKE_SIZE_MIN ? size : INTAKE_SIZE_MIN;
     if (large->waiter.is_queued &&
         (size <= INTAKE_SMALL || large->waiter.account != ACCOUNT_CLIENT_BUFFERS)) {
-        ledger_stop_waiting(node, &large->waiter); /* what it had sent was executed meanwhile */
+        ledger_stop_waiting(node, &large->waiter); /* its input was executed meanwhile */
     }
     if (size > INTAKE_SMALL) {
         if (large->is_executed) {
@@ -158,13 +159,15 @@ void large_request_note_read(struct connection *connection, size_t size)
     ledger_fill(connection->worker->node, is_buffered ? &large->buffer : &large->intake, size);
 }
 
-/* The reservation stands for the request's copies too: at links, and in streams to replicas. */
+/* The reservation lasts until the reply: it also covers the request's copies in links and
+ * streams. */
 void large_request_note_sent(struct connection *connection)
 {
     struct buf *in = &connection->in;
     const size_t spare =
         intake_is_short(&connection->worker->node->ledger) ? INTAKE_SMALL : TRANSPORT_SHARE_MAX;
-    if (in->capacity > 2 * (buf_size(in) + spare)) { /* the next request has begun in it */
+    /* shrink the buffer, which the next request now uses */
+    if (in->capacity > 2 * (buf_size(in) + spare)) {
         struct buf kept = {0};
         buf_append(&kept, buf_head(in), buf_size(in));
         buf_deinit(kept.failed ? &kept : in);
@@ -229,7 +232,7 @@ void large_request_end(struct connection *connection)
     release_buffer(connection);
 }
 
-/* The connection has a buffer for a request that is not executed yet. */
+/* Refuses a half-received request whose sender has stalled, if others wait for its memory. */
 static void watch_stall(struct connection *connection, uint64_t now_ms)
 {
     struct node *node = connection->worker->node;
@@ -238,7 +241,7 @@ static void watch_stall(struct connection *connection, uint64_t now_ms)
     large->looked_ms = now_ms;
     large->idle_ms += passed_ms < IDLE_STEP_MS ? passed_ms : IDLE_STEP_MS;
     if (connection->blocked != NULL) {
-        release_buffer(connection); /* it may wait for ever */
+        release_buffer(connection); /* the command may block for ever */
     } else if (ledger_has_queue(&node->ledger, ACCOUNT_CLIENT_BUFFERS) &&
                !intake_may_stall(node, &large->buffer, large->idle_ms,
                                  connection->parser.bulk_size > INTAKE_SMALL) &&

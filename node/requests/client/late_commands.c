@@ -18,9 +18,9 @@ struct late_commands {
     struct buf list;
     struct buf counts;     /* of struct late_count */
     struct buf rest;       /* elements of the transaction's reply that are not in `reply` yet */
-    size_t index;          /* of the first of them */
-    struct buf reply;      /* as far as it is known */
-    struct request *taken; /* the last in the queue whose reply is in there */
+    size_t index;          /* index of the first element of `rest` */
+    struct buf reply;      /* the reply to EXEC, as far as it is known */
+    struct request *taken; /* the last queued request whose reply was moved to `reply` */
 };
 
 void late_list_add(struct buf *list, size_t index, const struct bytes *argv, size_t argc)
@@ -119,7 +119,7 @@ static void take_replies(struct late_commands *late)
     }
 }
 
-/* Takes an element of the transaction's reply, or the count in place of its estimate. */
+/* Copies an element of the transaction's reply. A PUBLISH gets its true receiver count instead. */
 static void take_element(struct late_commands *late, size_t index, struct bytes element)
 {
     const struct late_count *count = (const void *)buf_head(&late->counts);
@@ -133,8 +133,8 @@ static void take_element(struct late_commands *late, size_t index, struct bytes 
     late->counts.start += is_count ? sizeof(*count) : 0;
 }
 
-/* Takes the elements before the next late command, and drops the one in its place. False: there is
- * no such command. */
+/* Copies the elements up to the next late command, and drops that command's placeholder. False:
+ * there is no further late command. */
 static bool reach_next(struct late_commands *late)
 {
     while (buf_size(&late->rest) > 0) {
@@ -156,7 +156,7 @@ static void carry_out_next(struct connection *connection, struct late_commands *
     struct argument_list words = {0};
     if (!late_list_take(&late->list, &words)) {
         reply_error(&writer, "ERR out of memory");
-    } else if (connection->session.close_after_reply) { /* it may have lost its login */
+    } else if (connection->session.close_after_reply) { /* e.g. its user may have been deleted */
         reply_error(&writer, "ERR the command was not executed: the connection is being closed");
     } else {
         const struct command *command = command_find(table, words.items[0]);
@@ -175,7 +175,7 @@ static void complete_reply(struct connection *connection, struct late_commands *
 {
     struct request *exec = connection->first;
     struct buf *reply = &exec->answer.bytes;
-    /* It may have a reply already: the error that its messages were not published. */
+    /* The EXEC may have a reply already: the error that its messages were not published. */
     const bool is_wanted = !exec->silent && buf_size(reply) == 0;
     if (is_wanted && late->reply.failed) {
         buf_append_text(reply, "-UNCERTAIN the transaction was executed, but there is no memory "
@@ -208,7 +208,7 @@ void late_commands_go_on(struct connection *connection)
 
 bool call_is_nested(const struct call *call)
 {
-    if (call->inner || call->sequel == NULL) { /* it is not a client that asks */
+    if (call->inner || call->sequel == NULL) { /* the caller is not a client */
         return call->inner;
     }
     return connection_completes_exec(

@@ -1,10 +1,12 @@
 /*
- * The commands of a transaction that are carried out once it has committed, as if the client had
- * sent them one by one. The reply to EXEC stays first in the client's queue meanwhile, so nothing
- * leaves. Their replies queue behind it, and are moved into it. One thread: the client's worker.
- * The numbers of receivers of its messages are put in as well, which only this node learns.
+ * Some commands between MULTI and EXEC cannot be undone, such as those that change the node or the
+ * client. These *late commands* run after the transaction has committed, as if the client had sent
+ * them one by one. Meanwhile the reply to EXEC stays first in the client's queue, so nothing is
+ * sent. Their replies queue behind it, and are then moved into it. The receiver counts of the
+ * transaction's PUBLISH commands are filled in too, since only this node learns them.
  *
- * A list has two RESP elements for each command: its index in the reply, and its arguments.
+ * A list of late commands has two RESP elements for each: its index in the reply to EXEC, and its
+ * arguments. One thread: the client's worker.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_LATE_COMMANDS_H
 #define TORC_NODE_REQUESTS_CLIENT_LATE_COMMANDS_H
@@ -41,13 +43,14 @@ bool late_list_take(struct buf *list, struct argument_list *out) TORC_MUST_USE;
 bool late_commands_keep(struct session *session, struct buf *list,
                         struct buf *counts) TORC_MUST_USE;
 void late_commands_drop(struct session *session);
-/* Before the EXEC is delivered. Its reply is an array, with any element for each late command. */
+/* Call it before the reply to EXEC is delivered. That reply is an array, with a placeholder for
+ * each late command. */
 void late_commands_begin(struct request *exec);
-/* The counts that the reply to the request waits for, in order; none for most requests. */
+/* The receiver counts that the request's reply waits for, in order; none for most requests. */
 struct late_count *late_counts_of(const struct request *request, size_t *count);
-/* True if the next one can be carried out, or the reply be completed. */
+/* True if the next late command can run, or the reply to EXEC can be completed. */
 bool late_commands_are_due(const struct connection *connection);
-/* In the client's turn, if they are due. Goes on until one has to wait. */
+/* Runs late commands until one has to wait. Call it in the client's turn, if they are due. */
 void late_commands_go_on(struct connection *connection);
 /* True if the command is part of a transaction, late or not, or of a script. */
 bool call_is_nested(const struct call *call);

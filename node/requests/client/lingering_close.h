@@ -1,7 +1,8 @@
 /*
- * Clients whose request was refused for good, such as one that breaks the protocol. They may still
- * be sending it: if the node closed the connection at once, the system would reset it, and the
- * client would never read the error. So the node reads on for a moment, and drops what comes.
+ * Closes a connection gracefully after a fatal error, such as a protocol error. The client may
+ * still be sending. If the node closed the socket at once, the kernel would reset the connection,
+ * and the client would never read the error. So the node reads on for a moment, and drops the
+ * input.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_LINGERING_CLOSE_H
 #define TORC_NODE_REQUESTS_CLIENT_LINGERING_CLOSE_H
@@ -10,11 +11,11 @@
 
 struct worker;
 
-/* Takes the socket over. All replies were sent. */
+/* Takes over the socket. All replies must have been sent. */
 void lingering_close_begin(struct worker *worker, int fd);
-/* Regularly: closes those that have had their time. */
+/* Closes the sockets whose time is up. Call it regularly. */
 void lingering_close_tick(struct worker *worker, uint64_t now_ms);
-/* Closes all. */
+/* Closes all lingering sockets of the worker. */
 void lingering_close_all(struct worker *worker);
 
 #endif

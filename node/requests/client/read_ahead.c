@@ -11,8 +11,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define MEMORY_SHARE 4    /* of --memory, for all clients together */
-#define FULL_WAIT_MS 5000 /* a client that only pauses has begun to read by then */
+#define MEMORY_SHARE 4    /* all clients together may use 1/4 of --memory */
+#define FULL_WAIT_MS 5000 /* a client that has only paused reads again by then */
 
 #define TOO_LONG_ERROR                                                                             \
     "ERR the pipeline is too long: read replies before sending more. This command and the later "  \
@@ -22,9 +22,10 @@
 struct read_ahead {
     struct connection *connection;
     ev_io reader;
-    uint64_t counted;       /* bytes in the ledger */
-    uint64_t full_since_ms; /* input waits in the socket, at the limit; monotonic clock; 0 = no */
-    bool has_ended;         /* the socket has no more input */
+    uint64_t counted; /* bytes in the ledger */
+    /* since when the limit stops reading; monotonic clock; 0 = it does not */
+    uint64_t full_since_ms;
+    bool has_ended; /* the socket has no more input */
     struct read_ahead *next, *previous;
 };
 
@@ -77,7 +78,7 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
         self->full_since_ms = clock_monotonic_ms();
         ev_io_stop(loop, watcher);
     } else if (got <= 0 && got != -EAGAIN) {
-        self->has_ended = true; /* the transport finds that out too, behind the input */
+        self->has_ended = true; /* the transport sees the end too, after the saved input */
         ev_io_stop(loop, watcher);
     }
 }

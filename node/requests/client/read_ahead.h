@@ -18,7 +18,7 @@ struct worker;
 
 /* Begins and ends reading ahead for the worker's clients. Call it after unread_tick. */
 void read_ahead_tick(struct worker *worker, uint64_t now_ms);
-/* Before the connection is closed. */
+/* Call it before the connection is closed. */
 void read_ahead_forget(struct connection *connection);
 
 #endif

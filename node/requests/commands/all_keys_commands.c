@@ -76,7 +76,8 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
             return false;
         }
         search->now_ms = visit->now_ms;
-        /* Each batch pays for the whole journal, if the view has to undo one. */
+        /* Each batch may have to undo a transaction's whole journal, so its size grows with the
+         * journal. */
         place = key_view_scan(&visit->keys, place, KEYS_BATCH + visit->keys.capacity, keys_visit,
                               search);
         slot_visit_end(visit, slot);
@@ -84,7 +85,7 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
     return true;
 }
 
-/* Frees what it has found. */
+/* Also frees the search's buffer. */
 static void reply_keys(struct call *call, struct keys_search *search)
 {
     struct buf *found = search->writer.out;
@@ -122,7 +123,7 @@ void keys_command(struct call *call)
 /* torc.keysslot key pattern: as KEYS, but only in the slot of the key. */
 void torc_keysslot_command(struct call *call)
 {
-    if (call->must_wait != NULL) { /* a transaction has the slot, and may change any key */
+    if (call->must_wait != NULL) { /* a transaction has locked the slot, and may change any key */
         *call->must_wait = true;
         return;
     }
@@ -198,7 +199,7 @@ void randomkey_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    /* If it finds only expired keys, it tries the next slots. */
+    /* If the chosen slot has only expired keys, try the next slots. */
     uint32_t first = (uint32_t)(slot - slots);
     for (uint32_t i = 0; i < SLOT_COUNT; i++) {
         if (random_of_slot(&visit, &slots[(first + i) % SLOT_COUNT], &prng)) {
@@ -208,7 +209,7 @@ void randomkey_command(struct call *call)
     reply_null(call->reply);
 }
 
-/* In all databases, or only in that of the client. */
+/* Empties the slot: in all databases, or only in the client's. */
 static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t index, bool all)
 {
     struct call *call = visit->call;
@@ -221,7 +222,7 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     if (snapshot_is_on(worker_node(call->worker))) {
         snapshot_before_changes(call->worker, slot);
     }
-    const bool is_long = slot->snapshot != NULL; /* the keys are saved first */
+    const bool is_long = slot->snapshot != NULL; /* the snapshot must save the keys first */
     if (is_long) {
         slot_is_long(slot);
         node_count_task(worker_node(call->worker), slot, 1);
@@ -245,8 +246,8 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     return true;
 }
 
-/* What a flush does at each node if it is part of a transaction: it replies with a key of each
- * slot that has to be emptied. See transactions/all_nodes.h. */
+/* This node's part of a flush inside a transaction: replies with one key for each slot that has to
+ * be emptied. See transactions/all_nodes.h. */
 static void list_filled_slots(struct call *call, bool all)
 {
     struct slot_visit visit = {.call = call};
@@ -297,8 +298,9 @@ static void flush(struct call *call, bool all)
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
         return;
     }
-    /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0
-     * sends the client's next write at once, which would overtake a helper. */
+    /* Defer at the start: a flush that is deferred halfway would empty some slots twice. But do not
+     * defer in a cluster with the oldest nodes: they send the client's next write at once, which
+     * would overtake the helper. */
     if (node_may_use(worker_node(call->worker), FEATURE_DEFERRED_FLUSH) &&
         call_defer(call, UINT64_MAX)) {
         return;

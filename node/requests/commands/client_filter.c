@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define NEGATION "not-"
-#define KNOWN_FLAGS "ABEIMNOPRSTUbcdeirtux" /* Valkey's; no client of Torc has some of them */
+#define KNOWN_FLAGS "ABEIMNOPRSTUbcdeirtux" /* Valkey's flags; Torc never sets some of them */
 #define KNOWN_CAPABILITIES "r"
 
 /* Redis's types of clients. Other nodes are shown as replicas, and none as a primary. */
@@ -131,7 +131,7 @@ static bool has_flags(const struct session *session, struct bytes letters)
     return are_among(letters, flags);
 }
 
-/* The empty text is nobody's name: a script's unset variable must not kill all that have none. */
+/* An empty filter matches nobody: a script's unset variable must not kill all unnamed clients. */
 static bool is_text(const struct client_condition *condition, struct bytes text)
 {
     return text.size > 0 && bytes_equal(condition->text, text);
@@ -166,8 +166,7 @@ static bool holds(const struct client_condition *condition, enum client_property
 bool client_filter_matches(const struct client_filter *filter, const struct session *session,
                            uint64_t now_ms)
 {
-    /* Whoever was killed is gone for all others, although its worker may close it a moment later.
-     */
+    /* A killed client counts as gone at once, although its worker may close it a moment later. */
     bool matches = session != filter->skipped && !atomic_load(&session->kill_wanted) &&
                    !(filter->spares_nodes && session->access == ACCESS_BUS);
     for (enum client_property i = 0; matches && i < CLIENT_PROPERTIES; i++) {
@@ -185,8 +184,8 @@ struct filter_reader {
     struct call *call;
     enum client_filter_use use;
     size_t at;     /* the next argument */
-    bool negated;  /* the present filter */
-    bool is_newer; /* a node without FEATURE_CLIENT_FILTERS refuses some filter so far */
+    bool negated;  /* the present filter begins with NOT- */
+    bool is_newer; /* some filter so far needs FEATURE_CLIENT_FILTERS */
 };
 
 static int shown(struct bytes text)
@@ -335,8 +334,8 @@ static enum client_property find_property(struct bytes name, bool *negated)
                                                                           : found;
 }
 
-/* True if the nodes without FEATURE_CLIENT_FILTERS have the filter. They list by one filter at
- * most. */
+/* True if nodes without FEATURE_CLIENT_FILTERS know the filter. Their CLIENT LIST takes only
+ * one. */
 static bool is_older(const struct filter_reader *reader, enum client_property property,
                      bool is_first)
 {
@@ -349,7 +348,7 @@ static bool is_older(const struct filter_reader *reader, enum client_property pr
              property == CLIENT_LOCAL_ADDRESS || property == CLIENT_AGE));
 }
 
-/* Of a filter that is given twice the last counts, but ids add up. */
+/* If a filter is given twice, the last one counts. Only ids accumulate. */
 static bool read_filter(struct filter_reader *reader, struct client_filter *filter)
 {
     struct call *call = reader->call;
@@ -410,7 +409,7 @@ bool client_filter_read(struct client_filter *filter, struct call *call, enum cl
     }
     sort_ids(&filter->required[CLIENT_ID].ids);
     sort_ids(&filter->excluded[CLIENT_ID].ids);
-    /* Clients wait until the connections of other nodes are there again. */
+    /* Killing the connections of other nodes would make clients wait until they are restored. */
     filter->spares_nodes = use == FILTER_TO_KILL && !required[CLIENT_TYPE].is_set &&
                            !required[CLIENT_ID].is_set && !required[CLIENT_ADDRESS].is_set &&
                            !required[CLIENT_LOCAL_ADDRESS].is_set;

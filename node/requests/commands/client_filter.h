@@ -46,7 +46,7 @@ struct client_filter {
     struct client_condition required[CLIENT_PROPERTIES];
     struct client_condition excluded[CLIENT_PROPERTIES]; /* by the forms with NOT- */
     const struct session *skipped;                       /* SKIPME */
-    bool spares_nodes; /* unless a filter names their type, id or address */
+    bool spares_nodes; /* skip other nodes, unless a filter names their type, id or address */
 };
 
 enum client_filter_use { FILTER_TO_LIST, FILTER_TO_KILL };
@@ -60,7 +60,7 @@ void client_filter_deinit(struct client_filter *filter);
 bool client_filter_matches(const struct client_filter *filter, const struct session *session,
                            uint64_t now_ms);
 
-/* What filters compare is what CLIENT LIST shows. */
+/* Shared by the filters and CLIENT LIST, so that both see the same values. */
 #define CLIENT_FLAGS_SIZE 13
 void client_flags(const struct session *session, char out[CLIENT_FLAGS_SIZE]);
 const char *client_capabilities(const struct session *session);

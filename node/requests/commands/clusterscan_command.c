@@ -16,7 +16,7 @@
 #define ARGUMENTS_MAX 9 /* name, key, cursor and three options */
 
 struct scan_request {
-    struct rewrite rewrite; /* first: release frees all by it */
+    struct rewrite rewrite; /* first, so that release frees the whole struct */
     struct bytes argv[ARGUMENTS_MAX];
     char key[SLOT_KEY_SIZE];
     char count[NUMBER_INT64_SIZE];

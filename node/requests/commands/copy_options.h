@@ -12,7 +12,7 @@ struct copy_options {
     bool replace;
 };
 
-/* `database`: where the source is. False after an error reply. */
+/* `database` is that of the source. False after an error reply. */
 bool copy_options_read(struct call *call, unsigned database,
                        struct copy_options *out) TORC_MUST_USE;
 

@@ -13,12 +13,12 @@
 
 /* True if the client knows only database 0. */
 bool database_is_only(const struct call *call);
-/* Reads the number of a database from an argument. `refusal`: what is replied on the direct port to
- * every other number than 0. False after an error reply. */
+/* Reads a database number from an argument. `refusal` is the error for any number but 0 on the
+ * direct port. False after an error reply. */
 bool database_read(struct call *call, size_t index, const char *refusal,
                    unsigned *out) TORC_MUST_USE;
-/* Has the rest of the call, which has a slot, work in another database. False after it has replied
- * that there is no memory. Go back with call->keys. */
+/* Switches the rest of the call to another database of its slot. To switch back, restore
+ * call->keys. False after it has replied that there is no memory. */
 bool database_enter(struct call *call, unsigned database) TORC_MUST_USE;
 
 #endif

@@ -20,7 +20,7 @@ void select_command(struct call *call)
     if (!call->inner) {
         session_select(call->session, database);
     } else if (call->keys != NULL && !database_enter(call, database)) {
-        return; /* in a transaction or script, it is for the commands that follow */
+        return; /* in a transaction or script, SELECT applies to the commands that follow */
     }
     reply_ok(call->reply);
 }
@@ -51,7 +51,8 @@ static void release(struct rewrite *rewrite)
     free(rewrite);
 }
 
-/* Each slot gets the command as it gets any write: once, whatever fails or moves meanwhile. */
+/* Sends a write to every slot. Like any write, each is applied once, despite failovers and
+ * moves. */
 void swapdb_command(struct call *call)
 {
     unsigned numbers[2];

@@ -50,8 +50,8 @@ void asking_command(struct call *call)
     reply_ok(call->reply);
 }
 
-/* After this, replicas may answer reads on the direct port, perhaps with data from a moment ago. On
- * the client port it changes nothing: the primary always answers. */
+/* After READONLY, replicas may answer reads on the direct port, perhaps with slightly stale data.
+ * On the client port it changes nothing: reads there are never stale. */
 void readonly_command(struct call *call)
 {
     call->session->readonly = true;
@@ -129,7 +129,8 @@ void reset_command(struct call *call)
     session->moving = MOVING_OFF;
     session->readonly = false;
     session_select(session, 0);
-    /* Before a login the filters hold only its deadline and its count of requests. Those stay. */
+    /* Before a login, the filters hold only the login deadline and the count of requests. RESET
+     * keeps both. */
     if (!session->anonymous) {
         filters_ended(worker_node(call->worker), session);
         if (session->access != ACCESS_BUS) {

@@ -26,7 +26,7 @@ void client_describe(struct buf *out, struct session *session, uint64_t now_ms);
 /* HELLO [protocol [AUTH user password] [SETNAME name]] */
 struct hello {
     int protocol;
-    size_t user_index; /* of the argument after AUTH; 0 = none */
+    size_t user_index; /* index of the argument after AUTH; 0 = none */
     bool has_name;
     char name[SESSION_NAME_SIZE_MAX + 1];
 };

@@ -26,33 +26,34 @@ struct node;
 struct shared_change {
     struct mail mail;
     struct buf edits;          /* setting_edits_encode */
-    struct async_reply *reply; /* for when every node that is up has the change; or NULL */
+    struct async_reply *reply; /* given once every node that is up has the change; or NULL */
     struct buf context;        /* for `made` and `outdated` */
-    /* Called then, on the control thread; NULL = nothing else is to be done. */
+    /* Called on the control thread once every node that is up has the change. May be NULL. */
     void (*made)(struct node *node, struct bytes context);
-    /* Called after that. It takes the reply over, to give it later; NULL = it is given now. */
+    /* Called after `made`. Takes over the reply, to give it later. NULL = the reply is given at
+     * once. */
     void (*goes_on)(struct node *node, struct async_reply *reply, int argument);
     int argument;
-    /* The edits rest on the set `after`; another change came first. Takes the change over. Called
-     * on the control thread. */
+    /* Called on the control thread if the settings have changed since version `after`, on which the
+     * edits are based. Takes ownership of the change. */
     void (*outdated)(struct node *node, struct shared_change *change);
-    struct settings_number after; /* zero = the edits rest on no set */
+    struct settings_number after; /* zero = the edits apply to any version */
 
     /* control thread */
     struct shared_change *next;
     uint64_t id;
 };
 
-/* Any thread. Has the cluster agree on the change, and the reply given: the prepared one, or an
- * error. */
+/* Any thread. Asks the cluster to agree on the change. The client then gets the prepared reply, or
+ * an error. */
 void shared_change_post(struct node *node, struct shared_change *change);
-/* For one that was not posted. */
+/* Frees a change that was not posted. */
 void shared_change_destroy(struct shared_change *change);
 
-/* Any thread. True if the cluster has settings in common: its feature level says so. */
+/* Any thread. True if the cluster's feature level has cluster-wide settings. */
 bool settings_are_shared(const struct node *node);
-/* Any thread. True while the node is to join a cluster, or one that it knows again: it cannot tell
- * yet whether the settings are shared. */
+/* Any thread. True while the node has yet to join or rejoin its cluster, and so cannot tell whether
+ * settings are cluster-wide. */
 bool settings_are_unknown(const struct node *node);
 
 #endif

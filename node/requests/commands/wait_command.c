@@ -20,7 +20,7 @@ static int64_t count_replicas(struct node *node)
         int64_t owners = 0;
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
-            continue; /* the others have as many */
+            continue; /* the other slots have as many replicas */
         }
         for (unsigned j = 0; j < slot->copy.member_count; j++) {
             owners += slot->copy.members[j].owner;

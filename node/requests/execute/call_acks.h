@@ -1,4 +1,5 @@
-/* Which acknowledgements the reply of a call waits for. For execute.c; slot lock held. */
+/* Determines which replica acknowledgements the reply to a call must wait for. For execute.c only;
+ * slot lock held. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 
@@ -8,7 +9,7 @@
 #include "node/replicas/publish.h"
 #include "node/requests/execute/command_to_execute.h"
 
-/* Commands that may use other keys than those which their row names. */
+/* Commands that may use keys other than those that the command table names. */
 #define OTHER_KEYS (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS | COMMAND_INTERNAL)
 
 static inline bool names_one_key(const struct command *command)
@@ -16,7 +17,7 @@ static inline bool names_one_key(const struct command *command)
     return command->first_key == command->last_key;
 }
 
-/* For struct effects. */
+/* The hash of the command's only key, for struct effects; 0 if it may use several keys. */
 static inline uint64_t hash_of_only_key(const struct execution *execution)
 {
     const struct command *command = execution->command;
@@ -35,8 +36,9 @@ static inline void collect_acks_of_keys(const struct slot *slot, const struct ca
     }
 }
 
-/* A read rests on the last writes of its keys, all else on all that the members were sent. So does
- * a read in a pause, which may take a key for expired without deleting it. */
+/* A read waits for the last writes of its keys. Any other command waits for everything that the
+ * slot's members were sent. So does a read during CLIENT PAUSE, which may treat a key as expired
+ * without deleting it. */
 static inline __attribute__((always_inline)) void
 call_collect_acks(const struct slot *slot, const struct execution *execution,
                   const struct call *call)

@@ -1,4 +1,4 @@
-/* Counts what has become of a call, for INFO. The thread that has executed it. */
+/* Updates the counters of INFO after a call. Runs on the thread that executed the call. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_COUNTS_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_COUNTS_H
 
@@ -12,7 +12,7 @@ static inline void count_failure(struct worker *worker, const struct call *call,
     command_stats_failed(&worker->command_stats, call->command);
 }
 
-/* What became of keys. */
+/* Counts hits, misses and expirations. */
 static inline __attribute__((always_inline)) void count_keys(struct worker *worker,
                                                              const struct call *call)
 {
@@ -29,7 +29,7 @@ static inline __attribute__((always_inline)) void count_keys(struct worker *work
     }
 }
 
-/* Counts a command that was executed. `before`: where its reply begins. */
+/* Counts a command that was executed. `before`: the offset of its reply. */
 static inline __attribute__((always_inline)) void count_call(struct worker *worker,
                                                              const struct call *call, size_t before)
 {
@@ -40,7 +40,7 @@ static inline __attribute__((always_inline)) void count_call(struct worker *work
     }
 }
 
-/* The handler was not called. */
+/* Counts a command that was refused before its handler was called. */
 static inline void count_refusal(struct worker *worker, const struct call *call, size_t before)
 {
     if (call->reply->errors > 0) {

@@ -1,4 +1,4 @@
-/* One command as it is about to be executed. It borrows everything. */
+/* The input of execute.h: one command that is about to be executed. All pointers are borrowed. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_COMMAND_TO_EXECUTE_H
 #define TORC_NODE_REQUESTS_EXECUTE_COMMAND_TO_EXECUTE_H
 
@@ -27,26 +27,26 @@ struct execution {
     struct session *session;            /* who asks */
     struct answer *answer;              /* receives the reply, and what the reply must wait for */
     const struct prepared *sent;        /* while a client's request is dispatched; else NULL */
-    const struct key_groups *routed_by; /* if they are the node's, no key is checked again */
+    const struct key_groups *routed_by; /* if equal to the node's, keys are not checked again */
     int protocol;
     uint16_t slot;     /* of the keys; not used by execute_local */
     bool tracked;      /* the client caches what it reads: see tracking.h */
-    bool is_rewritten; /* it is not what the client has sent: see rewrite.h */
+    bool is_rewritten; /* differs from what the client sent: see rewrite.h */
 
-    /* Usually zero. They stand together, so that few instructions clear them. */
-    const struct write_name *write_name; /* of a named write; NULL = no name */
-    union {                              /* when it was first sent, if this is a repetition */
+    /* Usually zero. These fields are adjacent, so that few instructions clear them. */
+    const struct write_name *write_name; /* the request ID of a write; NULL = none */
+    union {                              /* of a retry: when the first attempt was sent */
         uint64_t write_name_age_ms;      /* from a client: the time since then */
         uint64_t repeat_epoch;           /* from a peer: the epoch then */
     };
-    struct reservation *intake; /* on a helper: ends when the command begins; may be NULL */
+    struct reservation *intake; /* on a helper: released when the command begins; or NULL */
     uint64_t writer;            /* id of the client that writes; 0 = that of the session */
-    const struct asker *asker;  /* who gets the reply first; NULL = the client */
+    const struct asker *asker;  /* gets the reply instead of the client; or NULL */
     struct read_keys *reads;    /* gets the keys that were read; may be NULL */
     uint16_t database;
     uint8_t rank;    /* of a client's request: see order.h */
-    bool deferred;   /* likewise */
-    bool no_touch;   /* the client has sent CLIENT NO-TOUCH; its session may be elsewhere */
+    bool deferred;   /* see order.h */
+    bool no_touch;   /* CLIENT NO-TOUCH; the client may be on another node */
     uint8_t attempt; /* enum call_attempt */
 };
 

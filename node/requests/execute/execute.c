@@ -33,9 +33,9 @@
 
 #define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
 
-/* True if any call of the command may reach `slow_us`, so that a sample would miss slow ones. A
- * worker hands long commands on keys to a helper (see call_defer), and long scripts too. EXEC only
- * hands its commands on. */
+/* True if any call of the command may reach `slow_us`, so that sampling would miss slow calls. A
+ * worker hands long commands on keys and long scripts to a helper (see call_defer). EXEC only
+ * passes its commands on. */
 static bool may_be_slow(const struct worker *worker, const struct command *command,
                         uint64_t slow_us)
 {
@@ -75,8 +75,8 @@ static void call_and_time(struct worker *worker, struct call *call)
     }
 }
 
-/* The event of a miss must not pass that of the write which has deleted the key. A call that has
- * changed something guards its events when it publishes its effects. */
+/* A keymiss event must not overtake the event of the write that deleted the key. A call that has
+ * changed something needs nothing here: publishing its effects guards its events. */
 static void guard_misses(struct worker *worker, const struct call *call)
 {
     const bool is_done = !call_is_deferred(call) && (call->must_wait == NULL || !*call->must_wait);
@@ -97,7 +97,7 @@ static inline void call_handler(struct worker *worker, struct call *call)
     }
 }
 
-/* What the command has published becomes part of its answer. */
+/* Moves the messages that the command has published into its answer. */
 static inline void take_messages(struct worker *worker, const struct execution *execution)
 {
     if (TORC_UNLIKELY(messages_exist(&worker->messages))) {
@@ -120,7 +120,7 @@ static bool replicas_overloaded(const struct slot *slot)
     return false;
 }
 
-/* True if it has replied to a request that has crashed another node, or was executed before. */
+/* Replies and returns true if the request has crashed another node, or was executed before. */
 static inline __attribute__((always_inline)) bool answer_known(struct node *node,
                                                                const struct slot *slot,
                                                                const struct execution *execution,
@@ -140,7 +140,7 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
     return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
 }
 
-/* A transaction is refused in the words of Redis. */
+/* A refused EXEC gets the same error prefix as in Redis. */
 static __attribute__((noinline)) void refuse_call(struct call *call, const char *error)
 {
     const bool is_exec = (call->command->flags &
@@ -148,7 +148,7 @@ static __attribute__((noinline)) void refuse_call(struct call *call, const char 
     reply_error(call->reply, "%s%s", is_exec ? EXEC_ABORTED : "", error);
 }
 
-/* True if it has replied. A script decides itself, and each slot of a transaction over several. */
+/* True if it has replied. Scripts, and the slots of a transaction over slots, decide later. */
 static bool refuse_without_replicas(struct call *call)
 {
     call->lacks_replicas = true;
@@ -159,7 +159,7 @@ static bool refuse_without_replicas(struct call *call)
     return true;
 }
 
-/* Replies without the handler, if the write cannot be made now. True if it has. Slot lock held. */
+/* Replies with an error and returns true if the write cannot be applied now. Slot lock held. */
 static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
                                                                struct call *call, bool no_memory)
 {
@@ -192,7 +192,7 @@ static void stop_without_memory(struct worker *worker)
     abort();
 }
 
-/* Free the result. */
+/* The caller frees the result. */
 static struct bytes *changed_keys(struct worker *worker, const struct call *call, size_t *count)
 {
     struct bytes *keys = call->log.buffer->failed ? NULL : key_log_changed_keys(&call->log, count);
@@ -217,9 +217,9 @@ static void tell_members(struct worker *worker, struct slot *slot,
     struct bytes reply = {buf_head(&execution->answer->bytes) + before,
                           buf_size(&execution->answer->bytes) - before};
     if (TORC_UNLIKELY(answer_is_incomplete(execution->answer))) {
-        reply = (struct bytes){NULL, 0}; /* who asks again learns only that the write was made */
+        reply = (struct bytes){NULL, 0}; /* a retry learns only that the write was applied */
     }
-    /* Any argument may be a key. It does no harm to name one that is not. */
+    /* Pass all arguments as keys. It does no harm if some of them are not keys. */
     struct bytes *changed = NULL;
     if (TORC_LIKELY((execution->command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH)) == 0)) {
         effects.keys = execution->argv + 1;
@@ -228,7 +228,8 @@ static void tell_members(struct worker *worker, struct slot *slot,
     } else if ((execution->command->flags & COMMAND_ANY_KEY) == 0) {
         effects.keys = changed = changed_keys(worker, call, &effects.key_count);
     }
-    /* Only a node names a script or a transaction, whose answer then has no other replies. */
+    /* Only nodes give request IDs to scripts and transactions, so this answer has no other
+     * replies. */
     if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
         struct buf storage = {0};
         effects.reply = outcome_of_write(worker->node, reply,
@@ -242,8 +243,8 @@ static void tell_members(struct worker *worker, struct slot *slot,
     free(changed);
 }
 
-/* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
- * if the command executes others. Slot lock held. */
+/* The buffer for the log of a call's keys; NULL if nobody needs the log. Replication and hot keys
+ * need it for scripts and transactions. Slot lock held. */
 static inline struct buf *log_buffer(struct worker *worker, const struct slot *slot,
                                      const struct execution *execution)
 {
@@ -289,14 +290,14 @@ static inline void publish(struct worker *worker, struct slot *slot,
     }
 }
 
-/* A script or a transaction reads the clock for itself: scripts make unique names of TIME. */
+/* A script or a transaction gets a fresh time: scripts use TIME to make unique names. */
 static inline bool has_own_clock(const struct command *command)
 {
     return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0;
 }
 
-/* Before a command is executed in the slot. Another thread may have used the slot since this one
- * has read the clock, and time must not go back there. Slot lock held. */
+/* Call it before executing in the slot. Another thread may have used the slot since this thread
+ * read the clock, and the slot's time must not go back. Slot lock held. */
 static inline void update_clocks(struct worker *worker, struct slot *slot,
                                  const struct command *command)
 {
@@ -338,8 +339,7 @@ static void drop_reply(const struct execution *execution, size_t before)
     out->end = out->start + before;
 }
 
-/* For a client that has selected another database than 0. False after it has replied that there is
- * no memory for that. */
+/* Switches to a database other than 0. False after it has replied that there is no memory. */
 static bool enter_database(struct call *call, uint16_t database)
 {
     call->keys = keyspace_in(call->keys, database);
@@ -357,14 +357,14 @@ static inline bool lacks_memory(struct worker *worker, const struct execution *e
                          execution->intake != NULL ? execution->intake->bytes : 0);
 }
 
-/* A helper's arguments lie in one request, which stays until the replicas are told. */
+/* On a helper, all arguments lie in one request buffer, which lasts until the effects are sent. */
 static void lend_request(struct call *call, struct large_value *large)
 {
     const char *first = call->argv->data;
     const struct bytes last = call->argv[call->argc - 1];
     large->request = (struct bytes){first, (size_t)(last.data - first) + last.size};
     call->large = large;
-    call->may_consume = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+    call->may_consume = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may be restarted */
 }
 
 /* Notes in the slot what the call has changed. */
@@ -381,16 +381,16 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
-/* ---- the one way to a handler in a slot ---- */
+/* ---- the only path to a handler in a slot ---- */
 
 /* Who executes, and why. */
 enum run_mode {
-    RUN_REQUEST, /* a worker, for a request that has just come or was held */
+    RUN_REQUEST, /* a worker, for a new or held request */
     RUN_LONG,    /* a helper, for such a request */
-    RUN_WAITER,  /* for a blocked command, in the middle of the one that has brought its value */
+    RUN_WAITER,  /* for a blocked command, inside the command that added its value */
     RUN_STEP,    /* for the transaction that has locked the slot, which publishes at its end */
-    RUN_STALE,   /* a read of a copy that another node leads, after READONLY */
-    RUN_REPLICA, /* a linearizable read of such a copy: see replica_read.h */
+    RUN_STALE,   /* a possibly stale read at a replica, after READONLY */
+    RUN_REPLICA, /* a linearizable read at a replica: see replica_read.h */
 };
 
 struct run {
@@ -398,8 +398,8 @@ struct run {
     bool no_memory;                  /* the command adds data, and nothing can be evicted */
     struct value_waiter *waiter;     /* RUN_REQUEST of a blocking command; else NULL */
     struct transaction_clock *clock; /* RUN_STEP */
-    const struct key_events *events; /* RUN_STEP: they wait for the decision */
-    struct buf *log;                 /* RUN_WAITER: the worker's is in use */
+    const struct key_events *events; /* RUN_STEP: held until the commit */
+    struct buf *log;                 /* RUN_WAITER: worker->key_log is in use */
     bool *must_wait;                 /* see struct call */
 };
 
@@ -420,7 +420,7 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
     case RUN_WAITER: call->log.buffer = run.log; break;
     case RUN_STEP:
         call_set_clock(call, run.clock);
-        call->effects = &worker->effects; /* also without members: the slot may have some later */
+        call->effects = &worker->effects; /* even without members: some may join later */
         call->events = run.events;
         call->log.buffer = &worker->key_log;
         call->may_defer = !worker->is_helper;
@@ -450,7 +450,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
     if (TORC_UNLIKELY(execution->database != 0) && !enter_database(call, execution->database)) {
         return false;
     }
-    /* The request of a transaction or a waiter was admitted when it began. */
+    /* A transaction's step or a blocked command passed these checks when its request began. */
     const bool is_new = run.mode == RUN_REQUEST || run.mode == RUN_LONG;
     if (run.mode != RUN_STEP && answer_known(call->worker->node, slot, execution, call->reply)) {
         return false;
@@ -467,8 +467,8 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
     return !refused;
 }
 
-/* After an outcome other than CALL_REPLIED. All that the handler may have done is to delete expired
- * keys. `before`: where its reply begins. */
+/* Handles an outcome other than CALL_REPLIED. The handler has at most deleted expired keys.
+ * `before`: the offset of its reply. */
 static void suspend(struct slot *slot, const struct execution *execution, struct call *call,
                     struct run run, size_t before)
 {
@@ -482,8 +482,7 @@ static void suspend(struct slot *slot, const struct execution *execution, struct
     }
 }
 
-/* Passes on what the call has done: to the replicas, to those who observe its keys, and to the
- * answer. */
+/* Passes the call's results on: to the replicas, to the key listeners, and to the answer. */
 static inline __attribute__((always_inline)) void end_call(struct slot *slot,
                                                            const struct execution *execution,
                                                            struct call *call, enum run_mode mode,
@@ -511,10 +510,9 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
 }
 
 /*
- * Every command on keys of a slot gets to its handler through here, with the slot's lock held:
- * the guard of the lease, the handler, its effects, its observers, the acknowledgements, the
- * counts. Always inlined, so that where the mode is known, most commands pay nothing for the
- * others.
+ * Every command on keys reaches its handler through here, under the slot's lock. In order: lease
+ * guard, handler, effects, listeners, acknowledgements, counters. Always inlined, so that a caller
+ * with a constant mode pays nothing for the other modes.
  */
 static inline __attribute__((always_inline)) enum call_outcome
 run_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
@@ -550,7 +548,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     if (TORC_UNLIKELY(call.outcome != CALL_REPLIED)) {
         suspend(slot, execution, &call, run, before);
     } else if (run.mode != RUN_STEP && run.mode != RUN_WAITER) {
-        take_messages(worker, execution); /* else they belong to the command around this one */
+        take_messages(worker, execution); /* otherwise the outer command takes them */
     }
     if ((run.mode == RUN_LONG || (run.mode == RUN_STEP && worker->is_helper)) && call.changes > 0 &&
         call.outcome == CALL_REPLIED) {
@@ -564,14 +562,14 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         }
         count_call(worker, &call, before);
     } else if (run.mode != RUN_STEP) {
-        call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* it will look again */
+        call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* a retry counts them */
         call.misses = call.outcome == CALL_BLOCKS ? call.misses : 0;
         count_keys(worker, &call);
     }
     return call.outcome;
 }
 
-/* The same, compiled once for all modes. */
+/* run_in_slot, compiled once for all modes. */
 static __attribute__((noinline)) enum call_outcome
 run_in_any_mode(struct worker *worker, struct slot *slot, const struct execution *execution,
                 struct run run)
@@ -588,7 +586,7 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     return outcome == CALL_REPLIED;
 }
 
-/* For a command that may only read, since others have the slot too. */
+/* Runs a command that may only read, because it does not have the slot to itself. */
 static enum call_outcome read_locked(struct worker *worker, struct slot *slot,
                                      const struct execution *execution, struct run run)
 {
@@ -633,7 +631,7 @@ static inline enum executed executed_after(enum call_outcome outcome)
 static enum executed place_of_large(const struct worker *worker, struct slot *slot,
                                     const struct execution *execution)
 {
-    /* A transaction over slots takes its place in the slot's queue, unless it may be banned. */
+    /* A transaction over slots may queue for a locked slot, unless a fingerprint is banned. */
     const bool queues = (execution->command->flags & COMMAND_TOGETHER) != 0 && slot_leads(slot) &&
                         node_may_use(worker->node, FEATURE_LOCK_QUEUES) &&
                         !fingerprint_any_banned(worker->node);
@@ -641,7 +639,7 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
         replica_may_read_stale(slot, execution)) {
         return EXECUTE_BY_HELPER;
     }
-    if (slot_leads(slot)) { /* else the field's cache line is not touched */
+    if (slot_leads(slot)) { /* the test saves touching the field's cache line */
         slot->wanted = true;
     }
     return EXECUTE_ELSEWHERE;
@@ -658,7 +656,7 @@ enum executed execute_place_large(struct worker *worker, const struct execution 
     return where;
 }
 
-/* What it cannot answer at once goes to the primary. Slot lock held. */
+/* A read that the replica cannot answer at once goes to the primary. Slot lock held. */
 static enum executed read_at_replica(struct worker *worker, struct slot *slot,
                                      const struct execution *execution)
 {
@@ -672,7 +670,8 @@ static enum executed read_at_replica(struct worker *worker, struct slot *slot,
     return replied ? EXECUTED : EXECUTE_ELSEWHERE;
 }
 
-/* The slot is locked, or this thread cannot execute the request as its primary. Slot lock held. */
+/* For a slot that a transaction has locked, or that this thread cannot serve as primary. Slot lock
+ * held. */
 static enum executed run_unserved(struct worker *worker, struct slot *slot,
                                   const struct execution *execution, struct run run)
 {
@@ -712,8 +711,7 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
         } else if (TORC_LIKELY(slot->copy.reads == READS_HERE) ||
                    replica_recall_for(worker, slot, execution)) {
             if (is_long && execution->intake != NULL) {
-                ledger_release(worker->node,
-                               execution->intake); /* its values count as the slot's */
+                ledger_release(worker->node, execution->intake); /* the slot accounts for it now */
             }
             executed = executed_after(is_long || run.waiter != NULL
                                           ? run_in_any_mode(worker, slot, execution, run)

@@ -1,5 +1,6 @@
 /*
- * Executes commands on this node, under the slot's lock, and tells the replicas.
+ * Executes commands on this node: locks the slot, calls the handler, and sends the effects to the
+ * replicas.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_EXECUTE_H
 #define TORC_NODE_REQUESTS_EXECUTE_EXECUTE_H
@@ -20,23 +21,23 @@ struct worker;
 
 enum executed {
     EXECUTED,
-    EXECUTE_BLOCKS,     /* it waits for a value now: see execute_blocking */
+    EXECUTE_BLOCKS,     /* the command now waits for a value: see execute_blocking */
     EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
-    EXECUTE_LATER,      /* a long command holds the slot; or a step waits for its slot */
+    EXECUTE_LATER,      /* a long command or a transaction holds the slot: retry */
     EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */
-    EXECUTE_OVER_SLOTS, /* a script wants keys of other slots: see transactions/coordinator.h */
+    EXECUTE_OVER_SLOTS, /* a script uses keys of other slots: see transactions/coordinator.h */
 };
 /* If the result is not EXECUTED, nothing was done. */
 enum executed execute_in_slot(struct worker *worker,
                               const struct execution *execution) TORC_MUST_USE;
-/* Where a large request can be executed; never EXECUTED. Does not look at its arguments. */
+/* Decides where a large request has to be executed, without parsing it. Never returns EXECUTED. */
 enum executed execute_place_large(struct worker *worker, const struct execution *execution);
 /* As execute_in_slot, for a helper, which may take as long as it needs. */
 enum executed execute_long(struct worker *helper, const struct execution *execution) TORC_MUST_USE;
 
 /* Called when a blocking command has to wait for values. */
 struct value_waiter {
-    /* The command has found nothing and written no reply. Makes it wait for what `wait` says. Slot
+    /* Queues a command that has found no value and written no reply, for the keys in `wait`. Slot
      * lock held. 0 or TORC_ENOMEM. */
     int (*begin)(struct value_waiter *waiter, struct slot *slot, const struct execution *execution,
                  const struct call_wait *wait);
@@ -49,20 +50,21 @@ enum executed execute_blocking(struct worker *worker, const struct execution *ex
 bool execute_waiting(struct worker *worker, struct slot *slot,
                      const struct execution *execution) TORC_MUST_USE;
 /* Executes a command for a transaction that has locked the slot (replication/copy_transaction.h).
- * Its effects are noted there, and not published. Slot lock held. CALL_WAITS: a share is not
- * enough. Any other outcome but CALL_REPLIED: it takes too long for a worker. A part may have been
- * executed then, so give up the hold. */
+ * The effects are recorded in the slot, but not published. Slot lock held. CALL_WAITS: a shared
+ * lock is not enough. Any other outcome except CALL_REPLIED: the command takes too long for a
+ * worker. It may then be partly executed, so release the transaction's lock. */
 enum call_outcome execute_held(struct worker *worker, struct slot *slot,
                                const struct execution *execution, struct transaction_clock *clock,
                                bool is_shared) TORC_MUST_USE;
-/* True if a named write was made before, has crashed a node, or has no room for its name: then it
- * has replied. Slot lock held. */
+/* Replies and returns true if a write with a request ID must not be executed: it was applied
+ * before, it has crashed a node, or there is no room to record its ID. Slot lock held. */
 bool execute_answer_again(struct node *node, const struct slot *slot,
                           const struct execution *execution);
 /* Executes a command without a slot, or this node's part of a command that concerns all nodes.
  * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
 enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;
-/* The same for a client's own command, which may have any outcome that needs no slot. */
+/* As execute_local, for a command that a client sent itself. Its handler may also reply later, or
+ * rewrite the command; `sequel` then says how to go on. */
 enum call_outcome execute_for_client(struct worker *worker, const struct execution *execution,
                                      union call_sequel *sequel) TORC_MUST_USE;
 

@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-#define BAN_MS 60000       /* for so long a client may send a named write again */
+#define BAN_MS 60000       /* a client may retry a write with a request ID for so long */
 #define ARGUMENTS_MAX 1024 /* hashing must not hold a worker up */
 #define ARGUMENT_SIZE_MAX 4096
 

@@ -1,8 +1,8 @@
 /*
- * A client that talks to the primary directly sends its request again after a crash, and cannot be
- * told not to: its connection belongs to the crashed thread. So the other nodes get a fingerprint
- * of the request (control/health/crash_notice.h), and refuse the first one that matches. Any
- * thread.
+ * Keeps a request that has crashed one node from crashing the next. A client that talks to the
+ * primary directly retries after a crash, and cannot be told not to: its connection belongs to the
+ * crashed thread. So the other nodes get a fingerprint of the request
+ * (control/health/crash_notice.h), and refuse the first request that matches. Any thread.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H
 #define TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H
@@ -20,9 +20,9 @@
     "may "                                                                                         \
     "not have taken effect"
 
-/* True for named writes, and for what comes through the direct port. */
+/* True for writes with a request ID, and for commands with keys on the direct port. */
 bool fingerprint_is_wanted(const struct execution *execution);
-/* Of its name; without one, of its arguments. Never 0. Async-signal-safe. */
+/* A hash of the request ID, or else of the arguments. Never 0. Async-signal-safe. */
 uint64_t fingerprint_of(const struct execution *execution);
 uint64_t fingerprint_of_name(const struct write_name *name);
 
@@ -32,7 +32,7 @@ static inline bool fingerprint_any_banned(const struct node *node)
 {
     return atomic_load_explicit(&node->banned_fingerprint, memory_order_relaxed) != 0;
 }
-/* True if the request is the banned one: then it has replied, and the ban is over. */
+/* If the request is the banned one, replies with an error, lifts the ban, and returns true. */
 bool fingerprint_refuse(struct node *node, const struct execution *execution,
                         struct reply_writer *writer);
 

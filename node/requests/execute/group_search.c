@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* What every key that matches begins with. */
+/* The pattern's literal prefix, with which every matching key begins. */
 static struct bytes literal_start(struct bytes pattern)
 {
     size_t size = 0;
@@ -16,7 +16,7 @@ static struct bytes literal_start(struct bytes pattern)
     return (struct bytes){pattern.data, size};
 }
 
-/* Empty if the command has none. */
+/* The pattern of KEYS, or the MATCH option of a scan; empty if there is none. */
 static struct bytes pattern_of(const struct command *command, const struct bytes *argv, size_t argc)
 {
     if (command->handler == keys_command) {
@@ -54,7 +54,7 @@ struct rewrite *group_search_rewrite(struct worker *worker, const struct executi
     struct bytes *argv = NULL;
     struct rewrite *rewrite = rewrite_create(worker, name, execution->argc + 1, NULL, &argv);
     if (rewrite != NULL) {
-        argv[1] = start; /* a key of the group, so that the slot refuses if the group has left */
+        argv[1] = start; /* a key of the group: the slot refuses it if the group has moved */
         memcpy(argv + 2, execution->argv + 1, (execution->argc - 1) * sizeof(*argv));
     }
     return rewrite;

@@ -7,7 +7,7 @@
 struct rewrite;
 struct worker;
 
-/* The command for that slot; it borrows the arguments. NULL: all nodes have to be asked. */
+/* Rewrites the command for the group's slot, borrowing the arguments. NULL: ask all nodes. */
 struct rewrite *group_search_rewrite(struct worker *worker, const struct execution *execution);
 /* False if this command for all nodes uses no keys, or has a pattern that no moving key matches. */
 bool group_search_meets_moving_keys(const struct key_groups *groups, const struct command *command,

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* A script may read for ever. Beyond so many bytes, the log of keys takes only changes. */
+/* A script may read without end. Beyond so many bytes, the key log records only changes. */
 #define LOGGED_READS_BYTES_MAX (4u * 1024 * 1024)
 
 static void log_keys(struct call *call)
@@ -52,7 +52,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
         headroom_call(&one);
     }
     if (call->worker != NULL && call->worker->is_helper) {
-        activity_advance(&call->worker->activity); /* it may have any number of commands */
+        activity_advance(&call->worker->activity); /* a long script is not a stuck thread */
     }
     log_keys(&one);
     if (one.outcome == CALL_BLOCKS) {
@@ -66,7 +66,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired_fields = one.expired_fields;
     call->outcome = one.outcome;
     call->log = one.log;
-    call->keys = one.keys; /* SELECT */
+    call->keys = one.keys; /* SELECT may have changed it */
     call->changes_databases = one.changes_databases;
 }
 
@@ -78,7 +78,7 @@ void inner_command_run_tallied(struct call *call, struct call_tally *tally,
     const size_t at = buf_size(reply->out);
     struct command_stats *stats = &call->worker->command_stats;
     const bool needs_time = call->clock == NULL && call_tally_is_due(tally, command);
-    /* What a helper executes may take any time, so an earlier call says nothing about it. */
+    /* On a helper a command may take any time, so earlier calls are no estimate for it. */
     uint64_t time_ns =
         needs_time && !call->worker->is_helper ? command_stats_inner_ns(stats, command) : 0;
     const uint64_t started_ns = needs_time && time_ns == 0 ? clock_monotonic_ns() : 0;
@@ -100,7 +100,7 @@ void inner_commands_settle(const struct call *call, bool took_effect)
 {
     struct call_tally *tally = &call->worker->tally;
     if (call->inner && call->clock == NULL) {
-        return; /* the transaction around it does that */
+        return; /* the enclosing transaction settles the tally */
     }
     if (took_effect && call->clock == NULL && (call->must_wait == NULL || !*call->must_wait)) {
         call_tally_commit(tally, call->worker);

@@ -12,7 +12,7 @@ bool key_check_command(const struct key_groups *groups, const struct execution *
 {
     const struct command *command = execution->command;
     if ((command->flags & COMMAND_TOGETHER) != 0) {
-        return true; /* each of its steps asks */
+        return true; /* each step of the transaction is checked */
     }
     if (((command->flags & COMMAND_ANY_KEY) != 0 && key_groups_double_keys(groups)) ||
         command_leaves_slot(command->flags, groups)) {

@@ -1,7 +1,7 @@
 /*
- * The slot has the last word on key groups (ring/key_groups.h). Under its lock it refuses a key
- * that is frozen or belongs elsewhere. The client's node then has the request wait: see
- * moving_keys.h. Pure.
+ * Checks under the slot's lock that a command's keys belong to the slot and are not frozen, since
+ * the command may have been routed by outdated key groups (ring/key_groups.h). After a refusal the
+ * client's node makes the request wait: see moving_keys.h. Pure.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H
 #define TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H
@@ -13,7 +13,8 @@
 
 #define KEYS_MOVED_ERROR "TRYAGAIN keys are moving to or from a key group; nothing was executed"
 
-/* False if a peer that sends this key to this slot is at fault. It may have other key groups. */
+/* False if a correct peer cannot have sent this key to this slot. Once key groups exist, any slot
+ * is possible: the peer may route by another version of them. */
 static inline bool key_check_routing(const struct key_groups *groups, struct bytes key,
                                      uint16_t slot)
 {
@@ -22,7 +23,7 @@ static inline bool key_check_routing(const struct key_groups *groups, struct byt
 /* True if the slot may execute the command. `groups` are the node's, read under the
  * slot's lock. */
 bool key_check_command(const struct key_groups *groups, const struct execution *execution);
-/* The same for one key of a script. */
+/* As key_check_command, for one key of a script. */
 bool key_check_one(const struct key_groups *groups, struct bytes key, uint16_t slot);
 
 #endif

@@ -12,14 +12,14 @@
 #include <string.h>
 
 #define BATCH_BYTES (16u * 1024)     /* takes the primary about 0.1 ms */
-#define BATCH_BYTES_MAX (64u * 1024) /* while the last one is not answered */
+#define BATCH_BYTES_MAX (64u * 1024) /* while the previous batch is unanswered */
 #define RECENT_KEYS 256
 #define TIMEOUT_MS 1000
 
 struct primary {
     struct recipient recipient;
     struct buf batch;
-    uint32_t recent[RECENT_KEYS]; /* parts of hashes: a hot key is in a batch about once */
+    uint32_t recent[RECENT_KEYS]; /* partial hashes, to send a hot key about once a batch */
 };
 
 /* ---- at the replica ---- */

@@ -15,8 +15,8 @@
 struct command;
 struct worker;
 
-/* True if the command only reads, and names no key that the transaction has written. The commands
- * of a script or a batch must ask again. */
+/* True if the command only reads, and names no key that the transaction has written. Each command
+ * inside a script or a batch must be checked again. */
 bool locked_read_may_run(struct worker *thread, uint16_t slot, const struct command *command,
                          const struct bytes *argv, size_t argc);
 

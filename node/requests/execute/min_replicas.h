@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-/* For a write that one of the functions below has refused. */
+/* The error for a write that one of the functions below has refused. */
 static inline const char *no_replicas_error(const struct node *node)
 {
     return atomic_load(&node->disk.refuses_writes)
@@ -17,7 +17,7 @@ static inline const char *no_replicas_error(const struct node *node)
                : "NOREPLICAS Not enough good replicas to write.";
 }
 
-/* For a slot that this node leads. Slot lock held. */
+/* True if a slot that this node leads must refuse writes. Slot lock held. */
 static inline bool slot_lacks_replicas(const struct node *node, const struct slot *slot)
 {
     const unsigned wanted = atomic_load_explicit(&node->config.min_replicas, memory_order_relaxed);
@@ -29,7 +29,7 @@ static inline bool slot_lacks_replicas(const struct node *node, const struct slo
            atomic_load_explicit(&node->disk.refuses_writes, memory_order_relaxed);
 }
 
-/* The same for any slot that it leads. Those that a long command has are left out. */
+/* True if any slot that this node leads must refuse writes. Skips slots held by a long command. */
 bool node_lacks_replicas(struct node *node);
 
 #endif

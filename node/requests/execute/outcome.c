@@ -9,7 +9,8 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
                           struct reply_writer *writer)
 {
     if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->write_name))) {
-        reply_error(writer, "UNCERTAIN the write has been answered before"); /* to nobody */
+        /* nobody waits for it */
+        reply_error(writer, "UNCERTAIN the write has been answered before");
         return true;
     }
     struct bytes reply = outcomes_find(slot->copy.outcomes, execution->write_name);
@@ -84,7 +85,8 @@ struct bytes outcome_of_write(const struct node *node, struct bytes reply, struc
         return reply;
     }
     if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
-        return (struct bytes){NULL, 0}; /* the reply alone would say that they have left */
+        /* a reply without them would imply that they were published */
+        return (struct bytes){NULL, 0};
     }
     buf_append(storage, reply.data, reply.size);
     messages_attach(storage, messages);
@@ -96,10 +98,11 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
 {
     const unsigned flags = execution->command->flags;
     struct bytes reply = call_reply_from(call, before);
-    /* After such an error a client sends the same name again. A node passes the error on. */
+    /* After such an error a client retries with the same request ID. A node does not retry. */
     const bool is_retried =
         (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
-    if (is_retried || (flags & COMMAND_BLOCKING) != 0) { /* nothing follows a blocking command */
+    /* no later command can overtake a blocking one */
+    if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
         return;
     }
     struct buf storage = {0};

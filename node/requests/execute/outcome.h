@@ -1,6 +1,6 @@
 /*
- * What a slot keeps of a named write, so that it is made once however often it is sent: see
- * replication/outcomes.h. Slot lock held.
+ * A slot remembers the *outcome* (the reply) of each write with a request ID, so that a retry is
+ * answered without being applied again: see replication/outcomes.h. Slot lock held.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_OUTCOME_H
 #define TORC_NODE_REQUESTS_EXECUTE_OUTCOME_H
@@ -11,24 +11,25 @@
 
 struct node;
 
-/* Answers a write that was made before with its first reply. Refuses one if there is no room for
- * its name. True if it has replied. */
+/* Answers a retry with the reply to its first attempt. Refuses a new write if there is no room for
+ * its request ID. True if it has replied. */
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer);
-/* For a transaction over slots whose home slot has no outcome of it. If the slot may have lost its
- * data since an earlier attempt, other slots may have committed that one. True if it has replied.
- */
+/* For a retried transaction over slots whose home slot has no outcome for it. If the home slot may
+ * have lost data since the first attempt, other slots may have committed that attempt. Then this
+ * replies UNCERTAIN, and returns true. */
 bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
-/* For a transaction over slots that was undone, and has its reply. It leaves no outcome, so an
- * earlier attempt may yet be made: an error then becomes UNCERTAIN. */
+/* For the reply of a transaction over slots that was undone. It leaves no outcome, so an earlier
+ * attempt may still commit. The error of a retry is therefore changed to UNCERTAIN. */
 void outcome_doubt_failure(struct buf *out, bool is_repeated);
-/* The write has changed nothing. `before` is where its reply begins. */
+/* Records the outcome of a write that has changed nothing. `before` is the offset of its reply. */
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before);
 /* True for an error which tells the client that nothing was executed, and to try again. */
 bool reply_says_unexecuted(struct bytes reply);
-/* What a slot keeps of a named write, to answer it again: its reply with its messages, which the
- * client's node may not have got. The result may lie in `storage`, which the caller frees. */
+/* The outcome to record for a write: its reply, and the messages that it published, which the
+ * client's node may not have received. The result may point into `storage`, which the caller
+ * frees. */
 struct bytes outcome_of_write(const struct node *node, struct bytes reply, struct bytes messages,
                               struct buf *storage);
 

@@ -1,7 +1,7 @@
 /*
- * The keys that a request has read for a client that caches them (tracking.h), on their way to
- * the client's worker: from another node, a helper, or a transaction over several slots. The
- * arguments of a script or a transaction do not show them. Belongs to the request.
+ * The list of keys that a request has read, for client-side caching (tracking.h). The arguments of
+ * a script or a transaction do not show these keys. So the list travels to the client's worker:
+ * from another node, a helper, or a transaction over several slots. The request owns the list.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_READ_KEYS_H
 #define TORC_NODE_REQUESTS_EXECUTE_READ_KEYS_H
@@ -17,7 +17,7 @@ struct key_log;
 
 /* Zeroed: any key may have been read. */
 struct read_keys {
-    struct buf list; /* bytes32 each */
+    struct buf list; /* each key in the format of write_bytes32 */
     bool complete;
 };
 
@@ -26,7 +26,7 @@ static inline bool read_keys_are_known(const struct read_keys *reads)
     return reads->complete && !reads->list.failed;
 }
 
-/* True if the command's keys are not those that it reads. */
+/* True if the command's arguments do not show which keys it reads. */
 bool command_hides_reads(const struct command *command);
 
 /* Empties the list. `complete`: all keys that are read from now on will be added. */

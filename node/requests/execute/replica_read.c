@@ -7,7 +7,7 @@
 #include "node/replicas/publish.h"
 #include "replication/copy_reads.h"
 
-#define UNSHARED_MS 20 /* after a recall, so that the write which waits gets its turn */
+#define UNSHARED_MS 20 /* no replica reads after a recall, so that the waiting write can run */
 
 /* A replica may learn of a change later than the client that caches the key. */
 static bool is_tracking(const struct session *session)
@@ -34,7 +34,7 @@ bool replica_may_read(const struct worker *worker, const struct slot *slot,
         is_tracking(execution->session) ||
         atomic_load_explicit(&node->listened_everywhere, memory_order_relaxed) != 0 ||
         (worker->all_events.classes & EVENT_MISS) != 0;
-    /* No key moves before every node has seen that it is about to. */
+    /* This check is enough: no key moves before every node has seen the change of key groups. */
     return !is_observed && node_groups(node) == worker->groups.now && !worker->groups.is_changing;
 }
 
@@ -58,7 +58,7 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
         for (size_t i = 0; i < copy->former_count; i++) {
             atomic_store(&copy->formers[i].stream->wakes_held, true);
         }
-        /* An acknowledgement may have come before that. */
+        /* An acknowledgement may have arrived before wakes_held was set. */
         if (!copy_recall_reads(copy, &thread->adapter->copies)) {
             return false;
         }
@@ -67,8 +67,8 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
     return true;
 }
 
-/* True for a write that is known not to use the time. It has one key, because a replica leaves a
- * key that expires soon to the primary, but would answer for another one. */
+/* True for a write whose result is known not to depend on the time. It must have only one key: a
+ * replica forwards reads of a key that expires soon, but would still answer for the other keys. */
 static bool is_timeless(const struct execution *execution)
 {
     static command_handler *const handlers[] = {
@@ -101,7 +101,7 @@ static bool is_timeless(const struct execution *execution)
 
 bool replica_recall_for(struct worker *thread, struct slot *slot, const struct execution *execution)
 {
-    /* A transaction over slots asks when it locks them. */
+    /* A transaction over slots recalls the reads when it locks each slot. */
     return (execution->command->flags & (COMMAND_WRITE | COMMAND_TOGETHER)) != COMMAND_WRITE ||
            is_timeless(execution) || replica_recall_reads(thread, slot);
 }

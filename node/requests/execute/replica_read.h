@@ -1,9 +1,9 @@
 /*
- * May this node answer a read from a slot that another node leads? Slot lock held.
+ * Decides whether a replica may answer a read instead of forwarding it. Slot lock held.
  *
- * On the client port it does if the read stays linearizable: see replication/copy_reads.h. The call
- * is then like one in a locked slot (locked_read.h): it changes nothing, and sets *must_wait if it
- * meets what only the primary can answer. Its reply needs the lease, as at a primary.
+ * On the client port it may if the read stays linearizable: see replication/copy_reads.h. The call
+ * then works as in a locked slot (locked_read.h): it changes nothing, and sets *must_wait if only
+ * the primary can answer. As at a primary, the reply needs the lease.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_REPLICA_READ_H
 #define TORC_NODE_REQUESTS_EXECUTE_REPLICA_READ_H
@@ -16,8 +16,8 @@
 
 struct worker;
 
-/* Keys expire by the clock of their primary. A replica leaves to it those that expire within this
- * time, which is more than clocks may differ without a warning. */
+/* Keys expire by their primary's clock. A replica forwards reads of keys that expire within this
+ * margin, which exceeds the clock difference at which nodes log a warning. */
 #define REPLICA_EXPIRY_MARGIN_MS 2000
 
 /* True for the commands that a replica may execute for a primary, also inside a script. */
@@ -29,22 +29,22 @@ static inline bool command_suits_replica(const struct command *command)
     return (flags & (COMMAND_READONLY | barred)) == COMMAND_READONLY;
 }
 
-/* True if the command may be tried here. It has to ask copy_may_read for each key. */
+/* True if the command may be tried at this replica. Each key must still pass copy_may_read. */
 bool replica_may_read(const struct worker *worker, const struct slot *slot,
                       const struct execution *execution);
-/* True if the client takes replies that may be outdated: it is on the direct port, and has sent
- * READONLY. */
+/* True if the client accepts stale replies: it is on the direct port, and has sent READONLY. */
 bool replica_may_read_stale(const struct slot *slot, const struct execution *execution);
 
-/* At the primary, before something whose result may depend on the time: see copy_reads.h. False:
- * it has to wait, and the workers will look again. Slot lock held. */
+/* At the primary: revokes the replicas' permission to answer reads, before an operation whose
+ * result may depend on the time (copy_reads.h). False: the operation must wait for the replicas,
+ * and the workers will retry it. Slot lock held. */
 bool replica_recall_reads(struct worker *thread, struct slot *slot);
-/* The same before a command, if it is such a write. */
+/* Calls replica_recall_reads if the command is a write that may depend on the time. */
 bool replica_recall_for(struct worker *thread, struct slot *slot,
                         const struct execution *execution);
 
-/* At the primary, after a read that the peer has forwarded: if it is a replica, lets it answer the
- * next ones itself. No slot lock may be held. */
+/* At the primary, after a read that `peer` has forwarded: if the peer is a replica, allows it to
+ * answer further reads itself. No slot lock may be held. */
 void replica_allow_reads(struct worker *worker, uint16_t slot, uint16_t peer);
 
 #endif

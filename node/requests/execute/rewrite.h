@@ -1,4 +1,4 @@
-/* The command that is executed in place of the one that a client has sent. */
+/* A handler can replace the client's command by another one, which is then routed and executed. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_REWRITE_H
 #define TORC_NODE_REQUESTS_EXECUTE_REWRITE_H
 
@@ -13,27 +13,29 @@ struct asker;
 struct call;
 struct worker;
 
-/* A command of the client alone that turns out to be one for a slot, as EXEC does: its handler
- * writes no reply, and calls rewrite_return. */
+/* The replacement. For example, EXEC has no keys, but becomes a command for the slot of the queued
+ * commands. Its handler writes no reply, and calls rewrite_return. */
 struct rewrite {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
-    const struct asker *asker; /* who gets the reply first; NULL = the client */
+    const struct asker *asker; /* gets the reply instead of the client; or NULL */
     bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
-    bool owns_arguments;       /* nobody else has their bytes, so copying may consume them */
-    /* Not NULL if it has so many arguments that a helper has to fill them in: see large_route.h.
-     * False: there is no memory. */
+    bool owns_arguments;       /* nobody else uses the arguments, so copying may consume them */
+    /* Fills in the arguments on a helper, if there are very many (large_route.h); otherwise NULL.
+     * Returns false if there is no memory. */
     bool (*complete)(struct rewrite *rewrite);
-    void (*release)(struct rewrite *rewrite); /* any thread; the arguments are done with */
+    void (*release)(struct rewrite *rewrite); /* any thread; once the arguments are not needed */
 };
 
-/* A command of so many arguments. *argv is to be filled in behind the name. NULL without memory. */
+/* Creates a rewrite with `argc` arguments. The caller fills in *argv after the command's name. NULL
+ * without memory. */
 struct rewrite *rewrite_create(struct worker *worker, const char *name, size_t argc,
                                const struct asker *asker, struct bytes **argv) TORC_MUST_USE;
-/* Makes it the outcome of the call, and takes it over. */
+/* Makes the rewrite the outcome of the call, and takes ownership of it. */
 void rewrite_return(struct call *call, struct rewrite *rewrite);
-/* Both. Returns the arguments; NULL without memory. */
+/* rewrite_create and rewrite_return in one. Returns the arguments to fill in; NULL without
+ * memory. */
 struct bytes *rewrite_begin(struct call *call, const char *name, size_t argc,
                             const struct asker *asker) TORC_MUST_USE;
 

@@ -20,7 +20,7 @@ static void wait_for_slot(struct worker *helper, struct slot *slot)
     assert(helper->is_helper);
     activity_advance(&helper->activity);
     while (!slot_try_lock(slot)) {
-        helpers_sleep(helper, LOCK_SLEEP_NS); /* a script may have it for any time */
+        helpers_sleep(helper, LOCK_SLEEP_NS); /* a script may hold the slot for any time */
     }
 }
 
@@ -30,7 +30,7 @@ bool slot_lock_or_defer(struct call *call, struct slot *slot)
         wait_for_slot(call->worker, slot);
         return true;
     }
-    /* A task that has not begun yet comes first: it may be a request of the same client. */
+    /* A queued helper task goes first: it may be an earlier request of the same client. */
     const bool locked = !slot_is_busy(slot) && slot_try_lock(slot);
     call->outcome = locked ? CALL_REPLIED : CALL_TAKES_LONG;
     return locked;
@@ -59,9 +59,9 @@ static bool wait_a_moment(struct slot_visit *visit, const struct slot *slot, boo
     return true;
 }
 
-/* The command takes expired keys for gone, so no later one may use an earlier time in the slot. A
- * transaction goes by its own clock: the node's would outdate it in every slot that it takes next.
- */
+/* The command treats expired keys as gone, so no later command may use an earlier time in the slot.
+ * A transaction uses its own clock: the node's clock would make its time too old for every slot
+ * that it locks next. */
 static void follow_clock(struct slot_visit *visit, struct slot *slot)
 {
     const struct call *call = visit->call;
@@ -83,8 +83,8 @@ static bool is_primary_in_view(const struct worker *thread, const struct slot *s
            node_id_equal(&thread->view->nodes[owners[0]].id, &thread->node->id);
 }
 
-/* `only_reads`: then it need not wait for transactions that have written nothing here. *waits: it
- * counts among those who wait for the slot. */
+/* `only_reads`: do not wait for transactions that have written nothing here. *waits is set once the
+ * command is counted among the slot's waiters. */
 static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool only_reads,
                            bool *waits)
 {
@@ -97,7 +97,7 @@ static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool onl
             reply_error(call->reply, "TRYAGAIN slot %u is changing its primary", slot->copy.index);
             return false;
         }
-        /* The part of the slot's next primary will have it. */
+        /* A slot that is being handed over is visited by its next primary. */
         const bool is_leaving = !in_transaction && slot->copy.acting &&
                                 level_has(slot->copy.level, FEATURE_WAIT_FOR_HAND_OVER);
         if (!visit->is_own || (slot_serves(slot) && !is_leaving) ||

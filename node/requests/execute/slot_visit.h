@@ -1,14 +1,17 @@
 /*
- * How a command without keys locks slots, one after the other. Only a helper may wait for a slot:
- * whoever holds it may be waiting for a worker, which sends the streams. So on a worker the command
- * is deferred (call_defer) when a slot is not free, and a helper executes it from the start.
+ * Lets a command without keys, such as DBSIZE or KEYS, lock slots one after the other. Only a
+ * helper may wait for a slot, because the slot's holder may itself be waiting for a worker to send
+ * the replication streams. So if a slot is not free, a worker defers the command (call_defer), and
+ * a helper executes it from the start.
  *
- * A command waits until a transaction has left the slot, unless it is part of a transaction itself
- * (call->transaction): two of those would wait for each other. Then it sees the changes of its own
- * transaction, and none of another. It still waits for a transaction that has voted in the slot,
- * whose client may have its reply already. Such a transaction waits for no slot.
- * And it counts the slots that the thread's view gives to this node, so that the nodes together
- * count each slot once, also while it moves.
+ * A command normally waits until a transaction has released the slot. A command that is itself part
+ * of a transaction (call->transaction) differs in three ways:
+ * - It does not wait, since two such commands could deadlock. It sees the changes of its own
+ *   transaction, and none of another.
+ * - It still waits for a transaction that has voted in the slot, whose client may have its reply
+ *   already. Such a transaction waits for no slot.
+ * - It visits the slots that the thread's view assigns to this node, so that all nodes together
+ *   visit each slot once, even while a slot moves.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_SLOT_VISIT_H
 #define TORC_NODE_REQUESTS_EXECUTE_SLOT_VISIT_H
@@ -24,18 +27,18 @@
 struct slot_visit {
     struct call *call;
     uint64_t ends_ms; /* monotonic clock; 0 = it has not waited yet */
-    bool is_own;      /* the slot that was locked last belongs to this node's part */
+    bool is_own;      /* this node is responsible for the slot that was locked last */
     /* From slot_visit_read until slot_visit_end: */
-    struct key_view keys; /* none unless is_own */
-    uint64_t now_ms;      /* by which they have expired or not */
+    struct key_view keys; /* empty unless is_own */
+    uint64_t now_ms;      /* the time to compare expiries with */
 };
 
 /* Locks the slot. False: the call is deferred, and the handler must return. */
 bool slot_lock_or_defer(struct call *call, struct slot *slot) TORC_MUST_USE;
-/* The same, but also waits until a transaction has left the slot. False: the call is deferred, or
- * has replied that the transaction takes too long; the handler must return. */
+/* As slot_lock_or_defer, but also waits until a transaction has released the slot. False: the call
+ * is deferred, or has replied that the transaction takes too long; the handler must return. */
 bool slot_visit_lock(struct slot_visit *visit, struct slot *slot) TORC_MUST_USE;
-/* The same, and sets visit->keys to the slot's keys in that database. */
+/* As slot_visit_lock, and sets visit->keys to the slot's keys in `database`. */
 bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database) TORC_MUST_USE;
 /* Unlocks the slot after slot_visit_read. */
 void slot_visit_end(struct slot_visit *visit, struct slot *slot);

@@ -1,7 +1,7 @@
 /*
- * May a request go on now? Clients' requests, their parts, those of other nodes and those that were
- * held all ask here. Only the order on a connection comes before: see order.h. One thread: the
- * worker.
+ * Decides whether a request may run now, or must wait for CLIENT PAUSE or for earlier requests of
+ * its slot. Every request is checked here: from a client or a peer, a child, or a retry. The order
+ * within one connection is checked earlier, in order.h. One thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_ADMIT_H
 #define TORC_NODE_REQUESTS_MACHINE_ADMIT_H
@@ -12,8 +12,8 @@
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 
-/* What a request has to wait for before it is executed or forwarded. `is_first`: its client waits
- * for nothing before it. */
+/* What a request has to wait for before it is executed or forwarded. `is_first`: the client has no
+ * earlier request pending. */
 static inline enum wait_reason admit(const struct worker *worker, const struct command *command,
                                      uint16_t slot, bool is_first)
 {
@@ -30,15 +30,16 @@ static inline enum wait_reason admit(const struct worker *worker, const struct c
     return WAIT_NOTHING;
 }
 
-/* A slot keeps the order of all its requests, which is more than clients are promised. But a
- * transaction may take long, and so may those that wait for it. So a request passes the
- * transactions of other clients, and a read also their held requests. */
+/* True if the request may pass other clients' transactions in its slot and, if it is a read, their
+ * held requests too. A slot normally keeps the order of all its requests, which is more than
+ * clients are promised. But a transaction may take long, and so may the requests that wait for
+ * it. */
 static inline bool may_pass_others(const struct request *request)
 {
     return !request_client_waits(request);
 }
 
-/* True if the request must stay behind earlier ones for its slot that are under way. */
+/* True if the request must stay behind earlier requests for its slot that are in flight. */
 static inline bool is_behind(const struct request *request)
 {
     const struct worker *worker = request->worker;
@@ -47,8 +48,8 @@ static inline bool is_behind(const struct request *request)
              may_pass_others(request) && node_may_use(worker->node, FEATURE_CLIENT_IN_ID));
 }
 
-/* True if this node's part of a command for all nodes would lack slots that it is taking over,
- * or would meet keys that are in two slots. */
+/* True if this node cannot execute its part of a command on all nodes now: the part would miss
+ * slots that the node is taking over, or see moving keys in two slots at once. */
 static inline bool lacks_slots(const struct worker *worker, const struct command *command,
                                const struct bytes *argv, size_t argc)
 {
@@ -59,7 +60,7 @@ static inline bool lacks_slots(const struct worker *worker, const struct command
              group_search_meets_moving_keys(groups, command, argv, argc)));
 }
 
-/* True if another node leads the slot, so that a look at it would be in vain. */
+/* True if another node is known to lead the slot, and no replica here could answer the command. */
 static inline bool is_for_other_node(const struct worker *worker, const struct command *command,
                                      uint16_t slot)
 {
@@ -67,9 +68,8 @@ static inline bool is_for_other_node(const struct worker *worker, const struct c
            !(worker->routes[slot].has_copy && (command->flags & COMMAND_READONLY) != 0);
 }
 
-/* True if the request need not stay behind those of other clients that are on their way to the
- * slot's leader. Replicas answer reads all the time, and a hot slot always has some on their way.
- */
+/* True if the request may pass other clients' requests that are in flight to the slot's primary.
+ * Otherwise a replica could never answer reads of a hot slot, which always has some in flight. */
 static inline bool may_pass_forwarded(const struct execution *execution, bool is_first)
 {
     const struct session *session = execution->session;
@@ -80,8 +80,8 @@ static inline bool may_pass_forwarded(const struct execution *execution, bool is
            (is_first || (session->queued_slots >> execution->slot % 64 & 1) == 0);
 }
 
-/* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
- * the caller makes a `struct request` of it. */
+/* The fast path: executes a new command if nothing has to come before it. For any result but
+ * EXECUTED, the caller creates a `struct request`. */
 static inline __attribute__((always_inline)) enum executed
 execute_at_once(struct worker *worker, const struct execution *execution, bool is_first)
 {

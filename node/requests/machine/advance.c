@@ -1,6 +1,7 @@
 /*
- * A step returns true if the request has entered another state and goes on. After false it waits,
- * or somebody else has it and may have freed it.
+ * The state machine of requests. Each step function returns true if the request has entered another
+ * state and can go on. After false, the request waits or has been handed off, and may already be
+ * freed.
  */
 #include "node/requests/machine/advance.h"
 #include "node/requests/execute/key_check.h"
@@ -48,20 +49,20 @@ static void on_response(struct link_request *request, int result, const struct f
 static void on_helper_done(struct request *request, enum long_result result);
 static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events);
 
-/* The request in the client's queue: this one, or the one that it is a part of. */
+/* The request that is in the client's queue: this one, or its parent. */
 static const struct request *whole_of(const struct request *request)
 {
     return request->parent == NULL ? request : request->parent;
 }
 
-/* True if its client waits for nothing before it. */
+/* True if the client has no earlier request pending. */
 static bool is_first(const struct request *request)
 {
     const struct request *whole = whole_of(request);
     return whole->connection != NULL && whole->connection->first == whole;
 }
 
-/* Notes that the pause holds the request, or no longer. */
+/* Records whether CLIENT PAUSE holds the request. */
 static inline void set_paused(struct request *request, bool paused)
 {
     if (TORC_LIKELY(paused == request->paused)) {
@@ -74,7 +75,7 @@ static inline void set_paused(struct request *request, bool paused)
     }
 }
 
-/* ---- the ends of steps ---- */
+/* ---- how a step ends ---- */
 
 static bool wait_for(struct request *request, enum wait_reason reason)
 {
@@ -82,7 +83,7 @@ static bool wait_for(struct request *request, enum wait_reason reason)
     return false;
 }
 
-/* True if a slot has refused the request for its key groups, and it is to be tried again. */
+/* True if a slot has refused the request because its keys are moving, and it will be retried. */
 static bool is_rerouted(struct request *request)
 {
     const bool at_once = request->reroute == REROUTE_AT_ONCE;
@@ -92,7 +93,7 @@ static bool is_rerouted(struct request *request)
         return false;
     }
     if (at_once && !moving_keys_route_anew(request)) {
-        request->uncertain = true; /* an attempt may have been made as a transaction */
+        request->uncertain = true; /* an earlier attempt may have run as a transaction */
         return false;
     }
     if (!at_once) {
@@ -100,7 +101,7 @@ static bool is_rerouted(struct request *request)
             (request->command->flags & (COMMAND_BATCH | COMMAND_TOGETHER)) == 0) {
             return false;
         }
-        request_forget_name(request); /* the slot may remember the refusal under it */
+        request_forget_name(request); /* the slot may have recorded the refusal for that ID */
         request->reroute = REROUTE_DUE;
     }
     answer_reset(&request->answer, 0);
@@ -108,7 +109,7 @@ static bool is_rerouted(struct request *request)
     return true;
 }
 
-/* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
+/* The request has its reply. `state` is STATE_EXECUTED or STATE_COMMITTED. */
 static inline bool replied(struct request *request, enum request_state state)
 {
     struct buf *reply = &request->answer.bytes;
@@ -116,7 +117,7 @@ static inline bool replied(struct request *request, enum request_state state)
         is_rerouted(request)) {
         return wait_for(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
     }
-    /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
+    /* This attempt was not executed, but an earlier attempt may have been. */
     if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
         buf_reset(reply, 0);
         buf_append_text(reply, "-" UNANSWERED "\r\n");
@@ -136,7 +137,7 @@ static bool fail(struct request *request, const char *error)
 {
     struct answer *answer = &request->answer;
     buf_reset(&answer->bytes, 0);
-    buf_deinit(&answer->messages); /* what has sent them may not have taken effect */
+    buf_deinit(&answer->messages); /* the command that published them may not have taken effect */
     for (unsigned i = 0; i < answer->count; i++) {
         buf_append_format(&answer->bytes, "-%s\r\n", error);
     }
@@ -144,8 +145,8 @@ static bool fail(struct request *request, const char *error)
     return replied(request, STATE_COMMITTED);
 }
 
-/* A write may have been made. The error has a code of its own, because clients repeat commands that
- * fail with TRYAGAIN or CLUSTERDOWN. */
+/* Fails a write that may have been applied. The error has a code of its own, because clients retry
+ * commands that fail with TRYAGAIN or CLUSTERDOWN. */
 static bool fail_uncertain(struct request *request, const char *error)
 {
     request->uncertain = true;
@@ -158,7 +159,7 @@ static bool fail_busy(struct request *request, const struct script_run *run)
                                                         : SCRIPT_BUSY("SCRIPT KILL"));
 }
 
-/* True if a transaction has the slot, which this node leads. */
+/* True if this node leads the slot, and a transaction has locked it. */
 static bool is_locked(struct slot *slot)
 {
     bool locked = slot_try_lock(slot);
@@ -169,7 +170,7 @@ static bool is_locked(struct slot *slot)
     return locked;
 }
 
-/* Nobody has answered in time. */
+/* Fails a request that no node has answered in time. */
 static bool give_up(struct request *request)
 {
     char error[160];
@@ -235,10 +236,11 @@ static bool send_to_peer(struct request *request, struct peer *peer)
     return false;
 }
 
-/* Hands it to the coordinator of transactions, which also makes it wait in several slots. */
+/* Hands the request to the transaction coordinator, which also handles waits in several slots. */
 static bool coordinate(struct request *request)
 {
-    /* On the direct port, commands on all keys mean the node that the client has asked. */
+    /* On the direct port, a command on all keys means the keys of the client's node, not of this
+     * one. */
     if (TORC_UNLIKELY(request->is_direct) && asker_is_peer(request->asker)) {
         return fail(request, "TRYAGAIN the slot is changing its primary; nothing was executed");
     }
@@ -250,8 +252,8 @@ static bool coordinate(struct request *request)
     return fail(request, NO_MEMORY);
 }
 
-/* A script that has held the slot for so long that others are no longer to wait; NULL = none.
- * Without a slot: any slot. */
+/* The script that has held the slot beyond busy-reply-threshold; NULL = none. FRAME_NO_SLOT means
+ * any slot. */
 static const struct script_run *find_endless_script(const struct node *node, uint16_t slot,
                                                     uint64_t now_ms)
 {
@@ -264,7 +266,7 @@ static const struct script_run *find_endless_script(const struct node *node, uin
                 : NULL;
 }
 
-/* This node is to execute it, but not its worker. */
+/* Hands a request that this node executes, but not on the worker, to a coordinator or a helper. */
 static bool hand_on(struct request *request)
 {
     if (request->crosses || (request->command->flags & COMMAND_TOGETHER) != 0) {
@@ -318,7 +320,7 @@ static void start_timer(struct blocking_state *blocked, double seconds)
     ev_timer_start(loop, &blocked->timer);
 }
 
-/* It was executed here, found nothing, and stands in the queues of its slot. */
+/* The blocking command has found no value, and is now in the queues of its slot. */
 static bool wait_for_value(struct request *request)
 {
     const uint64_t until_ms = request->blocked->until_ms;
@@ -330,7 +332,7 @@ static bool wait_for_value(struct request *request)
     return wait_for(request, WAIT_VALUE);
 }
 
-/* This node does not serve the slot now. */
+/* This node does not serve the slot now: forwards the request to the primary, or holds it. */
 static bool find_leader(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -338,7 +340,8 @@ static bool find_leader(struct request *request)
     uint16_t owners[COPIES_MAX];
     const size_t count = view == NULL ? 0 : view_owners(view, request->slot, owners);
     if (count == 0) {
-        /* The next leader will know whether a write was made; and a wait continues there. */
+        /* The next primary will know whether a write was applied, and a blocked command can go on
+         * waiting there. */
         const bool waits =
             request->uncertain || (request->blocked != NULL && request->blocked->again);
         return waits ? wait_for(request, WAIT_LEADER) : give_up(request);
@@ -388,9 +391,10 @@ static bool try_here(struct request *request)
     return find_leader(request);
 }
 
-/* True for this node's part of a client's command on all keys, while some slot is not served, or
- * the worker's view is outdated: gather.c would begin round after round. In a transaction the
- * parent is a child itself, and does not wait: the transaction begins again. */
+/* True if this node's part of a client's command on all keys should wait for a new view, because
+ * some slot is not served or the worker's view is outdated. Otherwise gather.c would retry in a
+ * busy loop. Inside a transaction (the parent is a child itself) the part does not wait: the
+ * transaction restarts. */
 static bool needs_another_view(const struct request *request)
 {
     const struct request *parent = request->parent;
@@ -400,8 +404,8 @@ static bool needs_another_view(const struct request *request)
            (worker_epoch_is_outdated(request->worker, view->epoch) || !coverage_is_whole(view));
 }
 
-/* True for a part of a client's command on all keys whose node has left the cluster. Any reply will
- * do for it: under the new view, all nodes are asked again (gather.c). */
+/* True for a part of a client's command on all keys whose target node has left the cluster. The
+ * part's reply does not matter: gather.c asks all nodes again under the new view. */
 static bool has_lost_target(const struct request *request)
 {
     const struct request *parent = request->parent;
@@ -427,20 +431,21 @@ static bool part_must_wait(struct request *request)
            needs_another_view(request);
 }
 
-/* It was admitted. */
+/* Executes or forwards a request that has been admitted. */
 static bool route(struct request *request)
 {
     struct worker *worker = request->worker;
-    request->answer.guarded = false; /* an earlier attempt has left no reply that needs a lease */
+    request->answer.guarded = false; /* an earlier attempt may have set it */
     if (TORC_UNLIKELY(request->crosses) && request->blocked != NULL) {
         return coordinate(request);
     }
     if (!asker_is_peer(request->asker)) {
         if (!worker_is_current(worker)) {
-            return wait_for(request, WAIT_LEADER); /* the node leads no slot then, either */
+            /* without the cluster's settings it leads no slot */
+            return wait_for(request, WAIT_LEADER);
         }
         if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
-            return give_up(request); /* outdated users have permitted it */
+            return give_up(request); /* the ACL check used outdated users */
         }
         if (TORC_UNLIKELY(request->slot == FRAME_NO_SLOT) && has_lost_target(request)) {
             request->target = PEER_NONE;
@@ -478,7 +483,7 @@ static bool redirect_blocked(struct request *request)
 
 static bool hold(struct request *request, enum wait_reason reason)
 {
-    /* The pause does not count, nor for a read that has to wait behind a write. */
+    /* CLIENT PAUSE extends the deadline, also of a read that waits behind a paused write. */
     struct worker *worker = request->worker;
     const uint64_t paused_ms = request->blocked != NULL ? 0 : pause_left_ms(worker->node, true);
     if (paused_ms > 0) {
@@ -488,8 +493,9 @@ static bool hold(struct request *request, enum wait_reason reason)
     return wait_for(request, reason);
 }
 
-/* For a client's blocking command, whose keys may have changed their slots, or be about to. True if
- * it has to wait for that. One that may have been executed asks its old slot first. */
+/* Routes a client's blocking command again if key groups have changed. True if it must wait,
+ * because its keys are still moving. A command that may have been executed first asks its old
+ * slot. */
 static bool follow_groups(struct request *request)
 {
     request->blocked->recalled = false;
@@ -549,7 +555,7 @@ static inline bool step_ready(struct request *request)
     return route(request);
 }
 
-/* ---- STATE_EXECUTED: may the reply leave? ---- */
+/* ---- STATE_EXECUTED: may the reply be sent? ---- */
 
 static inline bool commit(struct request *request, enum ack_state acks)
 {
@@ -590,7 +596,7 @@ static void advance(struct request *request)
     request->asker->deliver(request);
 }
 
-/* An event has led to a step, which returned `goes_on`. */
+/* Advances the request if the step that an event has run returned true. */
 static inline void advance_if(struct request *request, bool goes_on)
 {
     if (goes_on) {
@@ -614,7 +620,7 @@ void request_finish(struct request *request)
 void request_finish_untracked(struct request *request)
 {
     if (asker_is_peer(request->asker)) {
-        request->tracked = false; /* so the response says, and the peer tells its client */
+        request->tracked = false; /* the response says so, and the peer tells its client */
     } else if (TORC_UNLIKELY(request->tracked) && request->slot != FRAME_NO_SLOT) {
         forward_settle_read(request, false);
     }
@@ -627,9 +633,10 @@ void request_fail(struct request *request, const char *error)
     advance_if(request, fail(request, error));
 }
 
-/* ---- STATE_UNDER_WAY: it comes back ---- */
+/* ---- STATE_UNDER_WAY: the request comes back ---- */
 
-/* It was not executed, and is tried again in the order in which requests began. */
+/* Holds a request that came back without a reply. Held requests are retried in their original
+ * order. */
 static bool recall(struct request *request)
 {
     if (request->blocked == NULL && request->slot != FRAME_NO_SLOT) {
@@ -640,7 +647,8 @@ static bool recall(struct request *request)
     return wait_for(request, WAIT_LEADER);
 }
 
-/* The slot's leader says that a blocking command has found nothing, and no longer waits there. */
+/* The slot's primary reports that a blocking command has found no value, and no longer waits
+ * there. */
 static bool nothing_came(struct request *request)
 {
     const struct blocking_state *blocked = request->blocked;
@@ -653,7 +661,7 @@ static bool nothing_came(struct request *request)
     return true;
 }
 
-/* No reply has come. `unknown`: the peer may have executed it all the same. */
+/* Retries or fails a request that got no reply. `unknown`: the peer may have executed it anyway. */
 static bool send_again(struct request *request, bool unknown)
 {
     const bool readonly =
@@ -682,7 +690,7 @@ static inline bool take_response(struct request *request, int result, const stru
     }
     struct link *link = request->worker->links->by_peer[request->target_sent];
     if (request->blocked != NULL && request->blocked->slots != NULL && link->state == LINK_OPEN) {
-        link_cancel(link, &request->link_request); /* or values would be kept for it there */
+        link_cancel(link, &request->link_request); /* or the peer would keep values for it */
     }
     if (link_crashed_peer(link, &request->link_request)) {
         request->uncertain = false; /* the asker must see this error, and not try again */
@@ -719,7 +727,7 @@ void request_returned(struct request *request, bool executed)
     assert(request->state == STATE_UNDER_WAY);
     request_wake_any(request);
     if (request->blocked != NULL && executed && is_null(buf_bytes(&request->answer.bytes))) {
-        /* What it had found was gone when the helper came to it. */
+        /* The value that the blocking command had seen was gone when the helper ran it. */
         answer_reset(&request->answer, 0);
         request->answer.count = 1;
         advance_if(request, nothing_came(request));
@@ -774,8 +782,8 @@ static void end_wait_for_value(struct request *request)
     request_wake(request, WAIT_VALUE);
 }
 
-/* Takes it out of its queues, and ends it. If it is in none, another worker has served it or taken
- * it out, and will post it. */
+/* Removes a blocking command from its queues, and ends its wait. If another worker has already
+ * served or removed it, that worker will post it. */
 static void take_back(struct request *request)
 {
     struct blocking_state *blocked = request->blocked;
@@ -798,7 +806,8 @@ static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     take_back(((struct blocking_state *)watcher->data)->request);
 }
 
-/* Fetches it from where it waits. From anywhere else it comes soon, and then ends in step_ready. */
+/* Interrupts the wait of a blocking command. After any other kind of wait it soon reaches
+ * step_ready, and ends there. */
 static void interrupt(struct request *request)
 {
     if (request->wait == WAIT_VALUE) {
@@ -855,7 +864,8 @@ void blocking_collect(struct worker *worker)
         mail = mail->next;
         assert(request->worker == worker);
         if (blocked->slots != NULL) {
-            /* A long command in one of its other slots must not delay the news. */
+            /* Deliver at once: a long command in one of the other slots must not delay the
+             * reply. */
             blocked->collected = true;
             blocked->outdated = blocked->served == NULL;
             request->asker->deliver(request);
@@ -876,7 +886,7 @@ void blocking_collect(struct worker *worker)
     }
 }
 
-/* ---- acknowledgements come, or not ---- */
+/* ---- waiting for the replicas' acknowledgements ---- */
 
 void requests_check_acks(struct worker *worker)
 {
@@ -891,8 +901,8 @@ void requests_check_acks(struct worker *worker)
     }
 }
 
-/* True if its time is over. The time counts from when the replicas were last heard of: what they
- * have to acknowledge may be large. */
+/* True if the request has timed out. The timeout restarts whenever the replicas show progress,
+ * because they may be receiving something large. */
 static bool is_overdue(struct request *waiting, uint64_t now_ms)
 {
     if (waiting->deadline_ms > now_ms) {
@@ -967,8 +977,8 @@ static struct request *wake_held(struct wait_lists *waits)
     return all;
 }
 
-/* True if a transaction has had the slot for as long as clients wait for scripts. It may be that of
- * a script at another node. */
+/* True if the request has waited for busy-reply-threshold, and a transaction still has its slot.
+ * That transaction may be a script that runs on another node. */
 static bool waits_too_long(const struct request *request, uint64_t now_ms)
 {
     struct node *node = request->worker->node;
@@ -980,7 +990,8 @@ static bool waits_too_long(const struct request *request, uint64_t now_ms)
            is_locked(&node->slots[request->slot]);
 }
 
-/* For a request that has met a frozen key. After the switch, only one on all keys is refused. */
+/* Retries a request that has met a frozen key, once the move is over. While the old copies are
+ * being deleted, only a command on all keys is refused. */
 static bool reroute_after_move(struct request *request)
 {
     const bool needs_all = key_groups_step(request->groups) == GROUPS_CLEAN;
@@ -993,7 +1004,7 @@ static bool reroute_after_move(struct request *request)
         return fail(request, KEYS_MOVED_ERROR);
     }
     request->reroute = REROUTE_AFTER_MOVE;
-    request->crosses = false; /* the script says so again if it does */
+    request->crosses = false; /* set again if the script still uses several slots */
     return true;
 }
 
@@ -1004,7 +1015,7 @@ static bool check_deadline(struct request *request, uint64_t now_ms)
     if (request->slot != FRAME_NO_SLOT) {
         const struct slot *slot = &node->slots[request->slot];
         if (request->blocked == NULL && (slot_is_busy(slot) || slot_makes_progress(slot))) {
-            /* Its time counts from when the long command ends, or the transactions stall. */
+            /* The timeout starts only when the long command ends, or the transactions stall. */
             request->deadline_ms = now_ms + request_timeout_ms(request->worker);
         }
         const struct script_run *run = find_endless_script(node, request->slot, now_ms);
@@ -1016,7 +1027,7 @@ static bool check_deadline(struct request *request, uint64_t now_ms)
                                                                              : true;
 }
 
-/* Gives up long commands that wait for a helper while scripts do not end. */
+/* Fails the long commands that wait for a helper, if a script has exceeded busy-reply-threshold. */
 static void refuse_waiting_tasks(struct worker *worker, uint64_t now_ms)
 {
     const struct node *node = worker->node;
@@ -1034,7 +1045,7 @@ void requests_tick(struct worker *worker, uint64_t now_ms)
     struct request *next;
     for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
         next = at->wait_next;
-        /* If it is held again, later ones for the same slot are held behind it. */
+        /* If this request is held again, later ones for the same slot are held behind it. */
         advance_if(at, at->reroute == REROUTE_DUE ? reroute_after_move(at)
                                                   : check_deadline(at, now_ms));
     }
@@ -1043,7 +1054,7 @@ void requests_tick(struct worker *worker, uint64_t now_ms)
 
 void requests_abandon(struct worker *worker)
 {
-    /* When a part fails, the whole may begin to wait for replicas. */
+    /* In this order: when a part fails, its parent may begin to wait for replicas. */
     while (worker->waits.held != NULL) {
         request_fail(worker->waits.held, REQUEST_STOPPING);
     }

@@ -1,6 +1,6 @@
 /*
- * Who gets the reply of a request: a client (replies.c), the parent whose child the
- * request is (join.c), or another node (bus_server.c).
+ * An asker is whoever sent a request and gets its reply: a client (replies.c), the parent of a
+ * child request (join.c), or another node (bus_server.c). Each kind has one table of callbacks.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_ASKER_H
 #define TORC_NODE_REQUESTS_MACHINE_ASKER_H
@@ -12,20 +12,20 @@ struct request;
 struct session;
 
 struct asker {
-    /* The reply is complete and may leave. Takes the request over. */
+    /* The reply is complete and may be sent. Takes ownership of the request. */
     void (*deliver)(struct request *request);
-    /* The session under which the request is executed; NULL: none, so nobody is told of changes
-     * to what it reads. Without this function it is that of its connection, if it has one. */
+    /* The session under which the request is executed. If it returns NULL, the request's reads are
+     * not tracked. If the callback is NULL, the session of the request's connection is used. */
     struct session *(*session)(const struct request *request);
-    /* Its requests change something without being named writes: if one may have arrived, it is not
-     * sent again. */
+    /* This asker's requests have side effects but no request ID. So a request that may have arrived
+     * is never sent again. */
     bool at_most_once;
 
-    /* Only for requests of other nodes, which find the slot's leader and name their writes
-     * themselves; NULL otherwise. All three take the request over. */
+    /* Set only for peers, which find the slot's primary and assign request IDs themselves. All
+     * three take ownership of the request. */
     void (*refuse)(struct request *request);       /* this node does not lead the slot */
-    void (*nothing_came)(struct request *request); /* a blocking command's time is over */
-    void (*drop)(struct request *request);         /* it was sent again: do not reply */
+    void (*nothing_came)(struct request *request); /* a blocking command has timed out */
+    void (*drop)(struct request *request);         /* a retry replaces the request: do not reply */
 };
 
 static inline bool asker_is_peer(const struct asker *asker)

@@ -20,13 +20,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEPT_MS 100  /* enough for a transaction to take hold of the slot */
-#define KEPT_TURNS 3 /* so a value lies there for 0.3 s at most while somebody waits for it */
+#define KEPT_MS 100  /* enough for a transaction to lock the slot */
+#define KEPT_TURNS 3 /* so a value stays unclaimed for 0.3 s at most while clients wait */
 
 static int begin(struct value_waiter *waiter, struct slot *slot, const struct execution *execution,
                  const struct call_wait *wait);
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static int attach(struct request *request, uint64_t since_ms, uint64_t until_ms)
 {
@@ -40,7 +40,8 @@ static int attach(struct request *request, uint64_t since_ms, uint64_t until_ms)
     blocked->since_ms = since_ms;
     blocked->queued = &blocked->single;
     request->blocked = blocked;
-    /* It may be held for as long as it may wait: a slot that no node serves has no values. */
+    /* The request may be held for its whole timeout: an unserved slot counts as having no
+     * values. */
     request->deadline_ms =
         until_ms == 0 ? UINT64_MAX : until_ms + request->worker->node->config.proxy_timeout_ms;
     return TORC_OK;
@@ -114,7 +115,7 @@ static struct queued_command *queued_at(const struct waiter_place *place)
     return (struct queued_command *)place->waiter;
 }
 
-/* Counts a waiter who is also told when the value goes, in each of its queues. */
+/* Adds `one` (1 or -1) to the `if_gone` count of each queue that the command is in. */
 static void count_if_gone(const struct queued_command *queued, int one)
 {
     for (size_t i = 0; queued->if_gone && i < queued->waiter.place_count; i++) {
@@ -188,7 +189,7 @@ struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms,
         terms.limit_ms = blocked->until_ms > now_ms ? (uint32_t)(blocked->until_ms - now_ms) : 1;
     }
     if (blocked->again && terms.waited_ms == 0) {
-        terms.waited_ms = 1; /* 0 says that it comes for the first time */
+        terms.waited_ms = 1; /* 0 would mean a first attempt */
     }
     *due_ms = now_ms + terms.limit_ms + request->worker->node->config.proxy_timeout_ms;
     return terms;
@@ -223,7 +224,7 @@ static bool claim(struct slot *slot, struct queued_command *queued)
     return !atomic_exchange(&queued->blocked->claimed, true);
 }
 
-/* Takes it out without a reply, and adds it to a list of those to be posted. */
+/* Removes the command without a reply, and adds it to a list of commands to be posted. */
 static void take_out(struct slot *slot, struct queued_command *queued, struct blocking_state **list)
 {
     if (claim(slot, queued)) {
@@ -292,8 +293,8 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
 }
 
 enum served {
-    SERVED,           /* it has its reply, and the caller has to post it */
-    SERVED_ELSEWHERE, /* another of its slots was first; it has left this slot's queues */
+    SERVED,           /* the command has its reply, and the caller has to post it */
+    SERVED_ELSEWHERE, /* another of its slots served it first; now removed from this one */
     NOT_SERVED,
 };
 
@@ -336,15 +337,16 @@ static size_t count_values(const struct object *object)
     }
 }
 
-/* Values that are still kept, now that the key has so many: what is gone was taken by those for
- * whom it was kept. */
+/* How many values are still kept, now that the key has `present` values. Missing values count as
+ * taken by the waiters for which they were kept. */
 static size_t still_kept(const struct kept_values *kept, size_t present)
 {
     size_t taken = kept->present > present ? kept->present - present : 0;
     return kept->count > taken ? kept->count - taken : 0;
 }
 
-/* The time does not begin again while anything is kept: no value is to lie there for longer. */
+/* Keeps `count` values. A running reservation is not extended, so that no value is kept for
+ * longer. */
 static void keep(struct node *node, const struct slot *slot, struct kept_values *kept, size_t count,
                  size_t present)
 {
@@ -369,7 +371,7 @@ static void add_ticket(struct tickets *tickets, uint16_t ticket)
     tickets->of[0] = ticket;
 }
 
-/* NULL: it is not among them. */
+/* NULL if the ticket is not there. */
 static uint16_t *find_ticket(struct tickets *tickets, uint16_t ticket)
 {
     for (size_t i = 0; i < KEPT_TICKETS; i++) {
@@ -388,7 +390,8 @@ static struct blocking_state **append_served(struct blocking_state **end,
     return &blocked->next;
 }
 
-/* The key holds no stream. Whoever reads it for a group is told so. */
+/* The key holds no stream any more. Serves the waiting XREADGROUP commands, which reply an
+ * error. */
 static struct blocking_state **serve_gone(struct worker *worker, struct slot *slot,
                                           struct waiter_place *place, struct blocking_state **end)
 {
@@ -402,7 +405,7 @@ static struct blocking_state **serve_gone(struct worker *worker, struct slot *sl
     return end;
 }
 
-/* The group that a command reads for; data NULL: none. */
+/* The consumer group of an XREADGROUP; data NULL for other commands. */
 static struct bytes group_of(const struct queued_command *queued)
 {
     if (!queued->if_gone) {
@@ -414,15 +417,16 @@ static struct bytes group_of(const struct queued_command *queued)
     return awaited_group_read(queued->argv[1]).group;
 }
 
-/* True if it only learns of a value, and then fetches it. Entries of a stream are for all who read
- * it, but for one reader of a group. */
+/* True if the waiter is only notified of a value, and then fetches it, so that the value must be
+ * kept. A stream's entries need keeping only for a consumer group: plain readers all get them. */
 static bool fetches(const struct queued_command *queued)
 {
     return (queued->command->flags & COMMAND_WRITE) == 0 &&
            (queued->type != OBJECT_STREAM || queued->if_gone);
 }
 
-/* True if it is costly to wake, and one from the same node in the list will come for the value. */
+/* True if the waiter is costly to wake, and a waiter from the same node in the list `served` will
+ * fetch the value anyway. */
 static bool has_stand_in(const struct queued_command *queued, const struct blocking_state *served)
 {
     if (!fetches(queued) || (queued->ticket == 0 && !queued->if_gone)) {
@@ -446,7 +450,8 @@ static struct blocking_state **serve_queue(struct worker *worker, struct slot *s
     const struct object *object = keyspace_find(keys, key, hash);
     struct blocking_state *const *served_here = end;
     const bool is_overdue = kept->turns >= KEPT_TURNS;
-    /* A group that has had everything, or of which a reader was woken. Others need not ask. */
+    /* A consumer group that has no new entries, or whose reader was just woken. Skip its other
+     * readers. */
     struct bytes finished = {NULL, 0};
     while (place != NULL && count_values(object) > (is_overdue ? 0 : kept->count)) {
         struct queued_command *queued = queued_at(place);
@@ -497,7 +502,7 @@ static struct blocking_state **serve_key(struct worker *worker, struct slot *slo
             return end;
         }
     }
-    struct kept_values kept = *waiters_kept(place); /* the queue goes with its last waiter */
+    struct kept_values kept = *waiters_kept(place); /* the queue is freed with its last waiter */
     kept.count = still_kept(&kept, count_values(object));
     if (object != NULL) {
         end = serve_queue(worker, slot, keys, key, place, &kept, end);
@@ -618,14 +623,14 @@ static void on_used(struct worker *worker, struct slot *slot, const struct key_l
     end_serving(worker, slot, served, end);
 }
 
-/* True: look at the slot again later. */
+/* Serves the slot's waiters whose reservations have expired. True: check the slot again later. */
 static bool look_again(struct worker *worker, struct slot *slot, uint64_t now_ms)
 {
     if (!slot_try_lock(slot)) {
-        return true; /* a long command goes on here */
+        return true; /* a long command holds the slot */
     }
     const bool serves = slot_serves(slot) && worker->may_execute;
-    bool later = !serves && slot->waiters != NULL; /* a transaction has the slot */
+    bool later = !serves && slot->waiters != NULL; /* a transaction has locked the slot */
     struct waiter_place *place;
     size_t at = 0;
     while (serves && (place = waiters_stop_keeping(slot->waiters, now_ms, &at, &later)) != NULL) {
@@ -657,7 +662,7 @@ void blocking_tick(struct worker *worker, uint64_t now_ms)
     }
 }
 
-/* A stream is about to be deleted. Its groups' readers are executed again when it is. */
+/* A stream is about to be deleted. Its XREADGROUP waiters are retried, and then find it gone. */
 static void on_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                     struct bytes key, uint64_t hash)
 {
@@ -688,7 +693,7 @@ static void on_stopped(struct node *node, struct slot *slot)
     try_all_again(slot);
 }
 
-/* The clients of a node that is cut off may still wait for such keys. */
+/* Clients of a node that is cut off may still be waiting for the frozen keys. */
 static void on_frozen(struct node *node, struct slot *slot, const struct key_groups *groups)
 {
     (void)groups;

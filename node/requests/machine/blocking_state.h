@@ -1,4 +1,4 @@
-/* What a request has in addition if it is a blocking command: see blocking.h. */
+/* The extra state of a request that is a blocking command: see blocking.h. */
 #ifndef TORC_NODE_REQUESTS_MACHINE_BLOCKING_STATE_H
 #define TORC_NODE_REQUESTS_MACHINE_BLOCKING_STATE_H
 
@@ -18,7 +18,7 @@ struct request;
 
 enum unblock_reason { UNBLOCK_NONE, UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
 
-/* A command in the queues of one slot. Under that slot's lock while it is queued. */
+/* A blocking command's entry in the queues of one slot. That slot's lock guards it while queued. */
 struct queued_command {
     struct waiter waiter;
     struct blocking_state *blocked;
@@ -30,7 +30,7 @@ struct queued_command {
     uint16_t slot;
     uint16_t ticket; /* see struct call_wait */
     bool if_gone;    /* see struct call_wait */
-    bool taken_back; /* the request's worker has seen that it is in no queue */
+    bool taken_back; /* the request's worker has removed it, or found it removed */
 };
 
 static inline void queued_command_deinit(struct queued_command *queued)
@@ -45,18 +45,18 @@ struct blocking_state {
 
     /* constant */
     struct request *request;
-    const struct peer *client_node; /* from which it has come; NULL = this one */
+    const struct peer *client_node; /* the node that forwarded it; NULL = this node */
     uint64_t since_ms;              /* monotonic; decides its place in a queue */
-    uint64_t until_ms;              /* the same; 0 = for ever */
-    bool again;                     /* it has waited or was sent before, so a copy may be queued */
+    uint64_t until_ms;              /* monotonic deadline; 0 = none */
+    bool again; /* it has waited or was sent before, so a duplicate may be queued */
 
-    /* Set by the first thread that serves it or takes it out, under the lock of one of its slots.
-     * That thread then owns the next fields, until it posts them to the request's worker. */
+    /* Set by the first thread that serves the command or removes it, under the lock of one of its
+     * slots. That thread then owns the next fields, until it posts them to the request's worker. */
     _Atomic bool claimed;
-    const struct queued_command *served; /* `answer` is its reply; NULL: it was only taken out */
+    const struct queued_command *served; /* NULL = removed without a reply */
     struct answer answer;
-    bool superseded;             /* the same request has come again */
-    struct blocking_state *next; /* in a list of those taken out together */
+    bool superseded;             /* a retry of the same request has replaced it */
+    struct blocking_state *next; /* in a list of commands to be posted together */
     struct mail mail;            /* for worker->posted */
 
     /* the request's worker */
@@ -65,18 +65,18 @@ struct blocking_state {
     struct queued_command single;
     uint16_t *slots; /* of a node request, ascending; owned. NULL for other requests */
     size_t slot_count;
-    bool outdated;  /* a node request has no reply, since its slots must be asked anew */
+    bool outdated;  /* a node request ended without a reply: its slots must be queried again */
     bool waiting;   /* queued or posted */
-    bool collected; /* its mail has come */
+    bool collected; /* the worker has taken `mail` from its mailbox */
     void (*recall)(struct request *request); /* ends a wait in several slots */
-    bool recalled;                           /* it is to begin again: see blocking_recall */
-    bool has_looked; /* and found nothing, so it may time out while its keys are frozen */
+    bool recalled;                           /* to be started again: see blocking_recall */
+    bool has_looked; /* has found its keys empty, so it may time out while they are frozen */
     bool gone;       /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;
 };
 
-/* It is in no queue, and may wait again. */
+/* Resets a command that is in no queue any more, so that it can wait again. */
 static inline void blocked_forget_call(struct blocking_state *blocked)
 {
     for (size_t i = 0; i < blocked->queued_count; i++) {

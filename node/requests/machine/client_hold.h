@@ -1,4 +1,4 @@
-/* Why a client's next command stays in its input. */
+/* Reasons for leaving a client's next command unexecuted in its input buffer: see pause.h. */
 #ifndef TORC_NODE_REQUESTS_MACHINE_CLIENT_HOLD_H
 #define TORC_NODE_REQUESTS_MACHINE_CLIENT_HOLD_H
 
@@ -7,8 +7,8 @@ enum client_hold {
     HOLD_ALL,         /* CLIENT PAUSE ALL */
     HOLD_WRITES,      /* CLIENT PAUSE WRITE */
     HOLD_START,       /* the node is about to get its first view */
-    HOLD_MOVING_KEYS, /* keys that it names move to or from a key group: see moving_keys.h */
-    HOLD_ALL_KEYS,    /* the same, until their old copies are deleted */
+    HOLD_MOVING_KEYS, /* its keys are moving to or from a key group: see moving_keys.h */
+    HOLD_ALL_KEYS,    /* a command on all keys, until the old copies of moved keys are deleted */
 };
 
 #endif

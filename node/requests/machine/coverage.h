@@ -1,7 +1,7 @@
 /*
  * A command on all keys, such as KEYS or FLUSHALL, goes to the nodes that are up. It must wait
- * until these cover all slots, in a transaction too: a partial answer would look like a whole one.
- * Pure.
+ * until those nodes serve all slots, also inside a transaction: otherwise a partial result would
+ * look complete. Pure.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_COVERAGE_H
 #define TORC_NODE_REQUESTS_MACHINE_COVERAGE_H
@@ -15,7 +15,7 @@ struct view;
 bool coverage_is_needed(const struct command *command);
 /* True if every slot has a primary that is up. */
 bool coverage_is_whole(const struct view *view);
-/* True for such a command while some slot has no primary that is up. */
+/* True if the command needs all slots, and some slot has no primary that is up. */
 bool coverage_is_lacking(const struct command *command, const struct view *view);
 
 #endif

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* ---- names of writes ---- */
+/* ---- request IDs of writes ---- */
 
 static uint64_t make_origin(const struct request *request)
 {
@@ -39,7 +39,7 @@ static bool needs_name(const struct request *request)
            (request->command->flags & COMMAND_WRITE) != 0;
 }
 
-/* Gives a write its name if it has none, and notes in the name which others are settled. */
+/* Gives a write a request ID if it has none, and notes in the ID which earlier IDs are settled. */
 static void name_write(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -66,16 +66,18 @@ void request_set_name(struct request *request, const struct write_name *write_na
     request->origin = (struct request_origin){.id = fingerprint_of_name(write_name)};
     request->named_ms = now_ms > age_ms ? now_ms - age_ms : 0;
     request->is_repeated = age_ms > 0;
-    /* A client knows no epochs. It only matters whether the last outage came later. */
+    /* A client sends an age, not an epoch. All that matters is whether the last outage came after
+     * the first attempt. */
     const struct node *node = request->worker->node;
     const uint64_t outage = atomic_load(&node->outage_epoch);
     const bool is_older = outage != 0 && request->named_ms <= atomic_load(&node->outage_ms);
     request->named_epoch = is_older ? outage : outage + 1;
 }
 
-/* ---- there ---- */
+/* ---- sending the request ---- */
 
-/* Returns the flag that announces them, if there are any. */
+/* Writes the key terms, unless all have their defaults. Returns the flag that announces them, or
+ * 0. */
 static uint8_t write_key_terms(const struct request *request, struct buf *before)
 {
     struct key_terms terms = {.database = request->database};
@@ -190,7 +192,7 @@ bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t p
            !node_id_equal(&view->nodes[owners[0]].id, &peers_at(worker->node->peers, peer)->id);
 }
 
-/* ---- and back ---- */
+/* ---- taking the response ---- */
 
 static void take_keys_for_reads(struct request *request)
 {
@@ -214,7 +216,7 @@ void forward_settle_read(struct request *request, bool noted)
         if (!command_hides_reads(request->command) || !node_may_use(node, FEATURE_READ_KEYS)) {
             take_keys_for_reads(request);
         } else if (buf_size(reply) > 0 && *buf_head(reply) == '-') {
-            return; /* it was refused */
+            return; /* the command was refused */
         }
     }
     listeners_read_answered(node, request, request_session(request), noted);

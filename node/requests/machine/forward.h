@@ -1,6 +1,7 @@
 /*
- * A request as it travels to another node, and its reply as it comes back. A write gets a name, so
- * that it is made once however often it is sent. One thread: the request's worker.
+ * Forwards a request to another node, and takes the response. A write gets a request ID (struct
+ * write_name), so that it is applied once however often it is sent. One thread: the request's
+ * worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_FORWARD_H
 #define TORC_NODE_REQUESTS_MACHINE_FORWARD_H
@@ -14,30 +15,30 @@
 
 struct peer;
 
-/* For how long a write is sent again under its name. After that, the node that executed it may have
- * forgotten the outcome. */
+/* For how long a write may be retried with the same request ID. After that, the node that executed
+ * it may have forgotten the outcome. */
 #define REQUEST_REPEAT_LIMIT_MS 60000
 
-/* For a write that its client has named and first sent `age_ms` ago. Call it before
+/* Sets the request ID that a client chose for a write first sent `age_ms` ago. Call it before
  * request_start. */
 void request_set_name(struct request *request, const struct write_name *write_name,
                       uint64_t age_ms);
 
-/* Sends the request; link_request.done is called with the response. False: the peer, which may be
- * NULL, cannot be asked now. */
+/* Sends the request; link_request.done is called with the response. False: the peer is NULL, or
+ * cannot be reached now. */
 bool forward_send(struct request *request, struct peer *peer) TORC_MUST_USE;
-/* The same for a bundle (bundle.h). All bundles of a write have the name of `parent`: it lasts
- * until no part can be sent again, and each slot sees it once. */
+/* As forward_send, for a bundle (bundle.h). All bundles of a write share the request ID of
+ * `parent`: that ID lives until no part can be retried, and each slot sees it only once. */
 bool forward_send_bundle(struct request *request, struct request *parent,
                          const struct bundle_table *table, struct peer *peer) TORC_MUST_USE;
 /* True if the worker's view says that another node than this peer leads the slot. */
 bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer);
-/* Makes the response of a peer that has executed it its answer. `noted`: the peer tracks what it
- * has read. False: the response is malformed. */
+/* Makes the peer's response the request's answer. `noted`: the peer tracks the keys that the
+ * request has read. False: the response is malformed. */
 bool forward_take_reply(struct request *request, const struct frame *frame,
                         bool noted) TORC_MUST_USE;
-/* A tracked read was executed elsewhere than on this worker. Unless it was `noted` there, its
- * client must not cache it. */
+/* Tells client-side caching that a tracked read was executed outside this worker. Unless the read
+ * was tracked there (`noted`), the client must not cache it. */
 void forward_settle_read(struct request *request, bool noted);
 
 static inline struct request *request_of_link_request(const struct link_request *sent)

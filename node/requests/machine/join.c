@@ -17,7 +17,7 @@ static void finish_if_complete(struct join *join)
     }
 }
 
-/* A node request replies from one slot while it still waits in the others. */
+/* A node request (blocking.h) replies from one slot while it still waits in the others. */
 static void release(struct request *child)
 {
     child->join = NULL;
@@ -78,7 +78,7 @@ void join_cancel(struct join *join)
     join->has_result = false;
     while (join->children != NULL) {
         struct request *child = join->children;
-        assert(child->parent == NULL); /* it would outlive that */
+        assert(child->parent == NULL); /* the child would outlive its parent */
         LIST_REMOVE(join->children, child, next, previous);
         child->join = NULL;
         if (child->blocked != NULL) {

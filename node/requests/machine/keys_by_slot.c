@@ -10,7 +10,7 @@
 
 #define DIGIT_BITS ((SLOT_BITS + 1) / 2) /* two passes sort all slots */
 #define DIGITS (1u << DIGIT_BITS)
-#define FEW 32 /* keys, for which counting digits would take longer */
+#define FEW 32 /* up to so many keys, insertion sort is faster */
 
 /* One pass of a radix sort. */
 static void sort_by_digit(struct placed_key *out, const struct placed_key *keys, size_t count,
@@ -81,7 +81,7 @@ bool keys_in_one_slot(const struct key_groups *groups, const struct command *com
     return true;
 }
 
-/* Room for a table from slots to parts: half empty, or with a place for each slot. */
+/* The size of a hash table from slots to parts: at most half full, or one entry for each slot. */
 static size_t table_size_for(size_t key_count)
 {
     size_t size = FEW;
@@ -91,7 +91,7 @@ static size_t table_size_for(size_t key_count)
     return size;
 }
 
-/* `table` has 1 + the index of a part, or 0. */
+/* Adds a key to the part for its slot. An entry of `table` is 1 + the index of a part, or 0. */
 static void place_key(struct split *split, uint32_t *table, size_t mask, uint32_t key,
                       uint16_t slot)
 {

@@ -15,8 +15,8 @@ struct placed_key {
     uint16_t slot;
 };
 
-/* The `count` keys argv[0], argv[step], ... by slot; those of one slot stay in order. `slot_count`
- * is set to the number of different slots. The caller frees the array. NULL: no memory. */
+/* Sorts the `count` keys argv[0], argv[step], ... by slot, stably. Sets *slot_count to the number
+ * of different slots. The caller frees the array. NULL: no memory. */
 struct placed_key *keys_by_slot(const struct key_groups *groups, const struct bytes *argv,
                                 size_t count, size_t step, size_t *slot_count) TORC_MUST_USE;
 
@@ -33,15 +33,16 @@ struct split_part {
     uint16_t slot;
 };
 
-/* Such a command as one command for each slot, in the order of their first keys. */
+/* A command like MGET, split into one part for each slot. Parts are in the order of their first
+ * keys. */
 struct split {
     struct split_part *parts;
     size_t key_count, part_count;
-    uint32_t *part_of;             /* by key */
-    const struct bytes *arguments; /* borrowed while the commands of parts are asked for */
+    uint32_t *part_of;             /* for each key, the index of its part */
+    const struct bytes *arguments; /* borrowed for as long as the split is used */
     size_t step;
-    uint32_t *next;     /* by key, the next of its part */
-    struct bytes *argv; /* owns the memory of all lists */
+    uint32_t *next;     /* for each key, the next key of its part */
+    struct bytes *argv; /* one allocation for all the arrays */
 };
 /* False: there is no memory. Call split_deinit in any case. */
 bool split_init(struct split *split, const struct key_groups *groups, const struct command *command,
@@ -71,13 +72,13 @@ static inline const struct bytes *split_arguments_of(struct split *split, size_t
     }
 }
 
-/* Writes the same command with those of its keys that are in one slot. Returns the number of its
- * arguments, for which `out` has room. `number` has room for the number of the keys. */
+/* Copies the command to `out`, with only the keys that are in `slot`. Returns the new number of
+ * arguments. `out` has room for `argc`; `number` is storage for a rewritten numkeys argument. */
 size_t keys_in_slot(const struct key_groups *groups, const struct command *command,
                     const struct bytes *argv, size_t argc, uint16_t slot, struct bytes *out,
                     char number[NUMBER_INT64_SIZE]);
 
-/* The keys that EVAL or one of its kin declares; none if their number is invalid. */
+/* The keys that an EVAL, EVALSHA or FCALL declares; none if numkeys is invalid. */
 const struct bytes *script_declared_keys(const struct bytes *argv, size_t argc, size_t *count);
 
 #endif

@@ -14,13 +14,13 @@
 struct long_command {
     struct offload work;
     void (*done)(struct request *request, enum long_result result);
-    struct session session; /* what the handler may ask of it: the client may go meanwhile */
+    struct session session; /* a copy for the handler, since the client may disconnect */
     enum executed executed;
     int64_t reply_size; /* in the ledger, until the asker has the reply */
 };
 
-/* Before a command that locks one slot after the other: waits for the scripts that hold some now.
- * False: one does not end. */
+/* Waits for the scripts that hold slots now, before a command that locks one slot after the other.
+ * False: a script has exceeded busy-reply-threshold. */
 static bool outlast_scripts(struct worker *helper)
 {
     struct node *node = helper->node;
@@ -66,7 +66,7 @@ static void execute(struct long_command *command, struct worker *helper)
     }
     execution.hash = key_hash(argv[request->command->first_key]);
     command->executed = execute_long(helper, &execution);
-    if (command->executed == EXECUTE_OVER_SLOTS) { /* it begins again, at the coordinator */
+    if (command->executed == EXECUTE_OVER_SLOTS) { /* the coordinator starts it again */
         request->crosses = true;
         answer_reset(&request->answer, 0);
         request->answer.count = 1;

@@ -1,10 +1,10 @@
 /*
- * Commands that take long are executed by a helper (core/helpers.h), while the worker serves its
- * other clients. To the worker such a command is one that was sent away, as if another node led the
- * slot: what comes later for the slot waits until it is back.
+ * Runs a long command on a helper thread (core/helpers.h), while the worker serves its other
+ * clients. The worker treats the command as if it had been forwarded: later requests for the slot
+ * wait until it is back.
  *
- * A command takes long if its handler says so (call_defer), or if its request is large. One that
- * has no keys does if it finds a slot busy: see slot_visit.h.
+ * A command is long if its handler says so (call_defer), or if the request is large. A command
+ * without keys is long if it finds a slot busy: see slot_visit.h.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_LONG_COMMAND_H
 #define TORC_NODE_REQUESTS_MACHINE_LONG_COMMAND_H
@@ -24,7 +24,7 @@ static inline bool request_is_large(size_t size)
 enum long_result {
     LONG_EXECUTED,
     LONG_UNEXECUTED,
-    LONG_REFUSED, /* a script has occupied the helpers for so long that others no longer wait */
+    LONG_REFUSED, /* not run: a script has occupied the helpers beyond busy-reply-threshold */
 };
 
 /* Has a helper execute the request; `done` follows. False: there is no memory, and nothing was

@@ -61,8 +61,8 @@ static bool is_on_all_keys(const struct command *command)
            command->handler == clusterscan_command;
 }
 
-/* A repeated write does not wait: its slot would forget what has become of the first attempt. A
- * blocking command waits as a request, so that its time runs. */
+/* A retried write does not wait, or its slot might forget the outcome of the first attempt. A
+ * blocking command waits as a request instead, so that its timeout runs. */
 static bool waits_in_input(const struct key_groups *groups, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;

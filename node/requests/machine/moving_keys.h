@@ -1,12 +1,12 @@
 /*
- * Clients' requests while keys move to or from a key group (ring/key_groups.h). The client's node
- * holds a request that names such keys in the client's input, and finishes those that are under way
- * before the keys are frozen. So the order on a connection needs no rule of its own. A blocking
- * command is recalled, and begins again.
+ * What happens to clients' requests while keys move to or from a key group (ring/key_groups.h). The
+ * client's node leaves a command that names such keys in the client's input, and finishes the
+ * requests in flight before the keys are frozen. So the order on a connection needs no extra rule.
+ * A blocking command is taken out of its queues, and starts again.
  *
- * A script, a transaction or SORT may use keys that it does not name. It goes ahead, and nothing
- * follows it on its connection. If it meets a frozen key, it is undone and refused (key_check.h),
- * and waits as a request until the keys have moved. One thread: the worker.
+ * A script, a transaction or SORT may use keys that it does not name. It runs anyway, but no later
+ * command of its connection starts. If it meets a frozen key, it is undone and refused
+ * (key_check.h), and waits as a request until the keys have moved. One thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_MOVING_KEYS_H
 #define TORC_NODE_REQUESTS_MACHINE_MOVING_KEYS_H
@@ -33,7 +33,7 @@ bool moving_keys_excuse_crossing(const struct key_groups *groups, const struct c
 enum client_hold moving_keys_hold(const struct connection *connection,
                                   const struct prepared *prepared);
 bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold);
-/* True if the request, which has its text, has to wait for the change under way. */
+/* True if the request names a key that is moving, and so has to wait. Its text must be set. */
 bool moving_keys_hold_request(struct request *request);
 /* Gives the request the slot that its first key has now. False: its keys are in several. */
 bool moving_keys_route_anew(struct request *request);

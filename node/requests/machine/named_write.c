@@ -25,8 +25,8 @@ static bool is_hexadecimal(struct bytes text)
     return true;
 }
 
-/* Reads the name; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that it does
- * not matter how well the client has drawn its random digits. */
+/* Reads the request ID; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that a
+ * client's weak random digits do no harm. */
 static bool read_name(const struct bytes *argv, struct write_name *out, uint64_t *age_ms)
 {
     if (argv[1].size != ORIGIN_DIGITS || !is_hexadecimal(argv[1]) ||
@@ -54,7 +54,7 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
     }
     const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
     const size_t argc = prepared->request.count - NAMED_WRITE_ARGUMENTS;
-    if (command != NULL && command->handler == NULL) { /* XGROUP CREATE */
+    if (command != NULL && command->handler == NULL) { /* a subcommand, such as XGROUP CREATE */
         command = command_resolve(command, prepared->argv + NAMED_WRITE_ARGUMENTS, argc);
     }
     if (command != NULL && may_be_named(command)) {

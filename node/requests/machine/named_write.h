@@ -1,7 +1,7 @@
 /*
- * TORC.ONCE: a write to which its client has given a name. If the client does not know what became
- * of the write, it can send it again, and the write is still made only once. The name stands before
- * the command, which is then prepared as if it had come alone:
+ * TORC.ONCE: a write with a request ID that the client has chosen. If the client does not know what
+ * became of the write, it can send it again, and the write is still applied only once. The ID
+ * stands before the command, which is then prepared as if it had come alone:
  *
  *      TORC.ONCE  origin  id  settled  age  command ...
  *      '------ NAMED_WRITE_ARGUMENTS -----'  '-- argv of the prepared request
@@ -24,10 +24,10 @@
 /* If the request is a valid TORC.ONCE, sets command, arguments and `named` to the write inside it.
  * Otherwise leaves TORC.ONCE as it is: its own handler then replies what is wrong. */
 void named_write_unwrap(const struct command_table *commands, struct prepared *prepared);
-/* Reads the name and the age. The request must be `named`. */
+/* Reads the request ID and the age. prepared->named must be set. */
 void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms);
 
-/* True if it is a named write that its client has sent before. */
+/* True for a TORC.ONCE that the client has sent before. */
 bool named_write_is_repeated(const struct prepared *prepared);
 
 #endif

@@ -22,7 +22,7 @@ static void done(struct task *task)
         node_count_task(node, &node->slots[task->slot], -1);
     }
     request_wake_any(request);
-    if (request->blocked == NULL) { /* that one has the time that its client has named */
+    if (request->blocked == NULL) { /* a blocking command keeps its client's timeout */
         request_renew_deadline(request);
     }
     work->done(work);

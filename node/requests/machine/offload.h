@@ -1,5 +1,5 @@
 /*
- * Work for a request that would stall its worker. A helper does it (core/helpers.h), while the
+ * Moves work that would stall a worker to a helper thread (core/helpers.h), while the
  * request waits.
  *
  *      worker: offload ──► helper: run ──► the same worker: done
@@ -12,17 +12,19 @@
 
 #include <stdbool.h>
 
-/* The first member of a struct that has what the work needs. */
+/* Embed it as the first member of a struct with the work's own data. */
 struct offload {
-    struct task task; /* its flags may be set */
+    struct task task; /* the caller may set its flags */
     struct request *request;
-    /* `stopping`: the node ends; do not begin what takes long. */
+    /* `stopping`: the node is stopping, so do not begin long work. */
     void (*run)(struct offload *work, struct worker *helper, bool stopping);
-    /* The request waits for nothing, and its time begins anew. Takes both over. */
+    /* Takes ownership of the work and of the request, which no longer waits and has a new
+     * deadline. */
     void (*done)(struct offload *work);
 };
 
-/* With WAIT_HELPER the work executes the request, and counts as a task of its slot. */
+/* Posts the work, and makes the request wait for `reason`. WAIT_HELPER means that the work executes
+ * the request, so the request's slot counts as busy. */
 void offload(struct offload *work, enum wait_reason reason);
 
 #endif

@@ -1,11 +1,13 @@
 /*
- * A peer executes a client's reads of a slot in order, but their replies may come in another one: a
- * large reply travels in parts, and one for which there was no memory does not come at all. A read
- * whose reply is lost is executed again. That must not happen once a later read of the slot has its
- * reply, or the client would see values go back. The earlier read fails then.
+ * Keeps a client from seeing values go back in time when a forwarded read is retried.
  *
- * `whole` is a request in a client's queue; `slot` is its own, or that of one of its parts. One
- * thread: the connection's worker.
+ * A peer executes a client's reads of a slot in order, but the replies may arrive in another order:
+ * a large reply travels in parts, and a reply for which there was no memory never arrives. A read
+ * whose reply is lost is normally executed again. If a later read of the slot has already been
+ * answered, the earlier read fails instead.
+ *
+ * `whole` is a request in a client's queue. `slot` is the slot of that request, or of one of its
+ * parts. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_OVERTAKING_H
 #define TORC_NODE_REQUESTS_MACHINE_OVERTAKING_H
@@ -17,11 +19,11 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-/* Call overtaking_note_answer. */
+/* The slow path of overtaking_note_answer. */
 void overtakers_add(const struct request *whole, uint16_t slot);
 
-/* A peer has answered the request or the part, which no longer counts as sent. It can have passed
- * another one only if some request for the slot is under way or held. */
+/* Call it when a peer has answered the request or a part, which no longer counts as in flight. The
+ * reply can have passed another one only if some request for the slot is in flight or held. */
 static inline void overtaking_note_answer(const struct request *whole, uint16_t slot)
 {
     const struct worker *worker = whole->worker;

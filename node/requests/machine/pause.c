@@ -38,7 +38,8 @@ void pause_end(struct node *node, uint64_t until_ms)
     clear(&node->pause_until_ms, until_ms);
 }
 
-/* A node that has no view after the time that a request may take is not about to get one. */
+/* True until the node has its first view, but for one request timeout at most: after that no view
+ * is likely to come soon. */
 static bool is_starting(const struct worker *worker)
 {
     return atomic_load(&worker->node->epoch) == 0 &&
@@ -74,7 +75,7 @@ const struct command *pause_script_form(struct worker *worker, const struct comm
                : command;
 }
 
-/* True for what may write or publish, and need not pass a slot for it. */
+/* True for a command that may write or publish without going through admit.h's check for slots. */
 static bool waits_for_writes(const struct connection *connection, const struct prepared *prepared)
 {
     const struct session *session = &connection->session;
@@ -104,7 +105,7 @@ enum client_hold hold_of_command(const struct connection *connection,
     if (command == NULL || connection->session.anonymous) {
         return HOLD_NONE;
     }
-    /* A client of the direct port does better to ask another node. */
+    /* A client of the direct port is not held: it should try another node instead. */
     if (is_starting(worker) && connection->session.access == ACCESS_ANY &&
         waits_for_start(command)) {
         return HOLD_START;

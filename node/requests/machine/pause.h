@@ -1,7 +1,7 @@
 /*
- * Whether this node holds clients back now: for CLIENT PAUSE, or because it has just started. They
- * count as blocked, as in Redis. A write with keys is held as a request (admit.h), wherever it
- * comes from. Any other command stays in its client's input.
+ * Holds clients back during CLIENT PAUSE, and while the node has just started. Such clients count
+ * as blocked, as in Redis. A write with keys is held as a request (admit.h), whether it comes from
+ * a client or a peer. Any other command stays in its client's input.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_PAUSE_H
 #define TORC_NODE_REQUESTS_MACHINE_PAUSE_H
@@ -17,8 +17,8 @@
 struct connection;
 struct prepared;
 
-/* For how many milliseconds the pause goes on. `writes`: ask whether writes are held, as they are
- * by either kind of pause; else whether all commands are. Any thread. */
+/* The milliseconds for which writes (if `writes`) or all commands stay paused. Both kinds of pause
+ * hold writes. Any thread. */
 static inline uint64_t pause_left_ms(const struct node *node, bool writes)
 {
     const uint64_t until = atomic_load_explicit(
@@ -30,13 +30,14 @@ static inline uint64_t pause_left_ms(const struct node *node, bool writes)
     return until > now_ms ? until - now_ms : 0;
 }
 
-/* Pauses until that time. A pause that ends later stays. Any thread. */
+/* Pauses until `until_ms`, by the wall clock. Never shortens a pause. Any thread. */
 void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
-/* Ends the pauses that last no longer than that. Any thread. */
+/* Ends the pauses that would expire by `until_ms`. Any thread. */
 void pause_end(struct node *node, uint64_t until_ms);
 
-/* What a call of a script counts as. While writes are paused, one with the flag `no-writes` counts
- * as EVAL_RO or its kind, so that it passes. `script`: the first argument. On a worker. */
+/* The command as which a pause treats a script call. While writes are paused, a script with the
+ * flag `no-writes` counts as EVAL_RO, EVALSHA_RO or FCALL_RO, so that it may run. `script` is the
+ * first argument. Workers only. */
 const struct command *pause_script_form(struct worker *worker, const struct command *command,
                                         struct bytes script);
 
@@ -52,11 +53,11 @@ static inline bool pause_spares(const struct node *node, const struct command *c
     return (command->flags & COMMAND_WRITE) == 0 && pause_left_ms(node, true) > 0;
 }
 
-/* One request of the client, or all that it has sent, is held back; or no longer. The worker that
- * owns the session. */
+/* pause_holds counts the client as blocked by the pause, for one request or for its whole input;
+ * pause_lets_go undoes one such call. Only for the worker that owns the session. */
 void pause_holds(struct node *node, struct session *session);
 void pause_lets_go(struct node *node, struct session *session);
-/* The session ends. */
+/* Call it when the session ends. */
 void pause_forgets(struct node *node, struct session *session);
 
 #endif

@@ -1,4 +1,4 @@
-/* A client's request of the present batch, and what is known about it before it is executed. */
+/* A client's parsed command in the present batch, with what was looked up before executing it. */
 #ifndef TORC_NODE_REQUESTS_MACHINE_PREPARED_H
 #define TORC_NODE_REQUESTS_MACHINE_PREPARED_H
 
@@ -17,7 +17,7 @@ struct prepared {
     bool named;    /* it came inside a TORC.ONCE, whose arguments precede argv: see named_write.h */
 };
 
-/* True if the command exists and may have so many arguments. */
+/* True if the command exists and has a valid number of arguments. */
 static inline bool prepared_is_lawful(const struct prepared *prepared)
 {
     const struct command *command = prepared->command;

@@ -3,13 +3,13 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 
-/* True if this node lost the slot to that node in a view which that node may not have yet. It would
- * send the client back here, again and again until the client gives up. */
+/* True if `owner` may not have the view yet in which it took the slot from this node. It would
+ * redirect the client back here, again and again until the client gives up. */
 static bool is_unaware(struct worker *worker, uint16_t slot, const struct node_id *owner)
 {
     struct node *node = worker->node;
     if (!slot_try_lock(&node->slots[slot])) {
-        return true; /* a long command goes on here */
+        return true; /* a long command holds the slot */
     }
     uint64_t left_epoch = node->slots[slot].left_epoch;
     slot_unlock(&node->slots[slot]);

@@ -11,9 +11,9 @@
 
 struct worker;
 
-/* Replies with MOVED, or with an error if no owner of the slot is up. False, and no reply, in three
- * cases: this node is to lead the slot itself, the leader may not know yet that it leads, or this
- * worker's view is old. */
+/* Replies with MOVED, or with an error if no owner of the slot is up. Returns false without a reply
+ * if this node is about to lead the slot itself, if the new primary may not know yet that it leads,
+ * or if this worker's view is outdated. */
 bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply_writer *writer);
 
 #endif

@@ -52,7 +52,7 @@ static struct request *take_spare(struct worker *worker)
         __builtin_prefetch(next->text.data, 1);
         request_prefetch(next->next);
     }
-    /* keep_spare has emptied what follows. */
+    /* keep_spare has already emptied the fields from `text` on. */
     memset(request, 0, offsetof(struct request, text));
     request->answer.messages.failed = false;
     request->reads.complete = false;
@@ -80,7 +80,8 @@ static void keep_spare(struct worker *worker, struct request *request)
         return;
     }
 #ifdef __SANITIZE_ADDRESS__
-    /* The sanitizer's realloc always moves the block, so that a use after the end is reported. */
+    /* The sanitizer's realloc always moves the block, so that use of a finished request is
+     * reported. */
     struct request *moved = realloc(request, sizeof(*request));
     request = moved != NULL ? moved : request;
 #endif
@@ -96,7 +97,7 @@ void requests_free_spare(struct worker *worker)
     }
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 struct request *request_create(struct worker *worker, const struct asker *asker)
 {
@@ -135,7 +136,7 @@ void request_destroy(struct request *request)
 void request_forget_name(struct request *request)
 {
     if (!request->listed) {
-        return; /* it has no name, or one from another node or from a client */
+        return; /* no request ID, or one that a peer or a client has chosen */
     }
     struct worker *worker = request->worker;
     struct names *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
@@ -172,13 +173,13 @@ const char *wait_reason_name(enum wait_reason reason)
     return names[reason];
 }
 
-/* ---- what is asked ---- */
+/* ---- executing ---- */
 
 const struct bytes *request_arguments(struct request *request, struct worker *worker, size_t *argc)
 {
     const struct buf *text = &request->text;
     if (!request_parse_whole(buf_head(text), buf_size(text), &worker->replayed)) {
-        if (!worker->is_helper) { /* its requests are small, and were parsed before */
+        if (!worker->is_helper) { /* a worker's requests are small, and were parsed before */
             log_error(&worker->node->log, "out of memory for a text's arguments: stopping");
             abort();
         }
@@ -190,7 +191,7 @@ const struct bytes *request_arguments(struct request *request, struct worker *wo
 
 struct session *request_session(const struct request *request)
 {
-    /* If the asker is gone, it is one that nobody listens to. */
+    /* If the asker is gone, use peer_session, for which no reads are tracked. */
     const struct asker *asker = request->asker;
     struct session *session = asker->session != NULL        ? asker->session(request)
                               : request->connection != NULL ? &request->connection->session
@@ -219,10 +220,10 @@ struct execution request_execution(struct request *request, struct session *sess
 
 /* ---- the waits of a client ---- */
 
-/* The list may also have requests of other clients. */
+/* A hash bucket: the list may also have requests of other clients. */
 static struct request **waits_of_client(const struct request *request)
 {
-    const uint32_t spread = request->client / CLIENT_NUMBERS * 1021; /* all peers count from 1 */
+    const uint32_t spread = request->client / CLIENT_NUMBERS * 1021; /* each peer numbers from 1 */
     return &request->worker->client_waits[(request->client + spread) % CLIENT_NUMBERS];
 }
 
@@ -245,7 +246,7 @@ bool request_client_waits(const struct request *request)
     return at != NULL;
 }
 
-/* Chunks of replies are numbered out of turn. */
+/* Skips chunks of replies: their sequence numbers are not in the order of the queue. */
 uint64_t requests_oldest_sequence(const struct connection *connection)
 {
     const struct request *at = connection->unfinished;

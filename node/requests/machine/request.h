@@ -1,11 +1,15 @@
 /*
- * A request that could not be answered at once, from when it was parsed until its reply leaves: its
- * data, its state, and what it waits for. advance.h moves it from state to state. One thread: the
- * worker that created it. A helper may use its text and its answer while it waits for that helper.
+ * A request is a command that could not be answered at once. It lives from parsing until its reply
+ * is sent. This header has its data, its states, and the reasons for which it may wait. advance.h
+ * moves it from state to state.
  *
- *      asked by a client      in its connection's queue, answered in order
- *      asked by a join        one child of a command or a transaction
- *      asked by a peer        a request on the bus, answered in any order
+ * Only the worker that created a request touches it, except that a helper thread may use `text` and
+ * `answer` while the request waits for that helper.
+ *
+ * The sender of a request, who also gets the reply, is its *asker* (asker.h):
+ *   a client   the request is in the connection's queue; replies go out in order
+ *   a join     the request is one child of a command or of a transaction
+ *   a peer     another node has forwarded the request; replies go out in any order
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_REQUEST_H
 #define TORC_NODE_REQUESTS_MACHINE_REQUEST_H
@@ -37,161 +41,165 @@ struct join;
 /*
  *      NEW ──► READY ◄──► UNDER_WAY ──► EXECUTED ──► COMMITTED
  *
- * A request may skip states. It goes back to READY if whoever had it has not executed it.
+ * A request may skip states. It goes back to READY if a peer, helper or coordinator returns it
+ * unexecuted.
  */
 enum request_state {
-    STATE_NEW,       /* its creator fills it in */
-    STATE_READY,     /* it is to be admitted, and then executed here or handed on */
-    STATE_UNDER_WAY, /* somebody else has it, and gives it back with or without its reply */
-    STATE_EXECUTED,  /* it has its reply, which a failover might still make untrue */
-    STATE_COMMITTED, /* its reply is final, and its asker has it */
+    STATE_NEW,       /* still being filled in by its creator */
+    STATE_READY,     /* to be admitted, and then executed here or handed on */
+    STATE_UNDER_WAY, /* handed to a peer, helper or other module, which will return it */
+    STATE_EXECUTED,  /* the reply exists, but a failover could still invalidate it */
+    STATE_COMMITTED, /* the reply is final, and has been handed to the asker */
 };
 
 /*
- * What a request waits for. To add a reason: put it among those of its state, and name it in
- * request.c. Call request_wait where the request cannot go on, and an event of advance.h when
- * it can. Those from WAIT_GROUPS to WAIT_LEADER need no event: the worker tries them again.
+ * What a request waits for. To add a reason, list it under its state and give it a name in
+ * request.c. Call request_wait where the request has to stop, and an event of advance.h when it can
+ * continue. The reasons from WAIT_GROUPS to WAIT_LEADER need no event: such a request is *held*,
+ * and the worker retries it at each tick.
  */
 enum wait_reason {
     WAIT_NOTHING,
     /* STATE_READY */
     WAIT_ARGUMENTS, /* a helper routes or copies its large arguments */
     WAIT_ORDER,     /* an earlier request of its connection: see order.h */
-    WAIT_GROUPS,    /* its keys move to or from a key group; it holds up no other request */
+    WAIT_GROUPS,    /* its keys are moving to or from a key group; others may pass it */
     WAIT_PAUSE,     /* CLIENT PAUSE WRITE */
-    WAIT_EARLIER,   /* an earlier request for its slot, which is held or may come back */
-    WAIT_SLOT,      /* a long command has the slot, or transactions have locked it */
-    WAIT_LEADER,    /* nobody serves the slot now, or this node cannot ask who does */
+    WAIT_EARLIER,   /* an earlier request for its slot, which is held or may be retried */
+    WAIT_SLOT,      /* a long command or a transaction has locked the slot */
+    WAIT_LEADER,    /* no node serves the slot now, or its primary cannot be reached */
     /* STATE_UNDER_WAY */
-    WAIT_PEER,        /* the node to which it was sent */
-    WAIT_HELPER,      /* it takes long: see long_command.h */
-    WAIT_TRANSACTION, /* it needs several slots: see transactions/coordinator.h */
-    WAIT_VALUE,       /* it blocks in its slot: see blocking.h */
-    WAIT_CHILDREN,    /* its parts: see join.h */
+    WAIT_PEER,        /* the response of the node to which it was forwarded */
+    WAIT_HELPER,      /* a helper thread executes it: see long_command.h */
+    WAIT_TRANSACTION, /* it runs as a transaction: see transactions/coordinator.h */
+    WAIT_VALUE,       /* a value, for a blocking command: see blocking.h */
+    WAIT_CHILDREN,    /* the replies to its parts: see join.h */
     WAIT_MERGE,       /* a helper merges the large replies of its parts */
-    WAIT_NODE,        /* another part of this node gives the reply: see async_reply.h */
+    WAIT_NODE,        /* another module of this node will reply: see async_reply.h */
     /* STATE_EXECUTED */
-    WAIT_REPLICAS, /* their acknowledgements, and this node's lease */
+    WAIT_REPLICAS, /* the replicas' acknowledgements, and this node's lease */
     /* STATE_COMMITTED */
-    WAIT_PUBLISH,     /* its messages are due: see pubsub/publish.h */
+    WAIT_PUBLISH,     /* its turn to publish its messages: see pubsub/publish.h */
     WAIT_SUBSCRIBERS, /* its messages are on their way to the subscribers' nodes */
     WAIT_REASONS
 };
 
-/* What becomes of a client's request that a slot refuses for its key groups: see moving_keys.h. */
+/* What to do if a slot refuses a client's request because a key has moved to or from a key group:
+ * see moving_keys.h. */
 enum reroute {
     REROUTE_NEVER,      /* the client gets the error */
-    REROUTE_AT_ONCE,    /* a repeated write asks the former slot of its key first */
-    REROUTE_AFTER_MOVE, /* nothing follows it on its connection, so it can wait */
-    REROUTE_DUE,        /* it does */
+    REROUTE_AT_ONCE,    /* a retried write was sent to its key's former slot: try the new slot */
+    REROUTE_AFTER_MOVE, /* wait for the move; no later request of the client has started */
+    REROUTE_DUE,        /* the request was refused, and now waits for the move */
 };
 
 struct request {
     struct worker *worker;
     enum request_state state;
     enum wait_reason wait;
-    struct request *wait_next, *wait_previous;     /* in the worker's list for that reason */
+    struct request *wait_next, *wait_previous;     /* in the worker's list for `wait` */
     struct request *client_next, *client_previous; /* see request_list_by_client */
-    uint64_t sequence;    /* its place in the order in which the worker created requests */
+    uint64_t sequence;    /* grows with each request that the worker creates */
     uint64_t began_ms;    /* monotonic clock */
-    uint64_t deadline_ms; /* the same */
+    uint64_t deadline_ms; /* monotonic clock */
 
-    /* who asks */
+    /* the asker */
     const struct asker *asker;
     struct connection *connection; /* a client; NULL once it is gone */
-    struct join *join;             /* a join; NULL once that has cancelled it */
-    const struct request *parent;  /* a part of a client's command: that command */
-    size_t part;                   /* which child of the join it is */
-    void *context;                 /* for whoever has it while it is under way */
+    struct join *join;             /* the parent's join; NULL once cancelled */
+    const struct request *parent;  /* the client's command of which this is a part; or NULL */
+    size_t part;                   /* index among the children of the join */
+    void *context;                 /* for the module that has the request in STATE_UNDER_WAY */
     struct bus_connection *bus;    /* a peer; NULL once the connection is gone */
     uint64_t peer_request_id;
     struct request *next;         /* in the asker's queue */
-    struct request *previous;     /* likewise, if asked by a peer or a join */
-    struct request_origin origin; /* what a crash is blamed on while it is executed */
+    struct request *previous;     /* the queue of a peer or a join is doubly linked */
+    struct request_origin origin; /* blamed if the node crashes while executing the request */
 
-    /* what is asked */
+    /* the command */
     const struct command *command;   /* NULL for a chunk of replies */
-    const struct command *script;    /* EVAL or its kin, if a client has sent that; else NULL */
-    const struct key_groups *groups; /* by which it and its parts are routed */
-    struct reservation intake;       /* if its text is large: its room in the ledger */
-    uint32_t gaps;                   /* in `text`, which a helper has yet to fill: large_copy.h */
-    uint32_t missed_user_changes;    /* of the node, when the client was permitted to ask */
-    uint64_t writer;                 /* id of a client that is not told of its own changes; or 0 */
-    union {                          /* see order.h */
-        uint64_t read_hash;          /* a client's read: of its only key; or 0 */
-        uint64_t awaited_read; /* a deferred write: the sequence of the last read before it; or 0 */
+    const struct command *script;    /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
+    const struct key_groups *groups; /* the key groups used to route it and its parts */
+    struct reservation intake;       /* memory reserved for a large `text` */
+    uint32_t gaps; /* gaps in `text` that a helper has yet to fill: see large_copy.h */
+    uint32_t missed_user_changes; /* the node's counter when the ACL check passed */
+    uint64_t writer;              /* id of the client if it uses CLIENT TRACKING NOLOOP; or 0 */
+    union {                       /* see order.h */
+        uint64_t read_hash;       /* of a client's read: the hash of its only key; or 0 */
+        uint64_t awaited_read;    /* of a deferred write: sequence of the read it waits for; or 0 */
     };
     int protocol;
-    uint32_t client;        /* the same for all requests of a client: see client_numbers.h */
+    uint32_t client;        /* identifies the client: see client_numbers.h */
     uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
     uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
     uint16_t database;      /* that the client had selected when it sent the command */
-    uint16_t data_slots;    /* where it writes data that later requests may refer to: see order.h */
-    uint8_t rank;           /* enum command_rank, as its keys and its script make it */
-    bool deferred;          /* its turn on the connection has not come: see order.h */
+    uint16_t data_slots;    /* slots whose data later requests may refer to: see order.h */
+    uint8_t rank;           /* enum command_rank, adjusted for its keys and its script */
+    bool deferred;          /* waits for earlier requests of its connection: see order.h */
     bool paused;            /* its client counts as held by CLIENT PAUSE WRITE */
     bool crosses;           /* a script or a blocking command whose keys are in several slots */
-    bool is_direct;         /* from a client of the direct port, who may be gone by now */
+    bool is_direct;         /* came through the direct port */
     bool silent;            /* the client wants no reply (CLIENT REPLY) */
-    bool times_out_as_zero; /* WAIT: at the deadline its reply is 0, and no error */
+    bool times_out_as_zero; /* for WAIT: a timeout replies 0 instead of an error */
     bool tracked;           /* the client caches what it reads: see tracking.h */
     bool no_touch;          /* CLIENT NO-TOUCH */
-    bool is_routed;         /* `groups` are steady, and have all its keys in its slot */
-    bool is_incomplete;     /* EXEC: its reply must not leave yet: see late_commands.h */
+    bool is_routed;         /* all keys are known to be in `slot`, and no key group is changing */
+    bool is_incomplete;     /* an EXEC whose reply is not complete yet: see late_commands.h */
     struct blocking_state *blocked; /* for a blocking command; owned; NULL otherwise */
 
-    /* its way to another node: see forward.h */
+    /* forwarding to another node: see forward.h */
     struct link_request link_request;
-    struct write_name write_name;                /* id 0 = no name */
-    uint64_t named_ms;                           /* when it got the name; monotonic clock */
-    uint64_t named_epoch;                        /* of the view then, or a lower one */
+    struct write_name write_name; /* the request ID of a write; id 0 = none */
+    uint64_t named_ms;            /* when the request ID was assigned; monotonic clock */
+    uint64_t named_epoch;         /* the view's epoch at that time, or a lower one */
     struct request *named_next, *named_previous; /* in the worker's list, by id */
     uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
     uint16_t target_sent;                        /* the peer to which it was last sent */
     uint8_t reroute;                             /* enum reroute */
-    bool listed;                                 /* the name was given by this worker */
-    bool uncertain;                              /* it may have been executed */
-    bool was_recalled;                           /* it has come back without a reply */
-    bool is_repeated;                            /* its client, or the peer, has sent it before */
-    uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
+    bool listed;                                 /* this worker assigned the request ID */
+    bool uncertain;                              /* an earlier attempt may have been executed */
+    bool was_recalled;                           /* an attempt came back without a reply */
+    bool is_repeated; /* the client or the peer has sent this write before */
+    uint64_t heard;   /* ack_set_heard when the deadline for the replicas was set */
 
-    /* These stand last: the next request takes their memory over. */
+    /* These fields come last: their buffers are reused by the next request. */
     struct buf text; /* the command and its arguments, as RESP */
     struct answer answer;
-    struct read_keys reads; /* if it is tracked */
+    struct read_keys reads; /* the keys that it has read, if `tracked` */
     struct buf sent_words;  /* usually empty: see large_logs_remember */
-    struct buf following;   /* a client's output that waits only for its turn behind this */
+    struct buf following;   /* later output of the client, to be sent right after this reply */
 };
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
 #define REQUEST_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
 #define REQUEST_REPLY_LOST                                                                         \
     "UNCERTAIN a node had no memory for the reply; a write may or may not have been made"
-#define REQUEST_BUFFER_KEPT 2048 /* by a request that has ended, for the next one */
+#define REQUEST_BUFFER_KEPT 2048 /* buffer bytes kept for reuse when a request ends */
 
 /* NULL if there is no memory. */
 struct request *request_create(struct worker *worker, const struct asker *asker);
 void request_destroy(struct request *request);
-/* Requests that have ended are kept with their small buffers, so that forwarding a request, or
- * waiting for a replica, allocates nothing. This frees them. */
+/* Frees the worker's pool of finished requests. The pool keeps them with their small buffers, so
+ * that forwarding a request, or waiting for a replica, allocates nothing. */
 void requests_free_spare(struct worker *worker);
 
-/* The arguments of its request, in the list `replayed` of a worker or helper. A helper may get
- * NULL: it is the first to read all of a peer's large request, which may be invalid. */
+/* Parses the request's text into worker->replayed, and returns the arguments. Only a helper can get
+ * NULL: it is the first to parse all of a peer's large request, which may be invalid. */
 const struct bytes *request_arguments(struct request *request, struct worker *worker, size_t *argc);
-/* How to execute it, except for the arguments. */
+/* Describes how to execute the request. The caller adds the arguments. */
 struct execution request_execution(struct request *request, struct session *session);
-/* The session under which it is executed, for which tracked reads are noted. */
+/* The session under which the request is executed. Tracked reads are recorded for this session. */
 struct session *request_session(const struct request *request);
-/* Where its execution is to list what it reads; NULL: nobody asks, or its arguments say so. */
+/* The list in which execution must record the keys that the request reads. NULL if the request is
+ * not tracked, or if its arguments already name those keys. */
 struct read_keys *request_reads(struct request *request);
-/* Removes the name that this worker gave to a write: it will not be sent again under it. */
+/* Releases the request ID that this worker gave to a write. The ID will not be sent again. */
 void request_forget_name(struct request *request);
 
-/* No request of the connection with a lower sequence is unanswered. */
+/* A lower bound for the sequence numbers of the connection's unanswered requests. */
 uint64_t requests_oldest_sequence(const struct connection *connection);
 
-/* For a write that may have been made already: the epoch in which it was first sent. Else 0. */
+/* For a write that may have been applied already: the epoch of its first attempt. Otherwise 0. */
 static inline uint64_t request_repeat_epoch(const struct request *request)
 {
     return request->uncertain || request->is_repeated ? request->named_epoch : 0;
@@ -201,10 +209,10 @@ static inline uint64_t request_timeout_ms(const struct worker *worker)
 {
     return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
 }
-/* Its time begins anew: what it has waited for so far does not count. */
+/* Restarts the request's timeout. */
 void request_renew_deadline(struct request *request);
 
-/* Deep pipelines have more requests under way than the CPU's cache holds. NULL is allowed. */
+/* Deep pipelines have more requests in flight than fit in the CPU's cache. NULL is allowed. */
 static inline void request_prefetch(const struct request *request)
 {
     for (size_t at = 0; request != NULL && at < sizeof(*request); at += CACHE_LINE) {
@@ -212,7 +220,7 @@ static inline void request_prefetch(const struct request *request)
     }
 }
 
-/* ---- states and waits. Inline: with a constant argument, little is left of them. ---- */
+/* ---- states and waits; inline, since a constant argument removes most of their code ---- */
 
 const char *request_state_name(enum request_state state);
 const char *wait_reason_name(enum wait_reason reason);
@@ -232,7 +240,7 @@ static inline enum request_state state_of_wait(enum wait_reason reason)
                                      : STATE_READY;
 }
 
-/* True if the worker tries the request again, and holds later ones for its slot behind it. */
+/* True if a request that waits for this reason is held: the worker retries it at each tick. */
 static inline bool wait_is_held(enum wait_reason reason)
 {
     return reason >= WAIT_GROUPS && reason <= WAIT_LEADER;
@@ -246,7 +254,7 @@ static inline struct request **list_of_wait(struct wait_lists *waits, enum wait_
                                      : &waits->others;
 }
 
-/* A request for the slot leaves (1), or has come back (-1). */
+/* Counts a request for the slot that is handed off (`change` 1) or comes back (-1). */
 static inline void worker_count_sent(struct worker *worker, uint16_t slot, int change)
 {
     struct slot_route *route = &worker->routes[slot];
@@ -257,12 +265,13 @@ static inline void worker_count_sent(struct worker *worker, uint16_t slot, int c
     }
 }
 
-/* The request begins (1) or ends (-1) a wait that later requests of its client must not pass. */
+/* Adds the request to its client's list of waiting requests (`change` 1), or removes it (-1). The
+ * client's later requests must not pass a listed one. */
 void request_list_by_client(struct request *request, int change);
-/* True if a request of the same client is in such a wait. */
+/* True if request_list_by_client has listed a request of the same client. */
 bool request_client_waits(const struct request *request);
 
-/* Keeps the worker's counts of what waits. `change` is 1 or -1. */
+/* Updates the worker's counts of waiting requests. `change` is 1 or -1. */
 static inline void request_count_wait(struct request *request, enum wait_reason reason, int change)
 {
     struct worker *worker = request->worker;
@@ -278,8 +287,8 @@ static inline void request_count_wait(struct request *request, enum wait_reason 
         }
     } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&
                request->blocked == NULL) {
-        /* Later requests for the slot stay behind it. A blocking command may be away for long, and
-         * its connection executes nothing meanwhile. */
+        /* Later requests for the slot must stay behind this one. Blocking commands are exempt: they
+         * may wait for long, and their connection executes nothing meanwhile. */
         worker_count_sent(worker, slot, change);
         if (reason == WAIT_TRANSACTION) {
             worker->coordinated[slot] += (uint32_t)change;
@@ -288,7 +297,7 @@ static inline void request_count_wait(struct request *request, enum wait_reason 
     }
 }
 
-/* The request, which waits for nothing, begins to wait, in the state that the reason belongs to. */
+/* Makes the request wait, in the state that `reason` belongs to. It must not be waiting already. */
 static inline __attribute__((always_inline)) void request_wait(struct request *request,
                                                                enum wait_reason reason)
 {
@@ -303,7 +312,7 @@ static inline __attribute__((always_inline)) void request_wait(struct request *r
     request_count_wait(request, reason, 1);
 }
 
-/* Its wait for that reason is over. */
+/* Ends the request's wait, which must be for `reason`. */
 static inline __attribute__((always_inline)) void request_wake(struct request *request,
                                                                enum wait_reason reason)
 {
@@ -313,10 +322,10 @@ static inline __attribute__((always_inline)) void request_wake(struct request *r
     request_count_wait(request, reason, -1);
 }
 
-/* Call request_wake_any. */
+/* The slow path of request_wake_any. */
 void request_wake_waiting(struct request *request);
 
-/* As request_wake, for whatever it waits for, if anything. */
+/* Ends the request's wait, whatever the reason. Does nothing if it is not waiting. */
 static inline void request_wake_any(struct request *request)
 {
     if (request->wait != WAIT_NOTHING) {

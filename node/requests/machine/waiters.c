@@ -120,7 +120,7 @@ static void destroy_unused(struct waiters **waiters)
     }
 }
 
-/* The place after which to insert a waiter that has waited since then. NULL: at the front. */
+/* The place after which to insert a waiter that began at `since_ms`. NULL: at the front. */
 static struct waiter_place *place_before(const struct waiter_queue *queue, uint64_t since_ms)
 {
     struct waiter_place *first = queue->first;
@@ -137,7 +137,7 @@ static struct waiter_place *place_before(const struct waiter_queue *queue, uint6
         }
         return place;
     }
-    /* A waiter that was woken in vain comes back, and belongs near the front. */
+    /* A waiter that was woken but got no value comes back, and belongs near the front. */
     for (place = first; place->next->waiter->since_ms <= since_ms;) {
         place = place->next;
     }

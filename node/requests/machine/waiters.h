@@ -1,13 +1,12 @@
 /*
- * Who waits for values of a slot's keys. Each key of each database has a queue, and the waiter that
- * has waited longest is first. This module knows nothing of commands, clients or clocks. It is
- * created for the first waiter and freed with the last, so that a slot without waiters costs one
- * pointer. The caller holds the slot's lock.
+ * The queues in which blocking commands wait for a slot's keys. Each key of each database has a
+ * queue, and the waiter that has waited longest is first. This module knows nothing of commands,
+ * clients or clocks. A slot's `struct waiters` is created for the first waiter and freed with the
+ * last, so that a slot without waiters costs one pointer. The caller holds the slot's lock.
  *
  *      waiters ─► queue of a key ─► place ─► place ─► ...
  *                                     │        │
- *                                  waiter   waiter     has one place in the queue of each of its
- * keys
+ *                                  waiter   waiter     one place for each of its keys
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_WAITERS_H
 #define TORC_NODE_REQUESTS_MACHINE_WAITERS_H
@@ -28,8 +27,7 @@ struct waiter_place {
     struct waiter_place *next, *previous;
 };
 
-/* To be embedded in the struct of whoever waits, and not moved while it is queued. Zeroed = waits
- * for nothing. */
+/* Embed it in the waiting command, and do not move it while it is queued. Zeroed = not queued. */
 struct waiter {
     uint64_t since_ms; /* by any clock that all waiters share */
     bool queued;
@@ -55,27 +53,27 @@ struct waiter *waiters_any(const struct waiters *waiters);
 
 #define KEPT_TICKETS 4
 
-/* Of the last waiters for whom values were kept, the newest first; 0 = none. */
+/* The tickets of the last waiters for which values were kept, the newest first; 0 = none. */
 struct tickets {
     uint16_t of[KEPT_TICKETS];
 };
 
-/* Values of a key that are kept for waiters who have left its queue to fetch them. The caller sets
- * this; it is zeroed in a new queue. */
+/* Values of a key that are reserved for waiters that have left the queue to fetch them: see
+ * blocking.h. The caller maintains these fields; they are zero in a new queue. */
 struct kept_values {
     size_t count;
     size_t present;    /* values that the key had when this was set */
     uint64_t until_ms; /* by any clock; 0 = nothing is kept */
-    unsigned turns;    /* how often that time has passed since a value was taken */
+    unsigned turns;    /* reservations that have expired since a value was last taken */
     struct tickets tickets;
-    size_t if_gone; /* waiters who are also told when the value goes */
+    size_t if_gone; /* waiters that are also woken when the key is deleted */
 };
 
-/* Of the queue in which this place is. */
+/* The kept values of the queue that contains `place`. */
 struct kept_values *waiters_kept(const struct waiter_place *place);
-/* Finds the next queue whose values were kept until now_ms or before, and keeps them no longer.
- * Returns the first place in it; NULL: there are no more. Begin with *at = 0. Sets *later if values
- * of other queues are still kept. */
+/* Finds the next queue whose reservation has expired by now_ms, and ends that reservation. Returns
+ * the queue's first place; NULL if there are no more. Begin with *at = 0. Sets *later if other
+ * queues still have reservations. */
 struct waiter_place *waiters_stop_keeping(const struct waiters *waiters, uint64_t now_ms,
                                           size_t *at, bool *later);
 

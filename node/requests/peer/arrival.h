@@ -1,6 +1,6 @@
 /*
- * A socket on its way to a worker, from a handshaker's thread or from another worker. There
- * accepted_socket.h takes it. The worker that has the socket calls these.
+ * Hands a socket to a worker, from a handshaker thread or from another worker. accepted_socket.h
+ * receives it there. The worker that has the socket calls these functions.
  */
 #ifndef TORC_NODE_REQUESTS_PEER_ARRIVAL_H
 #define TORC_NODE_REQUESTS_PEER_ARRIVAL_H
@@ -13,11 +13,11 @@ struct connection;
 struct peer;
 
 struct arrival {
-    struct mail mail; /* first, so that one is the other */
+    struct mail mail; /* first, so that a mail can be cast to its arrival */
     enum listener_kind kind;
     int fd;
     struct tunnel *tunnel; /* NULL = none */
-    struct peer *peer;     /* that has greeted with `hello`, for a trunk; otherwise NULL */
+    struct peer *peer;     /* the sender of `hello`, if the socket is for a trunk; or NULL */
     struct hello hello;
 };
 
@@ -29,9 +29,9 @@ void arrival_request_handshake(struct listener *listener, int fd, enum port_kind
 /* Hands the socket of a peer that wants a trunk to a worker, with its codec; that may be NULL. */
 void arrival_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
                         struct transport_codec *codec);
-/* Call it with a client's first bytes. A node with --join uses the cluster secret on plain ports
- * too, and the Sentinel port speaks TLS beside plain text. True if a handshake begins: a handshaker
- * then has the socket, so close the connection. */
+/* Call it with a client's first bytes, to detect a TLS handshake on a plain port: a node with
+ * --join uses the cluster secret there, and the Sentinel port accepts both TLS and plain text.
+ * True: a handshaker has taken the socket, so close the connection. */
 bool arrival_divert(struct connection *connection, struct bytes first) TORC_MUST_USE;
 
 #endif

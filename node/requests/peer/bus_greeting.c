@@ -24,7 +24,8 @@ void bus_greeting_refuse(struct bus_connection *bus, const char *why)
                              buf_bytes(&bus->out)); /* the connection is closed in any case */
 }
 
-/* The connection goes to the worker with the opener's index, so that both can use it. */
+/* Passes the socket to the worker with the same index as the peer's worker, so that both workers
+ * can use the trunk. */
 static void pass_trunk(struct bus_connection *bus, const struct hello *hello)
 {
     const struct node *node = bus->worker->node;

@@ -9,9 +9,9 @@
 struct node;
 struct worker;
 
-/* For the batch of frames that begins at `at`. Returns where that ends. */
+/* Prefetches for a batch of frames that begins at offset `at`. Returns where the batch ends. */
 size_t bus_prefetch_frames(const struct worker *worker, struct bytes input, size_t at);
-/* For a command that is split by slot. False: the table does not fit its arguments. */
+/* Prefetches for a bundle. False: the bundle's table does not match the command's arguments. */
 bool bus_prefetch_bundle(const struct node *node, const struct bundle_table *table,
                          const struct command *command,
                          const struct argument_list *words) TORC_MUST_USE;

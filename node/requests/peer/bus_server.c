@@ -35,7 +35,7 @@
 #include <stdlib.h>
 
 #define KEEP_BYTES (64u * 1024)
-#define HEAD_ARGUMENTS 5 /* the key of a script is the last of them */
+#define HEAD_ARGUMENTS 5 /* enough to include the first key of a script */
 #define READ_SIZE (64u * 1024)
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
 
@@ -102,8 +102,8 @@ void bus_connection_close(struct bus_connection *bus)
     free(bus);
 }
 
-/* The answer may leave. Its messages go with it, to the client's node. Nodes of level 1 expect that
- * they are published here. */
+/* Attaches the answer's messages to its reply, so that the client's node publishes them. Older
+ * nodes expect this node to publish them instead. */
 static inline void pass_messages_on(struct worker *worker, struct answer *answer)
 {
     if (TORC_LIKELY(buf_size(&answer->messages) == 0)) {
@@ -121,7 +121,7 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
                     struct answer *answer)
 {
     struct buf *reply = &answer->bytes;
-    /* What the peer is told of a noted key must not arrive before the reply. */
+    /* A tracked reply is never sent in parts: an invalidation of its key could overtake it. */
     if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
         ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
         !node_may_use(bus->worker->node, FEATURE_PARTS)) {
@@ -159,7 +159,8 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     transport_want_send(&bus->transport);
     if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
         transport_abort(
-            &bus->transport); /* it does not read; now it knows that it has missed some */
+            /* the peer is not reading; the close tells it that it has missed some */
+            &bus->transport);
     }
     return true;
 }
@@ -238,8 +239,7 @@ static const struct asker peer_asker = {.deliver = deliver,
                                         .nothing_came = nothing_came,
                                         .drop = destroy};
 
-/* True if so many replies are unsent that no more may be made, were the small ones `times` as many.
- */
+/* True if too much output is unsent to execute more requests. Small replies count `times` times. */
 static bool has_too_much_output(const struct bus_connection *bus, size_t times)
 {
     const size_t unsent = times * buf_size(&bus->out);
@@ -253,7 +253,7 @@ static bool has_output(const struct bus_connection *bus)
     return buf_size(&bus->out) > 0 || bus->outgoing.first != NULL;
 }
 
-/* `out`, which gets a part of a large reply if nothing else is there. */
+/* Returns `out`, after filling it with the next part of a large reply if it is empty. */
 static struct bytes next_output(void *context)
 {
     struct bus_connection *bus = context;
@@ -281,7 +281,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (bus->paused && !has_too_much_output(bus, 2)) {
         bus->paused = false;
-        bus->held = true; /* continues at the next tick, also with requests that are already here */
+        bus->held = true; /* resumes at the next tick, with the input that is buffered */
         bus->worker->bus_held++;
     }
     return has_output(bus);
@@ -289,10 +289,10 @@ static bool on_sent(void *context, ssize_t size)
 
 /* ---- requests ---- */
 
-/* For an older peer, all of its clients are one. */
+/* All clients of an older peer count as one client. */
 static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
 {
-    /* While the level rises, a client's requests would have two numbers. */
+    /* Switch only with no request in flight, or one client's requests would have two numbers. */
     bus->names_clients =
         bus->names_clients ||
         (bus->first == NULL && node_may_use(bus->worker->node, FEATURE_CLIENT_IN_ID));
@@ -419,8 +419,8 @@ static const struct command *parse_command(struct bus_connection *bus, const str
                                                                                            : NULL;
 }
 
-/* The same for a large request that only a helper has to parse: `head` gets its arguments up to
- * the first key. NULL if it is not such a request. */
+/* As parse_command, for a large request that a helper will parse: `head` gets only the arguments up
+ * to the first key. NULL if the worker has to parse the request itself. */
 static const struct command *peek_command(const struct node *node, const struct frame *frame,
                                           struct bytes head[HEAD_ARGUMENTS])
 {
@@ -437,7 +437,7 @@ static const struct command *peek_command(const struct node *node, const struct 
                : NULL;
 }
 
-/* True if the peer wants the keys that the command reads to be noted, and that is possible. */
+/* True if the peer wants the command's reads to be tracked, and that is possible. */
 static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
                        const struct command *command)
 {
@@ -462,7 +462,7 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
     answer_reset(answer, WORKER_BUFFER_KEPT);
 }
 
-/* False: it has to wait, or another thread is to execute it. */
+/* False: the request has to wait, or another thread has to execute it. */
 static bool try_at_once(struct worker *worker, const struct frame *frame,
                         struct execution *execution)
 {
@@ -482,19 +482,18 @@ static bool try_at_once(struct worker *worker, const struct frame *frame,
 static void count_request(struct worker *worker, const struct command *command)
 {
     stat_add(&worker->stats.commands_from_peers, 1);
-    if ((command->flags & COMMAND_LOADING) ==
-        0) { /* nodes that rest still compare clocks and gossip */
+    if ((command->flags & COMMAND_LOADING) == 0) { /* idle nodes still compare clocks and gossip */
         rest_interrupt(worker->node);
     }
 }
 
-/* The worker's key groups, if they are steady and of that version; else NULL. */
+/* The worker's key groups, if they have that version and no change is under way; otherwise NULL. */
 static const struct key_groups *steady_groups(const struct worker *worker, uint64_t version)
 {
     return key_groups_version(worker->groups.steady) == version ? worker->groups.steady : NULL;
 }
 
-/* `frame` is without the fields before its command. False: the peer has sent something invalid. */
+/* The payload of `frame` is only the command. False: the peer has sent something invalid. */
 static inline __attribute__((always_inline)) bool
 serve_command(struct bus_connection *bus, const struct frame *frame,
               const struct request_head *fields, const struct command *command,
@@ -537,8 +536,8 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         refuse_slot(bus, frame->slot, frame->id);
         return true;
     }
-    /* This node's part would lack the slots that it is taking over, or that it will take over by
-     * the peer's view. Under a newer view it would not fit the other parts. The peer asks again. */
+    /* Refuse this node's part of a command on all nodes if it would miss slots, or if the peer has
+     * another view, so that the parts would not fit together. The peer retries. */
     if (!keyed && ((fields->epoch != 0 && atomic_load(&worker->node->epoch) != fields->epoch) ||
                    lacks_slots(worker, command, argv, argc))) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
@@ -593,14 +592,14 @@ static bool serve_bundle(struct bus_connection *bus, struct frame frame)
                                    .slot = table.parts[i].slot,
                                    .id = bundle_part_id(frame.id, i)};
         bus->worker->activity.origin.id = part.id;
-        *next = *argv; /* the name takes the place of the last argument that was served */
+        *next = *argv; /* overwrites an argument of the previous part with the command's name */
         lawful = serve_command(bus, &part, &fields, command, next, 1u + table.parts[i].argc);
     }
     argument_list_deinit(&words);
     return lawful;
 }
 
-/* A crash meanwhile is blamed on this request. False: it is invalid. */
+/* A crash during this call is blamed on the request. False: the request is invalid. */
 static bool take_request(struct bus_connection *bus, const struct frame *frame)
 {
     struct activity *activity = &bus->worker->activity;
@@ -696,7 +695,7 @@ static void consume_input(struct bus_connection *bus)
         buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
     }
     peer_intake_go_on(bus);
-    /* A wait for room has a limit, so it must not begin again at each tick. */
+    /* Do not end a wait for memory here, or its time limit would restart at each tick. */
     if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < PEER_INTAKE_MIN &&
         bus->parts == NULL && bus->read_waiter.since_ms == 0) {
         peer_intake_end(bus);

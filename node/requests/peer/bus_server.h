@@ -16,11 +16,12 @@
 struct request;
 struct worker;
 
-/* Takes over a socket and its codec, which may be NULL; or with -1 the codec of a channel. */
+/* Takes over a socket and its codec, which may be NULL. With `fd` -1, the codec is a trunk's
+ * channel. */
 void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec);
 void bus_connection_close(struct bus_connection *bus);
-/* Tells a peer that a key which it has read for its clients has changed. NULL: any key may have.
- * `number` is that of the connection. False: the connection is gone. */
+/* Sends a peer an invalidation for a key that its clients cache; `key` NULL means all keys.
+ * `number` identifies the bus connection. False: that connection is gone. */
 bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);
 /* Continues the worker's streams that waited for a view, and closes connections of peers that never
  * sent a hello. */

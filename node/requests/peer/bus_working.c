@@ -9,7 +9,7 @@
 #define WORKING_PERIOD_MS 25 /* less than a quarter of the shortest --proxy-timeout-ms */
 
 /* True if the request waits for a long command, or for replicas that may be receiving something
- * large. This node itself notices if they are silent. */
+ * large. If the replicas are silent, this node times the request out itself. */
 static bool takes_long(const struct request *request, uint64_t now_ms)
 {
     const struct node *node = request->worker->node;
@@ -17,9 +17,9 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
         return request->blocked->until_ms < now_ms; /* its children have their own deadlines */
     }
     if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
-        return true; /* a helper may be writing its answer, so that must not be read */
+        return true; /* a helper may be writing the answer, so do not read it */
     }
-    /* This node says when a wait for a transaction has been too long. */
+    /* This node, not the peer, times out a wait for a transaction. */
     return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
            request->wait == WAIT_EARLIER || request->wait == WAIT_TRANSACTION ||
            slot_makes_progress(&node->slots[request->slot]);
@@ -31,8 +31,7 @@ void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)
         !node_may_use(bus->worker->node, FEATURE_WORKING_FRAMES)) {
         return;
     }
-    const uint64_t old =
-        bus->reported_sequence; /* most others are answered before they are told of */
+    const uint64_t old = bus->reported_sequence; /* newer requests will mostly be answered soon */
     bus->reported_ms = now_ms;
     bus->reported_sequence = bus->worker->last_sequence;
     for (const struct request *at = bus->first; at != NULL; at = at->next) {

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-/* Numbers go round, because the requests of a closed connection may still wait under its number. */
+/* Numbers are handed out in rotation: requests of a closed connection may still use its number. */
 uint16_t client_number_take(struct client_numbers *numbers)
 {
     const bool has_free = numbers->in_use < CLIENT_NUMBERS - 1;

@@ -1,10 +1,10 @@
 /*
- * Tells clients apart, so that a request may pass those of other clients that wait, and never one
- * of its own client: see admit.h. One thread: the worker.
+ * Numbers clients, so that a request may pass waiting requests of other clients, but never those of
+ * its own client: see admit.h. One thread: the worker.
  *
  * A worker gives each of its connections a number that fits into the id of a frame. Connections
- * share a number only if there are more of them than numbers; they then wait for each other. The
- * number 0 is for the requests that the node makes itself.
+ * share a number only if the numbers run out; they then wait for each other. The number 0 is for
+ * requests that the node makes itself.
  */
 #ifndef TORC_NODE_REQUESTS_PEER_CLIENT_NUMBERS_H
 #define TORC_NODE_REQUESTS_PEER_CLIENT_NUMBERS_H
@@ -16,7 +16,8 @@
 uint16_t client_number_take(struct client_numbers *numbers);
 void client_number_give_back(struct client_numbers *numbers, uint16_t number);
 
-/* What stands for a peer's client in `request->client`. `bus_number`: of the peer's connection. */
+/* The value of request->client for a peer's client. `bus_number` identifies the peer's
+ * connection. */
 static inline uint32_t client_of_peer(uint64_t bus_number, uint16_t number)
 {
     return (uint32_t)bus_number * CLIENT_NUMBERS + number;

@@ -7,8 +7,8 @@
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
 
-#define PEER_WAIT_MS 2000 /* then a request is read on: others on the connection wait behind it */
-#define PAUSE_MAX_MS 20   /* the same for each read of a burst; less than the shortest lease */
+#define PEER_WAIT_MS 2000 /* then read on anyway: other requests wait behind this one */
+#define PAUSE_MAX_MS 20   /* limit for each read of a burst; less than the shortest lease */
 
 /* The size of the message that is being read; 0 if that is not large. */
 static size_t large_size(const struct bus_connection *bus)
@@ -24,7 +24,7 @@ static size_t large_size(const struct bus_connection *bus)
     return got < FRAME_HEADER_SIZE || size < PEER_INTAKE_MIN ? 0 : size;
 }
 
-/* A peer that sends much pauses as a client does. */
+/* While the node is reclaiming memory, a peer's burst is slowed down like a client's. */
 static bool must_pause(struct bus_connection *bus)
 {
     const struct node *node = bus->worker->node;
@@ -74,7 +74,7 @@ void peer_intake_note_part(struct bus_connection *bus, uint64_t id)
     tell(&bus->taken, FRAME_TAKEN, id);
 }
 
-/* Refuses the request that began last. What still comes of it is dropped. */
+/* Refuses the request that began last. Its remaining parts are dropped. */
 static void refuse_last(struct bus_connection *bus)
 {
     uint64_t id = 0;

@@ -6,7 +6,7 @@
 #include "node/bus/bus_frame.h"
 #include "replication/outcomes.h"
 
-/* What stands before the command, as far as the frame's flags say. */
+/* The fields before the command. The frame's flags say which of them are present. */
 struct request_head {
     struct write_name write_name;
     struct wait_terms terms;
@@ -15,7 +15,7 @@ struct request_head {
     struct key_terms keys;
 };
 
-/* Takes it out of the payload. False: it is cut short or invalid. */
+/* Removes the head from the front of the frame's payload. False: it is truncated or invalid. */
 static inline bool request_head_take(struct frame *frame, struct request_head *out)
 {
     struct bytes *payload = &frame->payload;

@@ -53,7 +53,7 @@ void async_reply_push(struct connection *connection, struct request *request)
     if (request->state == STATE_NEW) {
         request_finish(request); /* it waits only for replicas, or for its turn to publish */
     } else if (request->state == STATE_COMMITTED) {
-        client_asker.deliver(request); /* its message has left */
+        client_asker.deliver(request); /* its message is already published */
     }
 }
 

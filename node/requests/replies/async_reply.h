@@ -1,10 +1,11 @@
 /*
- * The reply to a client's command that another thread gives, for example the control thread once
- * all nodes have something. A handler without keys asks for one and hands it over:
+ * Lets another thread reply to a client's command later: for example the control thread, once all
+ * nodes have a new setting. The handler of a command without keys creates the pending reply and
+ * hands it over:
  *
  *      handler: async_reply_begin ──► the other thread: async_reply_give ──► the client's worker
  *
- * The client's later requests wait until the reply is there. No thread does.
+ * The client's later requests wait until the reply is there. No thread blocks.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_ASYNC_REPLY_H
 #define TORC_NODE_REQUESTS_REPLIES_ASYNC_REPLY_H
@@ -17,16 +18,16 @@ struct connection;
 struct request;
 struct worker;
 
-/* Belongs to whoever is to give the reply. */
+/* A pending reply. Owned by the thread that is to give it. */
 struct async_reply {
     struct mail mail;        /* on its way back to the worker */
     struct worker *worker;   /* constant */
-    struct request *request; /* the worker's */
+    struct request *request; /* only the worker touches it */
     struct buf bytes;        /* one reply, as RESP */
 };
 
-/* The handler's worker. The handler writes no reply itself. NULL: it must, because there is no
- * memory, or because it is not a client that asks. */
+/* Call it in a handler, which then writes no reply. NULL: there is no memory, or the caller is not
+ * a client; the handler must then reply itself. */
 struct async_reply *async_reply_begin(struct call *call);
 /* Any thread, exactly once. Sends pending->bytes to the client, if it is still there. */
 void async_reply_give(struct async_reply *pending);
@@ -34,13 +35,13 @@ void async_reply_give(struct async_reply *pending);
 /* Instead of async_reply_give, if the client's own worker gives the reply. */
 void async_reply_finish(struct async_reply *pending);
 
-/* The same for a reply that the handler's own worker gives later, by request_finish, while the
- * client's next requests are carried out. NULL as above. */
+/* As async_reply_begin, for a reply that the handler's own worker gives later with request_finish.
+ * The client's next requests are executed meanwhile. */
 struct request *async_request_begin(struct call *call);
 
-/* After a handler has called async_reply_begin: the reply takes its place in the client's queue. */
+/* Adds the pending reply to the client's queue, after a handler has called async_reply_begin. */
 void async_reply_push(struct connection *connection, struct request *request);
-/* Of the worker: sends what was given. */
+/* Sends the replies that other threads have given to this worker. */
 void async_replies_collect(struct worker *worker);
 
 #endif

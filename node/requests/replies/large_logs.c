@@ -27,7 +27,7 @@ static void add(struct connection *connection, enum command_log_type type, const
 static void add_sent(struct connection *connection, enum command_log_type type,
                      const struct prepared *sent, size_t size)
 {
-    /* Who has not logged in must not push entries out. */
+    /* A client that has not logged in must not push other entries out of the log. */
     if (!connection->session.anonymous && prepared_is_lawful(sent) &&
         (sent->command->flags & COMMAND_INTERNAL) == 0) {
         struct buf words = {0};
@@ -45,8 +45,8 @@ void large_logs_add_request(struct connection *connection, const struct prepared
 void large_logs_add_reply(struct connection *connection, const struct prepared *sent, size_t at)
 {
     const size_t end = buf_size(&connection->worker->chunk.bytes);
-    /* The arguments of a large request may be gone. If it has more than a word as its reply, that
-     * comes from a helper. */
+    /* A large request's arguments may be consumed by now. Any large reply to it comes from a
+     * helper, and is logged later. */
     if (end > at && large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, end - at) &&
         !request_is_large(sent->request.consumed)) {
         add_sent(connection, COMMAND_LOG_LARGE_REPLY, sent, end - at);

@@ -1,6 +1,6 @@
 /*
- * Feeds COMMANDLOG's logs of large requests and large replies. That is done at the client's node:
- * only there is a command whole, whatever nodes and slots it takes. One thread: the client's
+ * Feeds COMMANDLOG's logs of large requests and large replies. The client's node does that, because
+ * only it sees the whole command, however many nodes and slots take part. One thread: the client's
  * worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_LARGE_LOGS_H
@@ -22,14 +22,14 @@ static inline bool large_logs_want(const struct worker *worker, enum command_log
     return TORC_UNLIKELY(size >= config_log_threshold(&worker->node->config, type));
 }
 
-/* Before the filters see it: that of MULTI takes its arguments over. */
+/* Call it before the filters run: the filter of MULTI takes the arguments over. */
 void large_logs_add_request(struct connection *connection, const struct prepared *sent);
-/* After it was. Its reply, if it has one yet, begins at that offset of the worker's chunk. */
+/* Call it after dispatching. The reply, if there is one yet, begins at offset `at` of the chunk. */
 void large_logs_add_reply(struct connection *connection, const struct prepared *sent, size_t at);
-/* For a request whose text will not say what the client has sent: it has none, or another, or is so
- * large that it is consumed. */
+/* Saves the client's words for the log, if the request's text will not have them: the text is
+ * empty, rewritten, or so large that execution consumes it. */
 void large_logs_remember(struct request *request, const struct prepared *sent);
-/* The request has its reply. */
+/* Call it when a queued request has its reply. */
 void large_logs_add_late_reply(struct connection *connection, struct request *request);
 
 #endif

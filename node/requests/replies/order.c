@@ -22,13 +22,13 @@ static bool has_deferred(const struct order *order, uint16_t slot)
     return order->deferred_count > 0 && (order->deferred_slots[slot / 8] >> slot % 8 & 1) != 0;
 }
 
-/* True if a request has to wait for `data`, the slots of unfinished data before it. */
+/* True if the request must wait for earlier unfinished writes, whose slots are `data`. */
 static bool waits_for_data(struct place place, uint16_t data)
 {
     return place.rank == RANK_REFERENCE && data != SLOTS_NONE && data != slots_of(place.slot);
 }
 
-/* ---- where a request stands ---- */
+/* ---- the rank and slot of a request ---- */
 
 static struct place place_of_script(struct worker *worker, const struct prepared *prepared)
 {
@@ -49,7 +49,8 @@ static struct place place_of_script(struct worker *worker, const struct prepared
     return (struct place){.rank = confined ? RANK_REFERENCE : RANK_FENCE, .slot = slot};
 }
 
-/* Unless it is a fence, FRAME_NO_SLOT says that it is split by slot. */
+/* In the result, FRAME_NO_SLOT means any slot for a fence, and otherwise a command split by
+ * slot. */
 static struct place place_of(struct connection *connection, const struct prepared *prepared)
 {
     const struct session *session = &connection->session;
@@ -89,7 +90,7 @@ static struct place place_of(struct connection *connection, const struct prepare
     return in_one_slot ? (struct place){.rank = command->rank, .slot = prepared->slot} : everywhere;
 }
 
-/* ---- reads that are not answered ---- */
+/* ---- unanswered reads ---- */
 
 static bool is_unanswered_read(const struct request *request)
 {
@@ -104,7 +105,7 @@ static void list_key(struct order *order, uint64_t hash, uint64_t sequence, uint
     }
 }
 
-/* Lists the reads of one key that came while there was no list. */
+/* Builds the table of reads from the single-key reads that were queued before it existed. */
 static void catch_up(struct connection *connection, uint64_t oldest)
 {
     if (connection->order.reads != NULL) {
@@ -128,7 +129,8 @@ void order_list_read(struct connection *connection, const struct request *reques
     const uint64_t oldest = requests_oldest_sequence(connection);
     catch_up(connection, oldest);
     if ((command->flags & ORDER_HIDDEN_KEYS) != 0 || execution->argc > ARGUMENTS_LOOKED_AT) {
-        list_key(order, execution->slot, request->sequence, oldest); /* stands for all its keys */
+        /* the slot stands for all its keys */
+        list_key(order, execution->slot, request->sequence, oldest);
         return;
     }
     const size_t end = command_keys_end(command, execution->argv, execution->argc);
@@ -238,13 +240,14 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
                        struct place *place)
 {
     const struct order *order = &connection->order;
-    /* Nothing else begins behind a subscription that is unfinished. */
+    /* Subscriptions need not wait for each other, and only subscriptions start behind an unfinished
+     * one. */
     if (connection->unfinished != NULL && order_is_subscription(connection->unfinished->command) &&
         order_is_subscription(prepared->command) && !connection_completes_exec(connection)) {
         *place = everywhere;
         return TURN_NOW;
     }
-    /* Behind such a fence the session may be another, so not even a place can be told. */
+    /* Such a fence may change the session, so the next command cannot even be classified yet. */
     if (order->unfinished != SLOTS_NONE &&
         ((order->fenced && order->unfinished == SLOTS_SEVERAL) ||
          session_order_is_strict(connection->worker->node, &connection->session))) {
@@ -298,7 +301,7 @@ void order_defer(struct connection *connection, struct request *request)
 {
     request->awaited_read = connection->order.awaited_read;
     if (connection->order.deferred_count == 0) {
-        want_release(connection); /* `data` may name writes that are done */
+        want_release(connection); /* `data` may include writes that are done */
     }
     mark_deferred(&connection->order, request->slot);
 }
@@ -319,8 +322,8 @@ void order_note_progress(struct connection *connection)
     }
 }
 
-/* Goes through the queue, and notes anew what is unfinished. Returns the deferred requests whose
- * turn has come, in order, linked by `previous`. */
+/* Walks the queue and recomputes what is unfinished. Returns the deferred requests that may start
+ * now, in order, linked by `previous`. */
 static struct request *find_due(struct connection *connection)
 {
     struct order *order = &connection->order;
@@ -332,7 +335,8 @@ static struct request *find_due(struct connection *connection)
     order->data = SLOTS_NONE;
     for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
         if (at->deferred) {
-            /* One that is not in WAIT_ORDER yet is still being written, and nothing follows it. */
+            /* A request that is not in WAIT_ORDER yet is still having its arguments copied, and is
+             * the last. */
             const bool is_written = at->wait == WAIT_ORDER;
             const struct place place = {.rank = at->rank, .slot = at->slot};
             at->deferred =

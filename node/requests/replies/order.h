@@ -1,20 +1,20 @@
 /*
- * The order in which a connection's commands take effect: data first, then what refers to it, then
- * messages. See "Order on a connection" in docs/guarantees.md, and the ranks in commands/command.h.
+ * Decides in which order the pipelined commands of one connection take effect: data first, then
+ * writes that may refer to the data, then messages. See "Order on a connection" in
+ * docs/guarantees.md, and the ranks in commands/command.h.
  *
- * Requests for one slot keep their order on their way (admit.h), and messages leave after all that
- * came before them (replies.h). That leaves two things to do here. A write that refers to data is
- * *deferred* until earlier data in other slots is written; so is what follows it in its slot. It
- * waits in the queue, and others pass it. A fence *stalls* the connection: it stays in the input
- * until all before it is done, and what follows stays there until the fence is done.
+ * Requests for one slot already keep their order (admit.h), and messages are published after all
+ * earlier commands (replies.h). This module adds two ways to wait:
+ * - A write that may refer to data is *deferred* until earlier data in other slots is written, and
+ *   so are later requests for its slot. It waits in the connection's queue, and others pass it.
+ * - A *fence* is a command that nothing may pass. It *stalls* the connection: it stays in the input
+ *   until all earlier commands are done, and later ones stay there until the fence is done. A fence
+ *   with all keys in one slot need not wait for requests that use only that slot.
  *
- * A write also waits for the unanswered reads of its keys, in one of these two ways. If the reply
- * to a read is lost, the read is executed again, and must not find the write made. Reads that are
- * executed at once never join the queue, so they hold up nothing. Reads do not wait for each other:
- * see overtaking.h.
- *
- * Fences whose keys are in one slot need not wait for what is in that slot alone, since the slot
- * keeps them in order. One thread: the connection's worker.
+ * A write also waits, in one of these two ways, for unanswered reads of its keys: a read whose
+ * reply is lost is executed again, and must not see the later write. Reads that are executed at
+ * once never join the queue, so they delay nothing. Reads do not wait for each other: see
+ * overtaking.h. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_ORDER_H
 #define TORC_NODE_REQUESTS_REPLIES_ORDER_H
@@ -28,7 +28,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A set of slots, as far as the order needs to know it: none, one as its number + 1, or several. */
+/* A coarse set of slots in 16 bits: none, exactly one (its number + 1), or several. */
 #define SLOTS_NONE 0
 #define SLOTS_SEVERAL UINT16_MAX
 
@@ -52,7 +52,7 @@ static inline bool order_is_subscription(const struct command *command)
            (command->flags & COMMAND_SUBSCRIBED) != 0;
 }
 
-/* True while the commands are carried out that follow a transaction: see late_commands.h. */
+/* True while the commands run that an EXEC has left for after its commit: see late_commands.h. */
 static inline bool connection_completes_exec(const struct connection *connection)
 {
     return connection->first != NULL && connection->first->is_incomplete;
@@ -60,11 +60,11 @@ static inline bool connection_completes_exec(const struct connection *connection
 
 enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };
 
-/* Call order_turn. */
+/* The slow path of order_turn. */
 enum turn order_decide(struct connection *connection, const struct prepared *prepared,
                        struct place *place);
 
-/* When the client's next request may begin. Sets where it stands. */
+/* Decides when the client's next request may begin. Sets *place to its rank and slot. */
 static inline enum turn order_turn(struct connection *connection, const struct prepared *prepared,
                                    struct place *place)
 {
@@ -75,7 +75,7 @@ static inline enum turn order_turn(struct connection *connection, const struct p
     if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_FENCE)) {
         return TURN_NOW;
     }
-    /* The common case while requests are under way. */
+    /* The common case while other requests are in flight. */
     if (place->rank < RANK_REFERENCE && command->first_key == command->last_key && !order->fenced &&
         order->deferred_count == 0 && (order->last_read == 0 || place->rank == RANK_READ) &&
         !session_order_is_strict(connection->worker->node, &connection->session)) {
@@ -95,7 +95,7 @@ static inline void order_note_executed(struct order *order, struct place place)
     }
 }
 
-/* Call order_note_queued. */
+/* The slow path of order_note_queued. */
 void order_defer(struct connection *connection, struct request *request);
 
 /* A request has joined the connection's queue. */
@@ -115,15 +115,16 @@ static inline void order_note_queued(struct connection *connection, struct reque
     }
 }
 
-/* Commands that may use other keys of their slot than those they name. */
+/* Commands that may use keys of their slot that they do not name. */
 #define ORDER_HIDDEN_KEYS (COMMAND_BATCH | COMMAND_KEY_PATTERNS | COMMAND_ANY_KEY)
 
-/* Call order_note_if_read. */
+/* The slow path of order_note_if_read. */
 void order_list_read(struct connection *connection, const struct request *request,
                      const struct execution *execution);
 
-/* `execution` is the request, which is the last in the queue, or a part of it. It was not executed
- * at once. `connection` is NULL if the request is in no client's queue. */
+/* Records a read that was not executed at once, so that later writes wait for it. `request` is the
+ * last in the queue, and `execution` is its command or one of its parts. `connection` is NULL if
+ * the request is in no client's queue. */
 static inline void order_note_if_read(struct connection *connection, struct request *request,
                                       const struct execution *execution)
 {
@@ -132,7 +133,7 @@ static inline void order_note_if_read(struct connection *connection, struct requ
         return;
     }
     connection->order.last_read = request->sequence;
-    /* GET and its like are listed only when a write comes. */
+    /* A read of one key enters the table only when a write follows: see catch_up. */
     if (TORC_LIKELY(command->last_key == 1 && (command->flags & ORDER_HIDDEN_KEYS) == 0 &&
                     connection->order.reads == NULL)) {
         request->read_hash = execution->hash;
@@ -141,18 +142,18 @@ static inline void order_note_if_read(struct connection *connection, struct requ
     }
 }
 
-/* The request that has just begun is a fence. `slot`: of all its keys; or FRAME_NO_SLOT. */
+/* Marks the request that has just begun as a fence. `slot`: of all its keys; or FRAME_NO_SLOT. */
 void order_fence(struct connection *connection, uint16_t slot);
 /* Call it when a reply was completed, or the chunk was sealed. */
 void order_note_progress(struct connection *connection);
-/* True if the next request was stalled, and not all before it is done. */
+/* True if the next request is stalled, and earlier requests are still unfinished. */
 static inline bool order_stalls(const struct connection *connection)
 {
     return connection->order.stalled && connection->first != NULL;
 }
 /* Before the worker sleeps: starts the deferred requests whose turn has come. */
 void order_release(struct worker *worker);
-/* Before the connection is freed. */
+/* Call it before the connection is freed. */
 void order_forget(struct connection *connection);
 
 #endif

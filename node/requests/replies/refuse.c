@@ -4,7 +4,7 @@
 #include "node/core/rare_warning.h"
 #include "node/os/clock.h"
 
-#define EARLY_REPLY_KEPT 1024       /* bytes of its buffer */
+#define EARLY_REPLY_KEPT 1024       /* capacity that worker->early_reply keeps */
 #define HTTP_WARNING_PAUSE_MS 60000 /* so that nobody can fill the log */
 
 void take_early_reply(struct worker *worker, struct buf *out)

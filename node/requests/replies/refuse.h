@@ -8,7 +8,8 @@
 #include "node/requests/machine/connection.h"
 #include "node/resp/reply.h"
 
-/* For a reply that is given without executing the request. refuse or take_early_reply follows. */
+/* The writer for a reply that is given without executing the request. Call refuse or
+ * take_early_reply afterwards. */
 static inline struct reply_writer early_reply_writer(const struct connection *connection)
 {
     return (struct reply_writer){.out = &connection->worker->early_reply,
@@ -18,7 +19,8 @@ static inline struct reply_writer early_reply_writer(const struct connection *co
 /* Moves the early reply to `out`; NULL: the client wants no reply. */
 void take_early_reply(struct worker *worker, struct buf *out);
 
-/* The same if it is an error. `command` is NULL if it is not known. */
+/* As take_early_reply, for an error: also counts it, and aborts the client's transaction. `command`
+ * is NULL if it is not known. */
 void refuse(struct connection *connection, const struct command *command, struct buf *out);
 void refuse_with(struct connection *connection, const struct command *command, struct buf *out,
                  const char *error);

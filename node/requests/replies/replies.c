@@ -14,11 +14,12 @@
 #include <stdlib.h>
 
 #define PUSHES_IN_TURN 32        /* clients that get messages in one round of the loop */
-#define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
+#define CHUNK_KEPT (256u * 1024) /* capacity that the worker's chunk keeps */
 
 /* ---- clients as askers ---- */
 
-/* The reply is complete, and so are all before it. True: it waits for its messages. */
+/* Call it once this reply and all earlier ones are complete. True: the reply must wait until its
+ * messages are published. */
 static bool await_messages(struct request *request)
 {
     if (TORC_UNLIKELY(buf_size(&request->answer.messages) > 0) && request->wait == WAIT_NOTHING) {
@@ -35,7 +36,7 @@ static void deliver(struct request *request)
         if (buf_size(&request->answer.bytes) > 0 && *buf_head(&request->answer.bytes) == '-') {
             command_stats_failed(&request->worker->command_stats, request->script);
         }
-        request->script = NULL; /* it comes here again after its messages */
+        request->script = NULL; /* count once: deliver runs again after publishing */
     }
     if (TORC_UNLIKELY(request->silent)) {
         buf_reset(&request->answer.bytes, 0);
@@ -78,7 +79,8 @@ static void append_request(struct connection *connection, struct request *reques
     connection->pending_count++;
 }
 
-/* A lack of memory is passed on: it closes the connection, since the client would miss bytes. */
+/* Also propagates an allocation failure, which closes the connection: the client would miss
+ * bytes. */
 static void append_output(struct buf *to, const struct buf *from)
 {
     buf_append(to, buf_head(from), buf_size(from));
@@ -117,7 +119,8 @@ static void seal_chunk(struct connection *connection)
         take_chunk(connection);
         return;
     }
-    /* Short replies between forwarded ones need no request. Longer ones must count as pending. */
+    /* Short replies between forwarded ones need no request of their own. Longer replies must count
+     * as pending. */
     if (last != NULL && is_plain && !connection_completes_exec(connection) &&
         buf_size(&last->following) + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {

@@ -1,11 +1,11 @@
 /*
- * Keeps the replies to one client in the order of its requests. Replies that a batch can give at
- * once are collected in the worker's chunk. A reply that must wait is a request in the
- * connection's queue, and everything after it waits there too.
+ * Keeps the replies to one client in the order of its requests. Replies that are ready at once are
+ * collected in one buffer, the worker's *chunk*. A reply that must wait is a request in the
+ * connection's queue, and all later replies wait behind it.
  *
- * A client's messages leave in the same order. When a reply and all before it are complete, its
- * request joins worker->waits.publishers (pubsub/publish.h). The reply leaves once the
- * subscribers' nodes have the messages. One thread: the connection's worker.
+ * The messages that a client publishes keep the same order. When a reply and all earlier ones are
+ * complete, its request joins worker->waits.publishers (pubsub/publish.h). The reply is sent once
+ * the subscribers' nodes have the messages. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_REPLIES_H
 #define TORC_NODE_REQUESTS_REPLIES_REPLIES_H
@@ -23,27 +23,27 @@ struct worker;
 
 extern const struct asker client_asker;
 
-#define REPLIES_SENT_MIN (16u * 1024) /* such chunks are sent without copying */
+#define REPLIES_SENT_MIN (16u * 1024) /* chunks of this size are sent without copying */
 
-/* Ends the present chunk: what follows on this connection is queued behind it. */
+/* Ends the present chunk: moves its replies to the output, or to the queue if they must wait. */
 void replies_seal(struct connection *connection);
 /* Seals the chunk, then queues a request whose reply comes next. */
 void replies_push(struct connection *connection, struct request *request);
-/* True if a message of the request under way would overtake none, if it were published now. */
+/* True if the running command may publish a message now, without overtaking an earlier message. */
 bool replies_may_publish(const struct connection *connection);
-/* Takes the messages, and has them published although no client of this node waits for that. */
+/* Takes the messages and publishes them, with no client of this node waiting for the result. */
 void replies_publish_unasked(struct worker *worker, struct buf *messages);
 /* Moves completed replies to the output, up to the first one that is missing. */
 void replies_advance(struct connection *connection);
 /* Sends a message that is not a reply. It goes behind the replies to all commands executed so far,
  * but does not wait for a blocked command. Takes the bytes out of the buffer. */
 void replies_tell(struct connection *connection, struct buf *message);
-/* The same for bytes that stay the caller's. */
+/* As replies_tell, but copies the bytes. */
 void replies_tell_bytes(struct connection *connection, struct bytes message);
-/* Sends such messages to the next few clients. A message may go to thousands; while they have their
- * turn, others are served, and further messages join those that wait: one call sends them all. */
+/* Sends pushed messages to the next few clients. One message may go to thousands of clients, so
+ * other work runs in between. Messages that arrive meanwhile are sent in the same system call. */
 void replies_flush_pushes(struct worker *worker);
-/* Before the connection is freed. */
+/* Call it before the connection is freed. */
 void replies_forget_pushes(struct connection *connection);
 
 #endif

@@ -7,13 +7,14 @@
 #include "node/requests/machine/connection.h"
 
 #define LOOK_MS 100
-#define STOPPED_LOOKS 2  /* so many without reading: the client is busy with something else */
-#define STALLED_LOOKS 10 /* so many: it may be disconnected for the sake of others */
-#define PEAK_MS 4000     /* the recent maximum is that of the last one or two such periods */
+#define STOPPED_LOOKS 2  /* checks without a read, after which the client counts as stopped */
+#define STALLED_LOOKS 10 /* checks after which it may be disconnected to free memory */
+#define PEAK_MS 4000     /* the recent maximum covers the last one or two such periods */
 
-/* Of --memory: from there on a client has to read everything before its next request, */
+/* Once unread output totals 1/4 of --memory, a client must read all replies before its next
+ * request. */
 #define TOTAL_SHARE 4
-/* and from there on clients are disconnected. */
+/* At 1/2 of --memory, clients are disconnected. */
 #define TOTAL_SHARE_MAX 2
 
 bool unread_allows(const struct node *node, size_t unread)
@@ -74,7 +75,7 @@ static void raise_peak(struct node *node, uint64_t unread)
     }
 }
 
-/* Keeps the worker's list of clients with unread output, and the ledger. */
+/* Updates the worker's list of clients with unread output, and the ledger. */
 static void set_unread(struct connection *connection, uint64_t unread)
 {
     struct worker *worker = connection->worker;
@@ -110,7 +111,7 @@ bool unread_note(struct connection *connection)
     return !is_over(connection);
 }
 
-/* Messages cannot wait for memory, as replies do. */
+/* Unlike replies, pushed messages cannot wait for memory. */
 static bool overfills_node(const struct node *node, size_t unread)
 {
     return unread >= CONNECTION_TURN_BYTES && headroom_lacks_for_replies(node) &&
