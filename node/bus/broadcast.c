@@ -9,7 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define REQUEST_BYTES_KEPT 1024 /* of a recipient's buffer, between requests */
+#define REQUEST_BYTES_KEPT 1024 /* buffer capacity that a recipient keeps between requests */
 
 bool recipients_next(struct recipients *recipients)
 {
@@ -30,7 +30,7 @@ bool recipients_next(struct recipients *recipients)
     return false;
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 struct broadcast *broadcast_create(const struct broadcast_type *type, struct links *links,
                                    void *owner)
@@ -58,7 +58,7 @@ void broadcast_destroy(struct broadcast *broadcast)
         broadcast->all = recipient->next;
         recipient->broadcast = NULL;
         if (recipient->in_flight) {
-            assert(recipient->attachment.size == 0); /* its owner is about to free that */
+            assert(recipient->attachment.size == 0); /* its owner is about to free it */
         } else {
             recipient_destroy(recipient);
         }

@@ -1,13 +1,14 @@
 /*
- * How a node reaches all others. `struct recipients` says who they are. A client's command goes to
- * each of them once, as a child of a join (requests/fanout/gather.h). `struct broadcast` serves
- * whatever talks to them again and again: subscriptions, messages, MONITOR, tracking.
+ * Sends requests to all other nodes. `struct recipients` iterates over the nodes. A client's
+ * command goes to each node once, as a child of a join (requests/fanout/gather.h). `struct
+ * broadcast` is for modules that send to them repeatedly: subscriptions, messages, MONITOR,
+ * tracking.
  *
  *      joins ──► idle ── write ──► in flight ── reply, error or timeout ──► take_reply ──► idle
  *
  * Each recipient has at most one request in flight, so its requests arrive in order. The owner
- * decides what a recipient still lacks; after a failure it is asked to write again. One thread:
- * that of the links.
+ * decides what a recipient still lacks; after a failure the owner is asked to write again. One
+ * thread: that of the links.
  */
 #ifndef TORC_NODE_BUS_BROADCAST_H
 #define TORC_NODE_BUS_BROADCAST_H
@@ -28,8 +29,8 @@ struct links;
 
 enum broadcast_scope {
     TO_ALL_UP,       /* the nodes that serve slots, this one too */
-    TO_OTHERS_UP,    /* the same without this one */
-    TO_OTHERS_ALIVE, /* also those that are syncing: they have clients too */
+    TO_OTHERS_UP,    /* the nodes that serve slots, without this one */
+    TO_OTHERS_ALIVE, /* also nodes that are syncing: they have clients too */
 };
 
 /* Walks through the nodes of a scope, in the order of the view. Any thread. */
@@ -38,7 +39,7 @@ struct recipients {
     const struct view *view; /* borrowed; NULL has no nodes */
     enum broadcast_scope scope;
     size_t next;
-    /* the present one */
+    /* the present node */
     const struct node_id *id;
     struct peer *peer; /* NULL only with TO_ALL_UP: it is this node, or there is no memory */
 };
@@ -46,17 +47,17 @@ struct recipients {
 /* Moves to the first node, or to the next. False: there is none. */
 bool recipients_next(struct recipients *recipients);
 
-/* The first member of the owner's struct for one node, which begins zeroed. */
+/* The state for one node. It is the first member of the owner's struct, which begins zeroed. */
 struct recipient {
     struct link_request link_request; /* must be first */
     struct broadcast *broadcast;      /* NULL after broadcast_destroy: the response frees it */
     struct recipient *next;           /* in `all` */
     uint16_t peer;
-    bool is_member; /* false: it has left, and gets nothing until it joins again */
+    bool is_member; /* false: the node has left, and gets nothing until it joins again */
     bool in_flight;
     uint64_t epoch;          /* of the last view that had it in the scope */
     uint64_t retry_at_ms;    /* monotonic */
-    struct buf request;      /* the link borrows a large one */
+    struct buf request;      /* the link borrows it if it is large */
     struct bytes attachment; /* `write` may set it: the rest of the request, borrowed until
                                 `take_reply` */
 };
@@ -69,7 +70,7 @@ struct broadcast_type {
     /* Called once for each request that was written. `reply` is borrowed. NULL: none has come, and
      * the request may or may not have been executed. */
     void (*take_reply)(struct recipient *recipient, const struct bytes *reply);
-    /* Optional. The recipient has left; its request in flight has failed before. */
+    /* Optional. The recipient has left. Any request in flight has been failed already. */
     void (*left)(struct recipient *recipient);
 };
 
@@ -83,11 +84,11 @@ struct broadcast {
     uint64_t epoch;   /* of the view that it has followed */
 };
 
-/* Without recipients. NULL without memory. */
+/* Creates a broadcast without recipients. NULL without memory. */
 struct broadcast *broadcast_create(const struct broadcast_type *type, struct links *links,
                                    void *owner);
-/* No callback follows. NULL is allowed. `take_reply` may call it, unless a function below has
- * called that. */
+/* No callback follows. NULL is allowed. `take_reply` may call it, unless `take_reply` was itself
+ * called from a function below. */
 void broadcast_destroy(struct broadcast *broadcast);
 
 /* Makes the peer a recipient, unless it is one. NULL without memory. */

@@ -31,37 +31,38 @@ struct bus_connection {
     struct worker *worker;
     struct transport transport;
     enum bus_state state;
-    bool names_clients;  /* the ids of its requests do: see FRAME_CLIENT_SHIFT */
+    bool names_clients;  /* its request ids include client numbers: see FRAME_CLIENT_SHIFT */
     bool paused;         /* requests: too many replies are unsent; `in` may hold further requests */
     struct parts *parts; /* requests or operations that come in parts; owned: see parts.h */
     bool input_taken;    /* stream: `in` was moved: see stream_receiver.c */
     bool held; /* stream: its next operation needs a view that this node does not have yet */
     struct buf in;
     struct buf out;
-    struct buf taken;          /* for `out` when there is room for more: see peer_intake.h */
-    struct outgoing outgoing;  /* large responses, which leave in parts */
-    size_t unsent;             /* of both, as entered in the ledger */
+    struct buf taken; /* FRAME_TAKEN frames, held until there is memory: see peer_intake.h */
+    struct outgoing outgoing;  /* large responses, which are sent in parts */
+    size_t unsent;             /* bytes of `out` and `outgoing`, as counted in the ledger */
     struct reservation intake; /* of the large message that `in` begins with */
     struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
     bool is_burst;                                  /* the last read has brought many bytes */
-    uint64_t paused_ms; /* since when such a peer waits: see peer_intake.h; monotonic; 0 = not */
+    uint64_t paused_ms; /* since when a burst is paused for memory; monotonic; 0 = not */
     struct peer *peer;
     unsigned shard;              /* stream */
     uint64_t generation;         /* stream */
     uint64_t number;             /* distinguishes connections of one stream */
     uint64_t position;           /* stream: everything before it was applied or skipped */
-    uint64_t acked;              /* stream: the same, and acknowledged */
-    struct unsynced unsynced[4]; /* stream: what lies between, the oldest first */
+    uint64_t acked;              /* stream: everything before it was also acknowledged */
+    struct unsynced unsynced[4]; /* stream: between `acked` and `position`, the oldest first */
     unsigned unsynced_count;
-    uint64_t reported_ms; /* stream: when it was acknowledged last; monotonic; requests: when the
-                         peer was told of those that take long */
+    /* Monotonic clock. Stream: when it was last acknowledged. Requests: when the peer was last
+     * sent FRAME_WORKING. */
+    uint64_t reported_ms;
     uint64_t reported_sequence; /* requests: number of the worker's last request at that time */
     bool reported_full;         /* stream: the last acknowledgement said that this node is full */
     bool superseded;            /* stream: a newer connection has replaced this one */
     uint64_t opened_ms;         /* monotonic */
     struct request *first;      /* requests in progress */
-    uint8_t *refused;           /* bitmap of slots, see bus_refuse; owned; NULL = none */
-    struct session session;     /* the session under which requests are executed */
+    uint8_t *refused;       /* bitmap of slots: see refuse_slot in bus_server.c; owned; or NULL */
+    struct session session; /* the session under which requests are executed */
     struct bus_connection *next, *previous; /* of the worker */
 };
 

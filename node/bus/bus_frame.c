@@ -82,7 +82,7 @@ int frame_join(struct parts **list, const struct frame *part, struct frame *out)
     }
     switch (parts_add(list, &next, &whole)) {
     case PARTS_MORE:
-    case PARTS_LOST: return TORC_EAGAIN; /* this side has dropped what came before */
+    case PARTS_LOST: return TORC_EAGAIN; /* this side has dropped the earlier parts */
     case PARTS_COMPLETE: break;
     default: return TORC_ECORRUPT;
     }

@@ -22,8 +22,8 @@
 #define FRAME_HEADER_SIZE 16
 #define FRAME_NO_SLOT UINT16_MAX
 
-/* The id of a request has a number of the client that has sent it; with FEATURE_CLIENT_IN_ID, the
- * receiver may rely on that. It is below CLIENT_NUMBERS. */
+/* A request's id includes the number of its client, below CLIENT_NUMBERS, at this shift. The
+ * receiver may rely on that only with FEATURE_CLIENT_IN_ID. */
 #define FRAME_CLIENT_SHIFT 20
 
 enum frame_kind {
@@ -33,7 +33,7 @@ enum frame_kind {
     FRAME_REQUEST = 4,  /* payload: one command, RESP */
     FRAME_RESPONSE = 5, /* payload: if executed, the reply, RESP */
     FRAME_CANCEL = 6,   /* answer the blocking command with this id now, even if nothing has come */
-    FRAME_INVALIDATE = 7, /* a noted key has changed; without a slot: any key may have changed */
+    FRAME_INVALIDATE = 7, /* a tracked key has changed; without a slot: any key may have */
     FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
     FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */
     FRAME_TAKEN = 10,     /* the receiver has read one more part; level 1 */
@@ -42,9 +42,9 @@ enum frame_kind {
 
 enum frame_flag {
     FRAME_FLAG_RESP3 = 1,    /* request: reply in RESP3 */
-    FRAME_FLAG_NAMED = 2,    /* request: the payload begins with the write's name, see outcomes.h */
+    FRAME_FLAG_NAMED = 2,    /* request: the payload begins with a request ID, see outcomes.h */
     FRAME_FLAG_WAIT = 4,     /* blocking command: the payload begins with its wait_terms */
-    FRAME_FLAG_TRACKED = 16, /* read: note the keys, see remote_reads.h */
+    FRAME_FLAG_TRACKED = 16, /* read: track the keys, see remote_reads.h */
     FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
     FRAME_FLAG_KEYS = 64,    /* request: the payload has its key_terms; level 1 */
     FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch; level 2 */
@@ -53,17 +53,17 @@ enum frame_flag {
 };
 
 /* In the flags of a FRAME_PART. The payloads of all parts together are the encoded frame. A last
- * part without payload: the sender has given the frame up. */
+ * part without payload means that the sender has abandoned the frame. */
 enum frame_part_flag { FRAME_PART_FIRST = 1, FRAME_PART_LAST = 2 };
 
 /* Status of a response, in the flags of its frame. */
 enum response_status {
     RESPONSE_DONE = 0,
     RESPONSE_NOT_OWNER = 1, /* not executed: another node leads the slot; look at the view again */
-    RESPONSE_UNCERTAIN = 2, /* may have been executed; a named write may be sent again */
-    RESPONSE_NOTED = 4,     /* executed; what was read is noted: its next change will be told */
+    RESPONSE_UNCERTAIN = 2, /* may have been executed; a write with a request ID may be retried */
+    RESPONSE_NOTED = 4,     /* executed, and the keys that were read are tracked */
     RESPONSE_CROSSED = 5,   /* executed; a script has used keys of several slots; level 1 */
-    RESPONSE_NOTHING = 3,   /* blocking command: time is over, nothing came; not executed */
+    RESPONSE_NOTHING = 3,   /* a blocking command has timed out; not executed */
 };
 
 /* Added to the status: the keys that were read follow the reply, see read_keys.h; level 2. */
@@ -71,7 +71,7 @@ enum response_status {
 
 enum bus_purpose { BUS_REQUESTS = 1, BUS_STREAM = 2, BUS_TRUNK = 3 };
 
-#define BUS_GREETING_LIMIT_MS 2000 /* of the opener, until it is connected and welcomed */
+#define BUS_GREETING_LIMIT_MS 2000 /* for the connecting side, until it gets the welcome */
 
 struct parts;
 
@@ -91,12 +91,12 @@ int frame_decode(struct bytes input, struct frame *out, size_t *consumed) TORC_M
 
 /* Appends the payload to `out`; moves it if that saves copying a large one. */
 void frame_take_payload(const struct frame *frame, struct buf *out);
-/* The frame whose last part this is: then TORC_OK. TORC_EAGAIN: there is more to come;
- * TORC_ECORRUPT. Call parts_drop with the frame's id afterwards. */
+/* Adds a part. TORC_OK: it was the last, and *out is the whole frame; call parts_drop with the
+ * frame's id afterwards. TORC_EAGAIN: more parts are to come. TORC_ECORRUPT. */
 int frame_join(struct parts **list, const struct frame *part, struct frame *out) TORC_MUST_USE;
 
-/* Room for the rest of the frame or operation that `input` begins with, and `more` behind it: so
- * the beginning of a large one is not moved while it grows. Both begin with their size. */
+/* The buffer space needed for the rest of the frame or operation at the start of `input`, plus
+ * `more`. Reserving it at once saves copying a large message as it grows. */
 size_t frame_room_wanted(struct bytes input, size_t more);
 
 /* The payload of a response if it is a single bulk reply; borrowed. Otherwise data is NULL. */
@@ -106,19 +106,19 @@ struct bytes frame_bulk(const struct frame *frame);
 #define WAIT_TERMS_SIZE 12
 struct wait_terms {
     uint32_t limit_ms;  /* how long it may wait; at least 1 */
-    uint64_t waited_ms; /* already, at other nodes: decides its place in the queues */
+    uint64_t waited_ms; /* so far, also at other nodes: decides its place in the queues */
 };
 void wait_terms_encode(struct buf *out, const struct wait_terms *terms);
-/* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
+/* Removes the terms from the front of a payload. 0 or TORC_ECORRUPT. */
 int wait_terms_decode(struct bytes *payload, struct wait_terms *out) TORC_MUST_USE;
 
 /* The field of FRAME_FLAG_WRITER or FRAME_FLAG_EPOCH. */
 void frame_number_encode(struct buf *out, uint64_t number);
-/* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
+/* Removes the number from the front of a payload. 0 or TORC_ECORRUPT. */
 int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
-/* The field of FRAME_FLAG_KEYS: how the request uses keys, if not as usual. All but the database
- * need FEATURE_KEY_TERMS. */
+/* The field of FRAME_FLAG_KEYS: options for a request's keys, sent only if one is not zero. All but
+ * the database need FEATURE_KEY_TERMS. */
 struct key_terms {
     uint16_t database;
     bool no_touch;
@@ -130,11 +130,12 @@ static inline bool key_terms_are_usual(const struct key_terms *terms)
     return (terms->database | terms->groups_version | terms->repeat_epoch) == 0 && !terms->no_touch;
 }
 void key_terms_encode(struct buf *out, const struct key_terms *terms);
-/* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
+/* Removes the terms from the front of a payload. 0 or TORC_ECORRUPT. */
 int key_terms_decode(struct bytes *payload, struct key_terms *out) TORC_MUST_USE;
 
-/* A bundle stands for one request in each of its slots. Its payload has the fields of a request,
- * this table, and one command with the keys of all these requests, in the order of the table. */
+/* A bundle is one frame that stands for several requests, each for one slot, such as the parts of
+ * an MGET. Its payload has the fields of a request, this table, and one command with the keys of
+ * all these requests, in the order of the table. */
 #define BUNDLE_PARTS_MAX 32
 struct bundle_table {
     size_t count;
@@ -145,7 +146,7 @@ struct bundle_table {
     } parts[BUNDLE_PARTS_MAX];
 };
 void bundle_table_encode(struct buf *out, const struct bundle_table *table);
-/* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
+/* Removes the table from the front of a payload. 0 or TORC_ECORRUPT. */
 int bundle_table_decode(struct bytes *payload, struct bundle_table *out) TORC_MUST_USE;
 
 /* The id of the request for which a part of a bundle stands. */
@@ -153,7 +154,7 @@ static inline uint64_t bundle_part_id(uint64_t bundle_id, size_t part)
 {
     return bundle_id + ((uint64_t)part << 32);
 }
-/* The reverse; SIZE_MAX or any other large number if the id is that of no part. */
+/* The inverse of bundle_part_id. Returns some large number if `id` is that of no part. */
 static inline size_t bundle_part_of(uint64_t bundle_id, uint64_t id)
 {
     return (uint32_t)id == (uint32_t)bundle_id ? (size_t)((id - bundle_id) >> 32) : SIZE_MAX;
@@ -190,7 +191,7 @@ enum ack_kind {
     ACK_UP_TO = 1,
     ACK_SKIPPED = 2,
     ACK_UP_TO_FULL = 3,
-    ACK_REFUSED = 4, /* a refill or a catch-up; it has the slot in place of a position */
+    ACK_REFUSED = 4, /* refuses a refill or catch-up; carries the slot instead of a position */
 };
 void ack_encode(struct buf *out, enum ack_kind kind, uint64_t position);
 /* 0, TORC_EAGAIN, TORC_ECORRUPT. Reads ACK_SIZE bytes. */

@@ -28,13 +28,13 @@ void link_init(struct link *link, struct node *node, struct peer *peer, struct t
     link->trunks = trunks;
 }
 
-/* Of a request in the table. */
+/* The index of a request in link->table. */
 static uint32_t index_of(uint64_t id)
 {
     return id % (1u << FRAME_CLIENT_SHIFT);
 }
 
-/* How many ids it has: see bundle_part_id. */
+/* How many ids the request uses: see bundle_part_id. */
 static uint32_t id_count(const struct link_request *request)
 {
     return request->bundled > 0 ? request->bundled : 1;
@@ -185,8 +185,8 @@ static int link_connect(struct link *link)
     return TORC_OK;
 }
 
-/* True if the process at the other end is no longer the node: a later run has taken its place,
- * perhaps at another address. */
+/* True if the peer has restarted, perhaps at another address, so that this connection leads to its
+ * old process. */
 static bool is_outdated(const struct link *link)
 {
     return link->incarnation < atomic_load_explicit(&link->peer->incarnation, memory_order_relaxed);
@@ -240,7 +240,7 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
 bool link_is_open(struct link *link)
 {
     if (link->state == LINK_IDLE) {
-        (void)link_connect(link); /* whoever asks again finds out */
+        (void)link_connect(link); /* a failure shows at the next call */
     }
     return link->state == LINK_OPEN;
 }
@@ -274,7 +274,7 @@ void link_give_up(struct link *link,
     }
 }
 
-/* No request has left before the peer's welcome. */
+/* Breaks the link. Before the peer's welcome no request was sent, so all are safe to retry. */
 static void break_off(struct link *link)
 {
     link_break(link, link->state == LINK_OPEN ? TORC_ECLOSED : TORC_ECONNECT);
@@ -316,14 +316,14 @@ static uint64_t timeout_ms(const struct link *link)
     return atomic_load_explicit(&link->node->config.proxy_timeout_ms, memory_order_relaxed);
 }
 
-/* The peer is at work on the request. */
+/* Call it when the peer shows that it is working on the request. */
 static void extend_deadline(const struct link *link, struct link_request *request)
 {
     uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms(link);
     request->deadline_ms = deadline_ms > request->deadline_ms ? deadline_ms : request->deadline_ms;
 }
 
-/* The delay is not the peer's. */
+/* For a delay that this node causes, not the peer. */
 static void extend_all_deadlines(const struct link *link)
 {
     for (struct link_request *at = link->first; at != NULL; at = at->next) {
@@ -359,7 +359,7 @@ static bool accept_part(struct link *link, const struct frame *part)
     return true;
 }
 
-/* Most refusals pass by themselves. One for lack of the secret needs the operator. */
+/* Most refusals are temporary. A refusal for lack of the secret needs the operator. */
 static void log_refusal(const struct link *link, struct bytes why)
 {
     struct credentials *credentials = link->node->credentials;
@@ -429,7 +429,7 @@ static bool accept_frame(struct link *link, const struct frame *frame)
     }
     struct link_request *request = link->table[index];
     if (!has_id(request, frame->id)) {
-        return true; /* it was given up */
+        return true; /* the request was given up */
     }
     if (working) {
         extend_deadline(link, request);
@@ -441,8 +441,8 @@ static bool accept_frame(struct link *link, const struct frame *frame)
     return true;
 }
 
-/* Responses must not come faster than clients read them. A read that ends within a response shows
- * that many bytes are coming. */
+/* Responses must not be read faster than clients read their replies. A read that ends within a
+ * response shows that many bytes are coming. */
 static bool may_read(struct link *link)
 {
     const bool waits = headroom_await_replies(link->node, &link->held, buf_size(&link->in) > 0);
@@ -516,8 +516,8 @@ static const struct transport_owner link_owner = {.room = find_room,
                                                   .sent = on_sent,
                                                   .urgent = true};
 
-/* True if the response cannot be expected yet, because bytes before its end are still moving. Then
- * its deadline has changed. */
+/* Extends the request's deadline and returns true if a large transfer ahead of its response is
+ * still making progress. */
 static bool is_moving(const struct link *link, struct link_request *request, uint64_t now_ms)
 {
     uint64_t limit_ms = timeout_ms(link);

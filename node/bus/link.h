@@ -14,8 +14,8 @@
  * A bundle stays in flight after a response: `done` is called for each, until link_forget or an
  * error. It is also called with TORC_EAGAIN, by link_give_up.
  *
- * While a large request or response is on its way, the deadlines of everything behind it move: they
- * count from when bytes last moved.
+ * While a large request or response is on its way, the deadlines of all requests behind it are
+ * extended: they count from the last bytes transferred.
  */
 #ifndef TORC_NODE_BUS_LINK_H
 #define TORC_NODE_BUS_LINK_H
@@ -41,9 +41,9 @@ struct link_request {
     void (*done)(struct link_request *request, int result, const struct frame *frame);
     uint16_t client; /* goes into the id: see FRAME_CLIENT_SHIFT */
     uint8_t bundled; /* the parts of a FRAME_BUNDLE; 0 = it is a single request */
-    /* for the link alone */
+    /* private to the link */
     uint64_t id;
-    uint64_t end; /* of its bytes, in all that the connection sends; UINT64_MAX: not known yet */
+    uint64_t end; /* offset of its end in the link's output; UINT64_MAX: not known yet */
     struct link_request *next, *previous;
 };
 
@@ -64,10 +64,10 @@ struct link {
     struct buf in;
     struct buf greeting; /* sent first; `out` is sent once the peer has answered it */
     struct buf out;
-    struct outgoing outgoing;    /* large requests, which leave in parts */
+    struct outgoing outgoing;    /* large requests, which are sent in parts */
     struct parts *parts;         /* large responses, which come in parts */
-    struct headroom headroom;    /* for them */
-    struct reply_waiter held;    /* nothing is read, because clients must read first */
+    struct headroom headroom;    /* memory for those parts */
+    struct reply_waiter held;    /* reading is paused until clients have read their replies */
     struct buf taken;            /* requests for further parts, kept back until there is room */
     struct link_request **table; /* by index, which is the low half of an id */
     uint32_t *generations;       /* the high half; makes late responses match no request */
@@ -76,8 +76,8 @@ struct link {
     uint32_t unused_count;
     struct link_request *first; /* in flight, in the order of sending */
     uint64_t sent, received;    /* bytes, over this connection */
-    uint64_t seen;              /* sent and received when last looked at, */
-    uint64_t moved_ms;          /* and when that had last grown; monotonic */
+    uint64_t seen;              /* sent + received at the last check */
+    uint64_t moved_ms;          /* when that sum last grew; monotonic */
     uint64_t incarnation;       /* of the process at the other end */
     uint64_t opened_ms;         /* monotonic */
     uint64_t retry_at_ms;       /* no new connection before; monotonic */
@@ -88,9 +88,9 @@ void link_init(struct link *link, struct node *node, struct peer *peer, struct t
 void link_deinit(struct link *link);
 
 /* Queues a request. It is sent with the next batch, once the peer has confirmed that it is the
- * right node. Its payload is `before` and then `command`. `request` has its deadline and `done`
- * set; it stays the caller's, and valid until `done`; so does a large `command`, which is not
- * copied. 0; or TORC_ECONNECT or TORC_ENOMEM, and then `done` is not called. */
+ * right node. Its payload is `before` and then `command`. The caller has set the deadline and
+ * `done` of `request`. `request` is borrowed until `done`, and so is a large `command`, which is
+ * not copied. 0; or TORC_ECONNECT or TORC_ENOMEM, and then `done` is not called. */
 int link_send(struct link *link, struct link_request *request, uint16_t slot, uint8_t flags,
               struct bytes before, struct bytes command) TORC_MUST_USE;
 /* True if a request would reach the peer at once. Otherwise begins to connect. */
@@ -100,13 +100,15 @@ void link_cancel(struct link *link, const struct link_request *request);
 /* Ends a bundle that needs no further response. */
 void link_forget(struct link *link, struct link_request *request);
 /* Ends with TORC_ECLOSED every request for which `gone` returns true. Responses that come later are
- * ignored. A bundle has to end the parts itself that make it true. */
+ * ignored. A bundle gets TORC_EAGAIN instead, and must itself end the parts for which `gone` is
+ * true. */
 void link_give_up(struct link *link,
                   bool (*gone)(void *context, const struct link_request *request), void *context);
-/* True if the peer has said that it crashed while it executed this request; also in `done`. */
+/* True if the peer has reported that it crashed while executing this request. Also valid in
+ * `done`. */
 bool link_crashed_peer(const struct link *link, const struct link_request *request);
-/* Ends the requests that are past their deadline, and the connection if a later run of the node has
- * taken the place of the process at its end. */
+/* Ends the requests that are past their deadline. Closes the connection if the peer has restarted
+ * since it was opened. */
 void link_expire(struct link *link, uint64_t now_ms);
 
 #endif

@@ -23,7 +23,7 @@ struct links {
 
 /* The link to that peer; NULL without memory. */
 struct link *links_get(struct links *links, uint16_t peer);
-/* Ends the requests that are past their deadline, and the trunks that are. */
+/* Ends the requests and the trunks that are past their deadlines. */
 void links_expire(struct links *links, uint64_t now_ms);
 /* See link_give_up. */
 void links_give_up(struct links *links,

@@ -10,9 +10,9 @@
 struct outgoing_frame {
     struct outgoing_frame *next;
     uint64_t id;
-    struct buf head;   /* the header, and what stands before the body */
-    struct bytes body; /* what is left of it */
-    struct buf owned;  /* has the body, or nothing */
+    struct buf head;   /* the header, and the fields before the body */
+    struct bytes body; /* the part that is not sent yet */
+    struct buf owned;  /* the body's memory, if it was taken over */
     bool begun;
 };
 

@@ -1,7 +1,7 @@
 /*
- * Large frames that leave in parts, in turn, so that other frames need not wait behind them. Only a
- * few parts are under way at a time: what waits in the buffers of the system delays others as well.
- * Only for peers that know parts: from feature level 1 on. See FRAME_PART.
+ * Sends large frames in parts, round-robin, so that other frames need not wait behind them. Only a
+ * few parts are in flight at a time, because bytes in the kernel's buffers delay other frames too.
+ * Only for peers with FEATURE_PARTS. See FRAME_PART.
  */
 #ifndef TORC_NODE_BUS_OUTGOING_H
 #define TORC_NODE_BUS_OUTGOING_H
@@ -18,25 +18,25 @@ struct outgoing_frame;
 
 struct outgoing {
     struct outgoing_frame *first, *last; /* in the order of their next parts */
-    size_t size;                         /* of all that has not left */
+    size_t size;                         /* bytes not sent yet */
     unsigned under_way;                  /* parts that the receiver has not read */
 };
 
-/* Queues a frame. Its payload is that of `frame`, which is copied, and `body`, which must stay as
- * it is until it has left or was dropped. 0 or TORC_ENOMEM. */
+/* Queues a frame. Its payload is that of `frame`, which is copied, followed by `body`, which is
+ * borrowed until it is sent or dropped. 0 or TORC_ENOMEM. */
 int outgoing_add(struct outgoing *outgoing, const struct frame *frame,
                  struct bytes body) TORC_MUST_USE;
-/* The same for a body that is taken over; also without memory. */
+/* As outgoing_add, but takes ownership of `body`, even on failure. */
 int outgoing_add_owned(struct outgoing *outgoing, const struct frame *frame,
                        struct buf *body) TORC_MUST_USE;
-/* Appends the next part to `out`. False: there is none, or not now. *left is the id of the frame if
- * that was its last part; else it is left alone. */
+/* Appends the next part to `out`. False: there is none, or too many are in flight. If that was a
+ * frame's last part, sets *left to the frame's id. */
 bool outgoing_next(struct outgoing *outgoing, struct buf *out, uint64_t *left);
 /* The receiver has read a part. */
 void outgoing_taken(struct outgoing *outgoing);
-/* Gives the frame with that id up, if it is here. Tells the receiver, if it has got a part. */
+/* Drops the frame with that id, if it is queued. Tells the receiver, if a part was already sent. */
 void outgoing_drop(struct outgoing *outgoing, uint64_t id, struct buf *out);
-/* The connection has ended. */
+/* Drops all frames, when the connection has ended. */
 void outgoing_clear(struct outgoing *outgoing);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define HEADER_SIZE_MAX 1024 /* of what is around the largest payload */
+#define HEADER_SIZE_MAX 1024 /* allowance for headers around the largest payload */
 
 struct parts {
     struct parts *next;
@@ -65,7 +65,7 @@ static enum parts_state begin(struct parts **list, const struct part *part)
     }
     struct parts *parts = calloc(1, sizeof(*parts));
     if (parts == NULL) {
-        return PARTS_BROKEN; /* it is sent again */
+        return PARTS_BROKEN; /* the sender will retry */
     }
     parts->key = part->key;
     parts->size = part->size;

@@ -1,6 +1,7 @@
 /*
- * Messages that come in parts, so that others on the same connection need not wait behind them:
- * frames, and operations of a stream. They belong to the connection, and are lost with it.
+ * Reassembles large messages (frames, or operations of a stream) that arrive in parts. They are
+ * sent in parts so that other messages need not wait behind them. The parts belong to the
+ * connection, and are lost with it.
  */
 #ifndef TORC_NODE_BUS_PARTS_H
 #define TORC_NODE_BUS_PARTS_H
@@ -14,7 +15,7 @@
 struct parts;
 
 struct part {
-    uint64_t key; /* of the message: all of its parts have the same */
+    uint64_t key; /* identifies the message: the same in all of its parts */
     size_t size;  /* of the whole message; only in the first part */
     struct bytes payload;
     bool first, last;
@@ -29,12 +30,12 @@ enum parts_state {
 /* Adds a part. *whole stays in the list until parts_drop, so that the last part may come again;
  * its contents may be taken. */
 enum parts_state parts_add(struct parts **list, const struct part *part, struct buf **whole);
-/* Forgets that message. */
+/* Frees the message with that key. */
 void parts_drop(struct parts **list, uint64_t key);
-/* The size of all of them together; *got is how much of that has come. */
+/* The total size of all messages in the list; *got is how much of that has arrived. */
 size_t parts_size(const struct parts *list, size_t *got);
-/* Goes through a list that is not empty, from the message that began last: sets *key, and returns
- * what is left; NULL = nothing. */
+/* Iterates over a list that is not empty, newest message first. Sets *key to the key of the first
+ * message, and returns the rest of the list; NULL at the end. */
 const struct parts *parts_next(const struct parts *list, uint64_t *key);
 void parts_deinit(struct parts **list);
 

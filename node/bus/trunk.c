@@ -11,18 +11,19 @@
 #define OPENED_BY_PEER (UINT32_C(1) << 31)
 #define SIZE_BITS 24
 #define CREDIT_MIN (TRUNK_WINDOW / 4) /* less is not worth a frame */
-#define OUT_MAX (128u * 1024) /* of one channel: the others wait behind so much of a refill */
+/* queued bytes of one channel: limits how long a refill delays others */
+#define OUT_MAX (128u * 1024)
 
 enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4, KIND_COUNT = 5 };
 
 struct channel {
-    struct transport_codec codec; /* first, so that one is the other */
+    struct transport_codec codec; /* first, so that a codec can be cast to its channel */
     struct trunk *trunk;          /* NULL: the channel has ended */
     struct channel *next, *previous;
     uint32_t id;
-    struct buf in;   /* that its owner has not read */
+    struct buf in;   /* input that its owner has not read */
     size_t credit;   /* bytes that it may send */
-    size_t queued;   /* bytes that it has added to the trunk since that was nearly empty */
+    size_t queued;   /* bytes added to trunk->out since that was nearly empty */
     size_t received; /* bytes for which the peer has no new credit yet */
 };
 
@@ -33,7 +34,8 @@ static void put_header(struct trunk *trunk, uint32_t id, enum trunk_kind kind, s
     transport_want_send(trunk->wire);
 }
 
-/* Sends the counter if it has risen. That takes an export, so no older node ever gets this. */
+/* Sends the counter of `cuts` if it has risen. It rises only after an export, so no older node ever
+ * gets this frame. */
 static void put_count(struct trunk *trunk)
 {
     const uint64_t count = trunk->cuts == NULL ? 0 : cuts_now(trunk->cuts);
@@ -80,7 +82,8 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
     struct channel *channel = (struct channel *)codec;
     struct trunk *trunk = channel->trunk;
     if (trunk == NULL) {
-        /* As with TCP, its owner first reads what has come: that may say why it has ended. */
+        /* As with TCP, the owner first reads the remaining input, which may say why the channel
+         * ended. */
         return buf_size(&channel->in) > 0 && codec->channel->reading ? -EAGAIN : -EPIPE;
     }
     const size_t room = OUT_MAX - channel->queued;

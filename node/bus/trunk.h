@@ -1,14 +1,15 @@
 /*
- * Several conversations between two workers over one connection: requests in both directions, and
- * both replication streams. What a round of the loop has for a peer then leaves in one packet.
+ * A trunk multiplexes several channels between two workers over one TCP connection: requests in
+ * both directions, and both replication streams. All that one round of the loop sends to a peer can
+ * then share a packet.
  *
  *      link, stream sender ── channel ─┐              ┌─ channel ── bus connection
  *                                      ├─ connection ─┤
  *      bus connection ─────── channel ─┘              └─ channel ── link, stream sender
  *
- * A channel behaves like a TCP connection of its own, and has a window: one that is not read holds
- * up no other. This is the framing alone; trunks.h has the sockets. One thread.
- * docs/internals/protocol.md, "Trunks", is normative.
+ * A channel behaves like a TCP connection of its own, and has a flow-control window, so a channel
+ * that is not read blocks no other. This is the framing alone; trunks.h has the sockets. One
+ * thread. docs/internals/protocol.md, "Trunks", is normative.
  */
 #ifndef TORC_NODE_BUS_TRUNK_H
 #define TORC_NODE_BUS_TRUNK_H
@@ -28,7 +29,7 @@
 
 struct channel;
 
-/* Zeroed but for the first four fields = no channels. */
+/* A trunk without channels is zeroed, except for its first four fields. */
 struct trunk {
     /* The peer has opened a channel. The callee takes the codec over, for transport_open_channel.
      */
@@ -37,11 +38,11 @@ struct trunk {
     struct transport *wire; /* is asked to send when `out` grows */
     struct cuts *cuts;      /* the node's: its counter travels with all data. NULL = none */
     struct buf out;         /* for the connection; call trunk_sent */
-    /* for the trunk alone */
+    /* private to the trunk */
     struct channel *channels;
     size_t accepted_count;
     uint32_t last_id;
-    uint64_t count_sent;            /* of `cuts` */
+    uint64_t count_sent;            /* the counter of `cuts`, as last sent */
     char header[TRUNK_HEADER_SIZE]; /* of the next frame, as far as it has come */
     size_t header_size;
     uint32_t data_id; /* the channel whose data is arriving */
@@ -52,9 +53,10 @@ struct trunk {
 struct transport_codec *trunk_open(struct trunk *trunk) TORC_MUST_USE;
 /* Hands bytes of the connection to the channels. False: they are invalid, or there is no memory. */
 bool trunk_receive(struct trunk *trunk, struct bytes bytes) TORC_MUST_USE;
-/* So many bytes of `out` have left. */
+/* Call it when `size` bytes of `out` were sent. */
 void trunk_sent(struct trunk *trunk, size_t size);
-/* The connection is gone. Each channel delivers what it has, then `last_words`, and ends. */
+/* Call it when the connection is gone. Each channel delivers its buffered input, then `last_words`,
+ * and ends. */
 void trunk_end(struct trunk *trunk, struct bytes last_words);
 
 #endif

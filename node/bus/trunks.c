@@ -25,9 +25,9 @@ struct trunk_connection {
     struct gossip_address
         address;          /* of the peer's bus; port 0: this worker opens no channels here */
     uint64_t incarnation; /* of the peer */
-    uint64_t asked_ms;    /* a greeting has had no answer since; monotonic; 0 = none */
+    uint64_t asked_ms;    /* since when a greeting is unanswered; monotonic; 0 = none */
     bool opened_here;
-    bool welcomed; /* channels send nothing before */
+    bool welcomed; /* channels send nothing until this is set */
 };
 
 static const struct transport_owner trunk_owner;
@@ -83,7 +83,7 @@ static bool find_room(void *context, struct io_call *call)
     return true;
 }
 
-/* False: it has not come yet, or the connection is closed. */
+/* False: the welcome has not arrived yet, or the connection was closed. */
 static bool take_welcome(struct trunk_connection *connection)
 {
     struct frame frame;
@@ -206,7 +206,8 @@ static bool is_outdated(const struct trunk_connection *connection)
     return connection->welcomed && connection->incarnation < incarnation_by_view(connection->peer);
 }
 
-/* True if it reaches the process that a new connection would. Another one may have the same id. */
+/* True if the trunk reaches the same process that a new connection would. A restarted peer has the
+ * same id. */
 static bool leads_to(const struct trunk_connection *connection, const struct peer *peer,
                      const struct gossip_address *address)
 {
@@ -215,7 +216,7 @@ static bool leads_to(const struct trunk_connection *connection, const struct pee
            !is_outdated(connection);
 }
 
-/* If both sides open a trunk at once, they agree on that of the lower id. */
+/* If both sides open a trunk at once, both prefer the one opened by the node with the lower id. */
 static bool is_preferred(const struct trunk_connection *connection)
 {
     return connection->opened_here ==
@@ -230,7 +231,7 @@ static struct trunk_connection *find(const struct trunks *trunks, const struct p
     for (struct trunk_connection *at = trunks->first; at != NULL; at = at->next) {
         if (leads_to(at, peer, address) &&
             (found == NULL || is_preferred(at) >= is_preferred(found))) {
-            found = at; /* the peer has given up older ones */
+            found = at; /* the newest: the peer has given up older ones */
         }
     }
     return found;
@@ -286,7 +287,8 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
     if (hello->shard == trunks->worker && net_peer_address(fd, &address)) {
         address.port = (uint16_t)hello->generation;
     }
-    /* This side's own trunk gives way. Its channels have sent nothing, so they can move. */
+    /* If this side is opening a trunk too, that one may give way. Its channels have sent nothing,
+     * so they can move to the new socket. */
     struct trunk_connection *connection = find(trunks, peer, &address);
     if (connection != NULL && !connection->welcomed && !is_preferred(connection)) {
         transport_close(&connection->transport);
@@ -317,7 +319,8 @@ void trunks_tick(struct trunks *trunks, uint64_t now_ms)
 {
     for (struct trunk_connection *at = trunks->first, *next; at != NULL; at = next) {
         next = at->next;
-        /* Links and streams reconnect when they suspect the connection. That must renew it. */
+        /* Links and streams reconnect when their connection seems dead. If the trunk does not
+         * answer their new hello, it must be replaced too. */
         if (is_outdated(at) ||
             (at->asked_ms != 0 && now_ms > at->asked_ms + BUS_GREETING_LIMIT_MS)) {
             close_connection(at);

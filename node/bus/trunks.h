@@ -1,7 +1,7 @@
 /*
- * The trunks (trunk.h) of one worker, and how its links and streams reach a peer. Worker i opens a
- * trunk when it first needs one, and the peer gives it to its own worker i. That one uses it too,
- * instead of opening another.
+ * The trunks (trunk.h) of one worker, through which its links and streams reach peers. Worker i
+ * opens a trunk when it first needs one, and the peer gives the trunk to its own worker i. That
+ * worker uses it too, instead of opening another.
  */
 #ifndef TORC_NODE_BUS_TRUNKS_H
 #define TORC_NODE_BUS_TRUNKS_H
@@ -16,7 +16,7 @@ struct node;
 struct peer;
 struct trunk_connection;
 
-/* Zeroed but for the first fields = none. */
+/* The owner sets all fields but `first`, which begins as NULL. */
 struct trunks {
     struct node *node;
     struct transports *transports;
@@ -27,18 +27,18 @@ struct trunks {
     struct trunk_connection *first;
 };
 
-/* Opens `transport` to the peer's bus: as a channel, or with a socket of its own if the cluster has
- * nodes without trunks. Then it sets *is_bare, and the owner calls the next two. 0 or
- * TORC_ECONNECT. */
+/* Opens `transport` to the peer's bus as a channel of a trunk. If the cluster has nodes without
+ * trunks, opens a socket of its own instead and sets *is_bare; the owner must then use the next two
+ * functions. 0 or TORC_ECONNECT. */
 int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *transport,
                    const struct transport_owner *owner, void *context, bool *is_bare) TORC_MUST_USE;
-/* True if such a socket must make way for a channel, since all nodes have trunks now. */
+/* True if a bare socket should be replaced by a channel, since all nodes have trunks now. */
 bool trunks_replace_bare(const struct node *node, bool is_bare);
 void trunks_note_closed(struct node *node, bool *is_bare);
 /* Takes over a socket whose hello has asked for a trunk, with its codec; that may be NULL. */
 void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
                    struct transport_codec *codec);
-/* Closes those whose peer is silent, or has been restarted. */
+/* Closes the trunks whose peer is silent, or has been restarted. */
 void trunks_tick(struct trunks *trunks, uint64_t now_ms);
 void trunks_close(struct trunks *trunks);
 

@@ -13,10 +13,11 @@ struct command;
 struct execution;
 struct peer;
 
-/* A request, as its sender knows it. Zeroed = nobody would send it again. */
+/* Identifies a request to its sender, who can then be told not to retry it after a crash. Zeroed =
+ * nobody would retry it. */
 struct request_origin {
     struct peer *peer; /* NULL = a client */
-    uint64_t id;       /* of the peer's frame; or the fingerprint of the client's named write */
+    uint64_t id;       /* id of the peer's frame; or the fingerprint of a client's request ID */
 };
 
 struct activity {
@@ -26,7 +27,7 @@ struct activity {
 
     /* this thread, and its crash handler */
     const struct execution *execution; /* of the outermost command, while that runs; or NULL */
-    struct request_origin origin;      /* operations that are created meanwhile inherit it */
+    struct request_origin origin;      /* requests that are created meanwhile inherit it */
 };
 
 static inline void activity_advance(struct activity *activity)
@@ -35,8 +36,8 @@ static inline void activity_advance(struct activity *activity)
     atomic_store_explicit(&activity->progress, progress + 1, memory_order_relaxed);
 }
 
-/* A command begins; `execution` may be NULL. Pass the result to activity_leave. What a script calls
- * is no progress: it may never end. */
+/* Call it when a command begins; `execution` may be NULL. Pass the result to activity_leave.
+ * Commands inside a script do not count as progress, since the script may never end. */
 static inline const struct command *activity_enter(struct activity *activity,
                                                    const struct command *command,
                                                    const struct execution *execution)
@@ -55,7 +56,8 @@ static inline void activity_leave(struct activity *activity, const struct comman
     atomic_store_explicit(&activity->command, outer, memory_order_relaxed);
 }
 
-/* From now on the thread works for this request. Returns the one before, to be put back. */
+/* Records which request the thread works for. Returns the previous one, for the caller to
+ * restore. */
 static inline struct request_origin activity_serve(struct activity *activity,
                                                    struct request_origin origin)
 {

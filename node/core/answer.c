@@ -2,7 +2,7 @@
 
 #include "node/core/worker.h"
 
-/* Has what the answer waits for sent now. */
+/* Has the streams that the answer waits for sent now, even if their data was lazy. */
 static void urge(const struct answer *answer, const struct worker *worker)
 {
     const struct ack_set *set = &answer->acks;

@@ -1,8 +1,8 @@
 /*
- * Replies, and the conditions under which they may leave this node: the replicas have acknowledged
- * what the replies depend on, and the node has not lost the lease under which the commands were
- * executed. The code that executes fills it in; the code that sends asks answer_state. One thread:
- * the worker that executes.
+ * An answer is one or more replies, with the conditions for sending them: the replicas have
+ * acknowledged the writes that the replies depend on, and the node still has the lease under which
+ * the commands were executed. The executing code fills it in; the sending code asks answer_state.
+ * One thread: the worker that executes.
  */
 #ifndef TORC_NODE_CORE_ANSWER_H
 #define TORC_NODE_CORE_ANSWER_H
@@ -19,31 +19,32 @@ struct worker;
 /* Zeroed = empty. May be moved with answer_move. */
 struct answer {
     struct buf bytes;
-    struct buf messages; /* that the commands have sent: see commands/messages.h */
+    struct buf messages; /* that the commands have published: see commands/messages.h */
     struct ack_set acks; /* positions that the replicas must have acknowledged */
-    unsigned count; /* replies in it; if they may not be sent, this many errors take their place */
-    bool guarded;   /* at least one reply needs the lease */
-    uint64_t term;  /* the term in which that command was executed */
-    /* Nobody waits for it alone, so the effects that it waits for may be sent with later ones. */
+    unsigned count;      /* number of replies; if the answer fails, so many errors replace them */
+    bool guarded;        /* at least one reply needs the lease */
+    uint64_t term;       /* the term in which that reply's command was executed */
+    /* No client waits for this answer, so its effects may be sent to the replicas with later
+     * ones. */
     bool lazy;
 };
 
-/* The reply to the command just executed may leave only if this node has kept its lease since. */
+/* Lets the answer be sent only if this node still has its lease, in the same term. */
 static inline void answer_guard(struct answer *answer, uint64_t term)
 {
     answer->guarded = true;
     answer->term = term;
 }
 
-/* True if there was no memory for a part of it. Then none of it may leave. */
+/* True if there was no memory for a part of the answer. Then none of it may be sent. */
 static inline bool answer_is_incomplete(const struct answer *answer)
 {
     return answer->bytes.failed || answer->messages.failed;
 }
 
-/* ACKS_DONE: the answer may leave now. ACKS_FAILED: it must never leave, because another node may
- * have taken over without these writes. ACKS_PENDING: ask again later; with `wake`, the worker is
- * woken at the next acknowledgement that the answer waits for. */
+/* ACKS_DONE: the answer may be sent now. ACKS_FAILED: it must never be sent, because another node
+ * may have taken over without these writes. ACKS_PENDING: ask again later; with `wake`, the worker
+ * is woken at the next acknowledgement that the answer waits for. */
 enum ack_state answer_state(const struct answer *answer, const struct worker *worker, bool wake);
 /* Makes `answer` wait for everything that `part` waits for. Its bytes and its count do not
  * change. */

@@ -7,9 +7,8 @@
 #include <string.h>
 
 #define TIMED_PERIOD 128 /* calls of a command, in the long run */
-#define LINES_BYTES_MAX                                                                            \
-    (1024u * 1024)          /* then no line is added; well below the size of the feed              \
-                             */
+/* Beyond this size no line is added. It is well below the size of the monitors' feed. */
+#define LINES_BYTES_MAX (1024u * 1024)
 #define SCRIPT_CLIENT "lua" /* in place of an address, as in Redis */
 
 struct tallied_command {
@@ -19,7 +18,7 @@ struct tallied_command {
 
 struct tallied_error {
     char name[ERROR_NAME_SIZE];
-    int64_t count; /* below 0 if another tally has an error that was taken out here */
+    int64_t count; /* negative if the error to remove is in another tally */
 };
 
 static struct tallied_command *commands_of(const struct call_tally *tally, size_t *count)
@@ -161,7 +160,7 @@ void call_tally_end_script(struct call_tally *tally, struct bytes reply)
     }
 }
 
-/* ---- lines ---- */
+/* ---- lines for MONITOR ---- */
 
 static bool takes_lines(struct call_tally *tally)
 {
@@ -192,7 +191,7 @@ static void commit_lines(struct call_tally *tally, struct node *node)
     }
 }
 
-/* ---- the whole ---- */
+/* ---- moving and committing ---- */
 
 void call_tally_move(struct call_tally *tally, struct call_tally *from)
 {

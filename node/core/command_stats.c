@@ -5,10 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SLOW_NS 10000          /* a clock costs so little beside it that each call can be timed */
+#define SLOW_NS 10000          /* for a call this slow, timing is cheap enough to do each time */
 #define CALLS_PER_WEIGHT 32    /* so the time lags behind the calls by 3 % at most */
-#define WEIGHT_MIN 65          /* in the long run: so many, and up to 127 more, ... */
-#define WEIGHT_SPREAD_MASK 127 /* ... by chance: the place in a pipeline must not matter */
+#define WEIGHT_MIN 65          /* in the long run a sample stands for this many calls, */
+#define WEIGHT_SPREAD_MASK 127 /* plus a random 0 to 127, so that no pipeline position is favored  \
+                                */
 
 void command_stats_deinit(struct command_stats *stats)
 {
@@ -132,7 +133,7 @@ void command_stats_add(struct command_stats *stats, const struct command *comman
     cost->timed_calls += sums->calls;
     cost->first_calls += sums->calls;
     stat_add(&count->calls, sums->calls);
-    /* Another thread may clear it meanwhile, and that must hold. */
+    /* An atomic add, so that a reset by another thread is not overwritten. */
     atomic_fetch_add_explicit(&count->timed_at, sums->calls, memory_order_relaxed);
 }
 

@@ -1,7 +1,7 @@
 /*
- * The keyspace events of all threads, in the order of the changes. A thread adds its events while
- * it has the slot's lock. Worker 0 publishes them all (pubsub/events.h): messages of different
- * workers could pass each other on their way to a subscriber.
+ * One queue for the keyspace notifications of all threads, in the order of the changes. A thread
+ * adds its events while it holds the slot's lock. Only worker 0 publishes them (pubsub/events.h),
+ * because messages from different workers could overtake each other on their way to a subscriber.
  */
 #ifndef TORC_NODE_CORE_EVENT_QUEUE_H
 #define TORC_NODE_CORE_EVENT_QUEUE_H
@@ -15,8 +15,8 @@
 /* Zeroed = empty. */
 struct event_queue {
     struct spinlock lock;
-    struct answer events; /* lock; they are its messages */
-    _Atomic size_t size;  /* of those, in bytes; written under the lock */
+    struct answer events; /* lock; the events are in events.messages */
+    _Atomic size_t size;  /* of the events, in bytes; written under the lock */
 };
 
 /* Any thread. Moves thread->new_events to the queue of its node, if there are any. */

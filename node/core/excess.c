@@ -30,10 +30,10 @@ bool excess_reserve_refill(struct node *node, uint64_t size, bool makes_room)
     const uint64_t mark = ledger_mark(node, MARK_FULL);
     const bool is_alone = ledger_balance(ledger, ACCOUNT_REFILLS) == 0;
     ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
-    /* A node that was full must get all that it had. */
+    /* Allow for noise: a node that was full must get back all the slots that it had. */
     const int64_t excess = excess_of_all(node, mark) - excess_noise(node);
     if (mark == 0 || excess + (int64_t)node_freeing(node) <= 0) {
-        atomic_store(&ledger->refusing, 0); /* or it would count twice */
+        atomic_store(&ledger->refusing, 0); /* or the refill would count twice */
         atomic_store(&ledger->refused, 0);
         return true;
     }

@@ -1,17 +1,18 @@
 /*
- * Sums over the ledger: by how many bytes the node exceeds a resident size, and whether a large
- * slot still fits. Any thread.
+ * Calculations on the ledger (ledger.h): by how many bytes the node exceeds a given memory limit,
+ * and whether a large slot still fits. Any thread.
  */
 #ifndef TORC_NODE_CORE_EXCESS_H
 #define TORC_NODE_CORE_EXCESS_H
 
 #include "node/core/node.h"
 
-/* So much of an excess may be an error of measuring. */
+/* An excess of up to this many bytes may be measuring error. */
 int64_t excess_noise(const struct node *node);
 
-/* What clients' buffers take beyond the memory between MARK_LIMIT and MARK_FULL. Evicting for all
- * of them would let more of them in, for which more would be evicted. */
+/* The bytes of clients' input buffers that do not fit between MARK_LIMIT and MARK_FULL. Keys are
+ * evicted only for these. Evicting for all buffers would admit more buffers, and so evict ever
+ * more. */
 static inline int64_t excess_of_buffers(const struct node *node)
 {
     const uint64_t buffered = atomic_load_explicit(&node->ledger.buffered, memory_order_relaxed);
@@ -22,16 +23,16 @@ static inline int64_t excess_of_buffers(const struct node *node)
     return buffered > margin ? (int64_t)(buffered - margin) : 0;
 }
 
-/* Requests on their way in and replies on their way out. They come and go too quickly for an
- * average. */
+/* Bytes of incoming requests and outgoing replies. They change too quickly to be averaged. */
 int64_t excess_passing(const struct node *node);
-/* What primaries are sending of large effects and large slots. */
+/* Bytes of the large effects and large slots that primaries are sending to this node. */
 int64_t excess_arriving(const struct ledger *ledger);
-/* By how many bytes those two, and all keys and values, exceed their part of `limit`. */
+/* By how many bytes the data, excess_passing and excess_arriving together exceed what the overhead
+ * leaves of `limit`. */
 int64_t excess_of_all(const struct node *node, uint64_t limit);
 
-/* Enters a large slot that is about to arrive in ACCOUNT_REFILLS. False: it does not fit. With
- * `makes_room` the primaries are then asked to evict: see ledger.refused. */
+/* Reserves memory in ACCOUNT_REFILLS for a large slot that is about to arrive. False: the slot does
+ * not fit. With `makes_room` the primaries are then asked to evict: see ledger.refused. */
 bool excess_reserve_refill(struct node *node, uint64_t size, bool makes_room) TORC_MUST_USE;
 
 #endif

@@ -22,17 +22,17 @@ struct worker;
 
 enum filtered {
     FILTER_PASS = 0,
-    FILTER_NOTE_READS = 1, /* execute it, and tell the key listeners what it reads */
+    FILTER_NOTE_READS = 1, /* execute the command, and tell the key listeners what it reads */
     FILTER_ANSWERED = 2,   /* the filter has written the reply: do not execute it */
-    FILTER_REWRITE = 3,    /* execute what its function `rewrite` returns */
+    FILTER_REWRITE = 3,    /* execute the command that the filter's `rewrite` returns */
 };
 
-/* Where a request stands in the order of its connection: see requests/replies/order.h. */
+/* A request's rank and slot, which decide what it waits for: see requests/replies/order.h. */
 struct place {
     uint8_t rank;    /* enum command_rank */
     bool only_reads; /* a transaction without writes */
     bool spreads;    /* a transaction that publishes */
-    bool moves;      /* a transaction that may use keys which move to or from a key group */
+    bool moves;      /* a transaction that may use keys that are moving to or from a key group */
     uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 
@@ -42,10 +42,10 @@ struct session_filter {
     void (*began)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
-    /* Before `before`. True if it has set the place of the command. */
+    /* Called before `before`. True if the filter has set *place, as MULTI does for EXEC. */
     bool (*place)(const struct worker *worker, const struct session *session,
                   const struct command *command, struct place *place);
-    /* After FILTER_REWRITE. NULL: there is no memory, and it has replied. */
+    /* Called after FILTER_REWRITE. NULL: there is no memory, and the filter has replied. */
     struct rewrite *(*rewrite)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
     /* A request was refused, by a filter or otherwise. `command` is NULL if it is not known. */

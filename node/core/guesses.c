@@ -8,30 +8,30 @@
 #include <string.h>
 
 #define PLACES 2048   /* about 220 KiB */
-#define WAYS 4        /* places that share their room */
-#define REPLY_MAX 72  /* of a longer one only the type is kept */
-#define SAME_MIN 2    /* replies that were equal before one is guessed, doubled by each strike */
+#define WAYS 4        /* the table is a set-associative cache */
+#define REPLY_MAX 72  /* of a longer reply only the type is kept */
+#define SAME_MIN 2    /* equal replies needed before guessing; doubled by each strike */
 #define STRIKES_MAX 6 /* after so many wrong guesses it takes 128 equal replies */
-#define PART_MIN 8    /* bytes; shorter ones are parts of an argument by chance */
+#define PART_MIN 8    /* bytes; a shorter reply may match an argument by chance */
 
 enum guess_kind {
     GUESS_SAME,     /* `reply` */
-    GUESS_NEXT,     /* the number in `reply`, and one more */
+    GUESS_NEXT,     /* the number in `reply`, plus one */
     GUESS_ARGUMENT, /* a part of an argument of the script */
 };
 
 struct guess {
     uint64_t place;
-    uint64_t noted;  /* when it was noted last: a count of all that are */
+    uint64_t noted;  /* guesses->noted when it was last updated, for LRU */
     uint8_t same;    /* replies in a row that were as guessed */
     uint8_t strikes; /* wrong guesses that mattered */
     bool unused;     /* the script does the same whatever the reply is */
     uint8_t kind;    /* enum guess_kind */
-    uint8_t size;    /* 0 = there is none */
+    uint8_t size;    /* of `reply`; 0 = no guess */
     char reply[REPLY_MAX];
     uint32_t argument, offset, length; /* GUESS_ARGUMENT */
     uint32_t behind;                   /* bytes of the argument that follow the part */
-    bool stretches;                    /* `behind` stays the same, and `length` does not */
+    bool stretches;                    /* the part's length varies, and `behind` stays the same */
 };
 
 struct guesses {
@@ -39,7 +39,7 @@ struct guesses {
     uint64_t noted;
     const struct bytes *argv; /* of the script; borrowed */
     size_t argc;
-    char made[REPLY_MAX]; /* the last guess, if it had to be written */
+    char made[REPLY_MAX]; /* storage for the last guess that had to be built */
 };
 
 struct guesses *guesses_create(void)
@@ -52,7 +52,8 @@ void guesses_destroy(struct guesses *guesses)
     free(guesses);
 }
 
-/* What is known of the place; else NULL, and *oldest can be used for it. */
+/* The entry of `place`, with its index in *oldest. Otherwise NULL, and *oldest is the entry to
+ * replace. */
 static const struct guess *look(const struct guesses *guesses, uint64_t place, size_t *oldest)
 {
     const size_t first = place % PLACES / WAYS * WAYS;
@@ -73,7 +74,7 @@ static struct guess *find(struct guesses *guesses, uint64_t place)
     return look(guesses, place, &at) == NULL ? NULL : &guesses->places[at];
 }
 
-/* What is guessed after this reply. Errors are not: a script may end there. */
+/* The guess to keep after this reply. An error is never guessed: the script might end there. */
 static struct bytes guess_after(struct bytes reply)
 {
     if (reply.size == 0 || *reply.data == '-' || *reply.data == '!') {
@@ -122,7 +123,7 @@ static struct bytes made(struct guesses *guesses, char type, struct bytes text)
     return (struct bytes){guesses->made, size};
 }
 
-/* Size 0: there is none. */
+/* Builds the guessed reply. Size 0: there is none. */
 static struct bytes make(struct guesses *guesses, const struct guess *guess)
 {
     const struct bytes reply = {guess->reply, guess->size};
@@ -256,7 +257,7 @@ void guesses_refute(struct guesses *guesses, uint64_t place, struct bytes reply)
 {
     struct bytes guess;
     if (guesses_find(guesses, place, &guess) && !bytes_equal(guess, reply)) {
-        /* Of a reply that did not matter before it is looked again. */
+        /* If this reply was thought not to matter, test that again instead of counting a strike. */
         guesses_judge(guesses, place, reply, !find(guesses, place)->unused);
         find(guesses, place)->unused = false;
     }

@@ -1,5 +1,5 @@
 /*
- * What moving slots costs: for how long no node served each slot. Shown by INFO. Any thread.
+ * Measures for how long no node served a slot while the slot moved. Shown by INFO. Any thread.
  */
 #ifndef TORC_NODE_CORE_HANDOVER_STATS_H
 #define TORC_NODE_CORE_HANDOVER_STATS_H
@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 struct handover_stats {
-    /* When the present view was installed. If old primaries were told to stop later than that, when
-     * they were told. Monotonic clock. */
+    /* When the present view was installed, or when the old primaries were told to stop if that was
+     * later. Monotonic clock. */
     _Atomic uint64_t stopped_us;
     _Atomic uint32_t slots_waiting;    /* led by this node, and still to move to another node */
     uint64_t movable[SLOT_COUNT / 64]; /* control thread: copy.movable of each slot */

@@ -9,11 +9,11 @@
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"
 
-#define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
-#define ALONE_PERCENT 4 /* and so does one such reply at a time */
+#define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the allowed overshoot */
+#define ALONE_PERCENT 4 /* of --memory: so does one reply of this size at a time */
 #define WAIT_MS 3000
 #define REPLIES_WAIT_MS 10000 /* for eviction at a busy node, or for clients that read slowly */
-#define STARVING_MS 500       /* then those that read nothing are disconnected */
+#define STARVING_MS 500       /* then clients that read nothing are disconnected */
 #define JUDGE_FIRST_MS 25     /* by then the workers have returned freed pages to the system */
 #define JUDGE_MS 250
 #define LINGER_MS 1000
@@ -29,10 +29,10 @@ enum room {
 
 struct need {
     uint64_t size;
-    uint64_t kept; /* of the led slots, which cannot be evicted meanwhile */
-    bool certain;  /* the copy is made in any case, so a part of the room is better than none */
-    bool is_reply; /* of a plain read, which holds up no replica by waiting */
-    bool is_local; /* it is made here. Links must not wait for other nodes, which wait for them */
+    uint64_t kept; /* bytes of the led slots that cannot be evicted meanwhile */
+    bool certain;  /* the copy is made in any case, so some room is better than none */
+    bool is_reply; /* the reply to a plain read, whose waiting delays no replica */
+    bool is_local; /* made on this node; a link must not wait for nodes that wait for it */
 };
 
 static uint64_t one_percent(const struct node *node)
@@ -73,8 +73,8 @@ bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking)
     return true;
 }
 
-/* Tells the workers how much to evict: more than MARK_FULL asks for, because compaction leaves some
- * pages partly used. False if waiting is useless: then they evict nothing. */
+/* Tells the workers how much to evict: more than MARK_FULL requires, because compaction leaves some
+ * pages partly used. False if waiting is useless: then the workers evict nothing. */
 static bool set_ceiling(struct node *node, struct headroom *claim, const struct need *need)
 {
     const int64_t percent = (int64_t)one_percent(node);
@@ -88,7 +88,7 @@ static bool set_ceiling(struct node *node, struct headroom *claim, const struct 
                                         excess(node, need, MARK_OVER) - most) ||
                  most > percent;
     }
-    /* If compaction has not made the room after the first evictions, more of them must. */
+    /* If compaction has not made enough room after the first evictions, evict more. */
     const int64_t wanted = claim->judged_ms == 0
                                ? excess(node, need, MARK_OVER)
                                : (int64_t)(allocator_resident_bytes() + need->size) -
@@ -132,7 +132,8 @@ static enum room judge(struct node *node, struct headroom *claim, const struct n
         }
         claim->judged_ms = waited_ms;
     }
-    /* A write that gives up is refused, but a reply exceeds the limit. So that waits longer. */
+    /* A write that gives up is only refused, but a reply would exceed the limit. So a reply waits
+     * longer. */
     const uint64_t limit_ms = need->is_reply ? REPLIES_WAIT_MS : WAIT_MS;
     return waited_ms >= limit_ms || atomic_load(&node->stopping) ? ROOM_NEVER : ROOM_SOON;
 }
@@ -145,9 +146,9 @@ static void pass_turn(struct node *node, struct headroom *claim)
     }
 }
 
-/* ---- replies that are in the way ---- */
+/* ---- waiting until clients read their replies ---- */
 
-/* A reply keeps its buffer until all of it has left. */
+/* A reply keeps its buffer until all of it is sent. */
 static bool has_many_replies(const struct node *node, bool outgoing_too)
 {
     const struct ledger *ledger = &node->ledger;
@@ -161,7 +162,7 @@ bool headroom_lacks_for_replies(const struct node *node)
     return ledger_is_under_pressure(&node->ledger) && has_many_replies(node, false);
 }
 
-/* ROOM_YES without `must_wait`, and then the waiter is zeroed. */
+/* Without `must_wait`, ends the wait and returns ROOM_YES. */
 static enum room wait_for_replies(struct node *node, struct reply_waiter *waiter, bool must_wait)
 {
     const uint64_t waited_ms = must_wait ? ledger_wait(node, &waiter->waiter) : 0;
@@ -181,7 +182,8 @@ bool headroom_await_replies(struct node *node, struct reply_waiter *waiter, bool
     return wait_for_replies(node, waiter, wanted && headroom_lacks_for_replies(node)) == ROOM_SOON;
 }
 
-/* A reply for which nothing makes room waits without its turn, which others may need to end. */
+/* A reply for which no room can be made gives up its turn while it waits: others may need the turn
+ * in order to finish. */
 static enum room look(struct node *node, struct headroom *claim, const struct need *need)
 {
     count_copier(node, claim, true);
@@ -197,7 +199,7 @@ static enum room look(struct node *node, struct headroom *claim, const struct ne
     if (must_wait || is_behind) {
         pass_turn(node, claim);
         room = wait_for_replies(node, &claim->behind, must_wait);
-        return room == ROOM_YES ? ROOM_SOON : room; /* it is judged anew */
+        return room == ROOM_YES ? ROOM_SOON : room; /* after the wait, ask for room again */
     }
     return room;
 }
@@ -241,7 +243,7 @@ static void sleep_briefly(void)
     nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
 }
 
-/* Small copies fit into the margin, unless replies have used that up. */
+/* Small copies fit into the allowed overshoot, unless unread replies have used that up. */
 static enum room await_margin(struct node *node, struct headroom *claim, const struct need *need)
 {
     enum room room = ROOM_YES;
@@ -274,7 +276,7 @@ static enum room await_room(struct worker *helper, struct need need)
     claim->unasked = 0;
     claim->asked_ms = clock_monotonic_ms();
     if (claim->reservation.bytes > 0 && atomic_load(&node->ledger.led_ceiling) != 0) {
-        /* The copy may be a stored value, which needs no room twice. */
+        /* The copy may become a stored value, which must not be evicted for a second time. */
         atomic_fetch_add(&node->ledger.led_ceiling, (int64_t)need.size);
     }
     return room;
@@ -316,7 +318,7 @@ static bool make_room(struct call *call, uint64_t size)
 {
     struct worker *helper = call->worker;
     const bool grows = (call->command->flags & COMMAND_DENYOOM) != 0;
-    /* Eviction spares the slot. A scratch keyspace is no slot. */
+    /* Eviction spares the command's own slot. A scratch keyspace belongs to no slot. */
     const bool is_led = call->copy != NULL && call->copy->role == COPY_PRIMARY;
     const uint64_t kept = is_led ? databases_memory(call->keys) : 0;
     if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
@@ -338,7 +340,7 @@ static uint64_t argument_copies(const struct call *call)
     struct bytes largest = {NULL, 0};
     if ((flags & COMMAND_DENYOOM) == 0 || (flags & COMMAND_SCRIPT) != 0 ||
         ((flags & COMMAND_BATCH) != 0 && call->worker->headroom.can_undo)) {
-        return 0; /* those that it executes ask one by one */
+        return 0; /* the commands inside a script or transaction ask one by one */
     }
     for (size_t i = 1; i < call->argc; i++) {
         all += call->argv[i].size;

@@ -1,12 +1,12 @@
 /*
- * Room under --memory for copies of large values: replies, arguments while they are stored,
- * effects, Lua's strings. Whoever is about to make one reserves it in the ledger, and waits until
- * eviction and compaction have made that room. The measure is the resident size, so earlier copies
- * count too.
+ * Makes room under --memory for temporary copies of large values: replies, arguments being stored,
+ * effects, Lua strings. Code that is about to make such a copy reserves memory in the ledger, and
+ * waits until eviction and compaction have freed it. The measure is the resident size, so earlier
+ * copies count too.
  *
- * If there will be no room, a request that can fail as a whole is refused. Other copies are made
- * anyway: plain reads, and effects at a replica. For those, other nodes evict too if they must:
- * see memory/replica_room.h. But such a read first waits until earlier replies have left.
+ * If no room can be made, a request that can fail as a whole is refused. Plain reads, and effects
+ * at a replica, make their copies anyway; other nodes then evict too if they must (see
+ * memory/replica_room.h). Such a read first waits until earlier replies have been sent.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
 #define TORC_NODE_CORE_HEADROOM_H
@@ -25,59 +25,60 @@ struct worker;
     "OOM command not allowed when used memory > 'maxmemory': there is no room for the copies of "  \
     "its values"
 
-/* Somebody who waits until replies have left. Zeroed = it does not. */
+/* State of waiting until clients have read their replies. Zeroed = not waiting. */
 struct reply_waiter {
     struct ledger_waiter waiter;
-    bool starves; /* it counts in ledger.starving */
+    bool starves; /* has waited long, and counts in ledger.starving */
 };
 
-/* The claim of one link or helper. Zeroed = none. */
+/* One link's or helper's claim to memory for copies. Zeroed = none. */
 struct headroom {
-    struct reservation reservation; /* while it is its turn */
+    struct reservation reservation; /* held while it is this claim's turn */
     struct ledger_waiter waiter;
     struct reply_waiter behind;
-    uint64_t judged_ms; /* how long it had waited when it last set the ceiling for eviction */
+    uint64_t judged_ms; /* time waited when it last set ledger.led_ceiling */
     int64_t led;        /* node_led_memory at that time */
     bool copies;        /* it counts in ledger.copiers */
-    bool granted;       /* of a link */
+    bool granted;       /* of a link: the copy may be made */
     /* of a helper, until its task ends */
-    uint64_t unasked;  /* bytes of small copies since it last asked */
-    uint64_t asked_ms; /* when that ended */
+    uint64_t unasked;  /* bytes of small copies since it last asked for room */
+    uint64_t asked_ms; /* when it last got an answer */
     bool can_undo;     /* a script or a transaction runs, which fails as a whole if `refused` */
-    bool loads;        /* files. Nobody evicts meanwhile, so only compaction can make room */
+    bool loads;        /* it loads data files; nobody evicts then, so only compaction makes room */
     bool refused;
 };
 
-/* Asks the primaries to shrink this node's copies, which have `copied` bytes, by `lacking` bytes.
- * False: they cannot. Any thread. */
+/* Asks the primaries to evict `lacking` bytes from the slots that this node replicates, which have
+ * `copied` bytes. False: they cannot. Any thread. */
 bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking);
 
 /* True if replies that clients have not read have put the node under pressure. Any thread. */
 bool headroom_lacks_for_replies(const struct node *node);
-/* True if the waiter is to wait for that to end. Otherwise, or without `wanted`, its wait is over.
- */
+/* True if the waiter must go on waiting for clients to read their replies. Otherwise, or without
+ * `wanted`, its wait ends. */
 bool headroom_await_replies(struct node *node, struct reply_waiter *waiter, bool wanted);
 
 /* For a link: true if the copy may be made now. Otherwise ask again soon. */
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size) TORC_MUST_USE;
-/* The copies have been made, or are not wanted. */
+/* Releases the claim, once the copies are made or no longer wanted. */
 void headroom_end(struct node *node, struct headroom *claim);
 
 /* A helper sleeps until there is room; a worker makes only small copies, and never waits. `kept`:
  * bytes that cannot be evicted meanwhile. False: there is no room, and thread->headroom.refused is
  * set. */
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MUST_USE;
-/* The same, but only looks, and evicts nothing: before work that will ask in several steps. */
+/* As headroom_await, but only checks, and evicts nothing. For work that will ask in several
+ * steps. */
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
-/* For small copies that add up, on any thread. True if the node is far beyond its limit with this
- * one, so that eviction does not keep up. */
+/* For small copies that add up, on any thread. True if a copy of `size` bytes does not fit, and the
+ * node is so far beyond its limit that eviction does not keep up. */
 bool headroom_is_used_up(struct node *node, uint64_t size);
-/* For a task that may run for long: lets others have their turn if its last copy is old. */
+/* For a task that may run for long: gives up its turn if it has made no copy lately. */
 void headroom_pass_turn(struct worker *helper);
 /* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. */
 void headroom_call(struct call *call);
-/* Call it after a write. A large value may exceed all the room for keys that are new, and would be
- * evicted at once. So it counts as read twice. Slot lock held. */
+/* Call it after a write. A large value may exceed the eviction policy's whole share for new keys,
+ * and would be evicted at once. So it is marked as read twice. Slot lock held. */
 void headroom_protect_value(const struct call *call);
 
 #endif

@@ -17,10 +17,10 @@ struct helpers {
     pthread_cond_t posted;
     struct task *first, **last; /* lock; waiting to be run */
     uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
-    bool waiting[2];  /* lock; one of them runs a task that waits; by task->in_transaction */
-    unsigned endless; /* lock; how many run one that may never end */
-    unsigned idle;    /* lock; how many wait for a task */
-    bool stopping;    /* lock */
+    bool waiting[2];            /* lock; a task with `waits` is running; by task->in_transaction */
+    unsigned endless;           /* lock; running tasks with `endless` */
+    unsigned idle;              /* lock; how many wait for a task */
+    bool stopping;              /* lock */
 };
 
 void task_free(struct task *task)
@@ -134,7 +134,8 @@ static void *help(void *context)
         *waiting = *waiting || waits;
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
-        /* A priority cannot be raised again, and loading files must not give way to anything. */
+        /* Lower the priority only after loading, which must not be slowed: it cannot be raised
+         * again. */
         if (!is_background && !atomic_load(&self->node->disk.is_recovering)) {
             thread_set_background();
             is_background = true;

@@ -1,9 +1,9 @@
 /*
- * Threads for what takes long, such as a command on millions of members: a worker that did it would
- * keep all of its clients waiting. The worker posts a task; a helper runs it, and the worker ends
- * it:
+ * Helpers are background threads for long work, such as a command on millions of members, which
+ * would keep all clients of a worker waiting. The worker posts a task, a helper runs it, and the
+ * worker finishes it:
  *
- *      worker: helpers_post ──► helper: run ──► the same worker: done
+ *   worker: helpers_post ──► helper: run ──► the same worker: done
  *
  * To the code that it runs, a helper is a worker without clients and sockets.
  */
@@ -19,28 +19,28 @@
 struct node;
 struct worker;
 
-#define HELPERS 4 /* so many slots can be busy with something long at once; others queue */
+#define HELPERS 4 /* so many long tasks can run at once; others queue */
 
 struct task {
     uint16_t slot; /* two tasks on one slot do not run at once; SLOT_COUNT = on none */
     bool waits;    /* it waits for slots that other tasks hold: only one such task runs at once */
-    /* With `waits`: another such task may be waiting for its transaction. So one of each kind runs.
-     */
+    /* With `waits`: the task is part of a transaction. Another waiting task may be waiting for that
+     * transaction, so one of each kind may run at once. */
     bool in_transaction;
-    bool endless; /* a script, which may never end, or waits for one: a helper is left for others */
+    bool endless; /* may never end (a script, or waits for one); such tasks leave one helper free */
     bool refusable; /* see helpers_refuse */
-    /* `stopping`: the node ends; do not begin what takes long. */
+    /* `stopping`: the node is stopping, so do not begin long work. */
     void (*run)(struct task *task, struct worker *helper, bool stopping);
     void (*done)(struct task *task); /* takes the task over */
-    bool refused;                    /* done: it was not run, because a script does not end */
-    /* for the helpers alone */
+    bool refused;                    /* for `done`: the task was not run; see helpers_refuse */
+    /* private to helpers.c */
     struct worker *worker;
     uint64_t posted_ms; /* monotonic clock */
     struct task *next;
     struct mail mail;
 };
 
-/* `done` for a task at the start of an allocated block that owns nothing else. */
+/* A `done` that only frees the task, which must be at the start of its allocation. */
 void task_free(struct task *task);
 
 struct helpers;
@@ -50,24 +50,24 @@ struct helpers *helpers_create(struct worker **workers);
 void helpers_destroy(struct helpers *helpers);
 /* 0, or TORC_EIO: a thread cannot be started. */
 int helpers_start(struct helpers *helpers) TORC_MUST_USE;
-/* Waits for what is running. Tasks that have not begun go back to their workers. */
+/* Waits for the running tasks. Tasks that have not begun run with `stopping` set. */
 void helpers_stop(struct helpers *helpers);
 
 /* True if a task would begin at once. `helpers` may be NULL. */
 bool helpers_are_free(struct helpers *helpers);
 /* The task belongs to the helpers until it is done. */
 void helpers_post(struct worker *worker, struct task *task);
-/* The worker calls `done` in the next round of its loop, after it has served others. Another thread
- * has to wake it. */
+/* Has the worker call task->done in the next round of its loop, without a helper, so that other
+ * clients are served first. A caller on another thread must wake the worker. */
 void helpers_yield(struct worker *worker, struct task *task);
-/* A helper waits a moment for something else. The watchdog takes that for progress. */
+/* Sleeps on a helper that waits for something. The watchdog counts that as progress. */
 void helpers_sleep(struct worker *helper, long duration_ns);
-/* Of the worker: ends the tasks that have run. */
+/* Calls `done` for the worker's tasks that have run. */
 void helpers_collect(struct worker *worker);
-/* The same for refusable tasks that were posted before that time and still cannot begin, because
- * of what others do. */
+/* Cancels the worker's refusable tasks that were posted before that time, and that other tasks
+ * still keep from starting. Their `done` is called with `refused` set. */
 void helpers_refuse(struct worker *worker, uint64_t posted_before_ms);
-/* True if none of them runs a task. Any thread. */
+/* True if no helper is running a task. Any thread. */
 bool helpers_are_idle(struct helpers *helpers);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define REQUESTS_PERCENT 30 /* of --memory, for each account of requests */
 #define BUFFERS_PERCENT 15
-#define SMALL_SHARE 64    /* of --memory: larger steps are measured one by one */
+#define SMALL_SHARE 64    /* of --memory: before a larger allocation, always measure */
 #define MEASURE_SHARE 256 /* measure again after so small a part of --memory was filled, */
 #define MEASURE_US 2000   /* or after so long */
 /* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
@@ -75,7 +75,8 @@ void ledger_grow(struct node *node, uint64_t bytes)
     }
 }
 
-/* Measuring takes a system call. Small steps in quick succession share one. */
+/* The resident size before allocating `step` bytes. Measuring takes a system call, so small steps
+ * in quick succession share one. */
 static uint64_t resident_before(struct node *node, uint64_t step)
 {
     struct ledger *ledger = &node->ledger;
@@ -98,8 +99,8 @@ uint64_t ledger_buffers_max(const struct node *node)
     return ledger_mark(node, MARK_LIMIT) / 100 * BUFFERS_PERCENT;
 }
 
-/* Nothing is evicted for the size that a client claims. So buffers get the memory that is free and
- * promised to nobody. */
+/* Nothing is evicted for a size that a client merely announces. So buffers get only memory that is
+ * free and not reserved. */
 static uint64_t buffers_quota(struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
@@ -114,7 +115,7 @@ static uint64_t buffers_quota(struct node *node)
     return most < ledger_buffers_max(node) ? most : ledger_buffers_max(node);
 }
 
-/* What the reservations of an account may have together. One of them may overdraw it. */
+/* The limit on all reservations of an account together. One reservation may overdraw it. */
 static uint64_t quota(struct node *node, enum account account)
 {
     switch (account) {
@@ -138,9 +139,10 @@ static void leave_queue_locked(struct ledger *ledger, struct ledger_waiter *wait
     }
 }
 
-/* A reservation that has begun goes before all others, and the first such may overdraw: so those
- * that hold bytes never all wait for each other. A new one may overdraw if the account is empty.
- * Stalled clients may keep buffers, so there it is enough that those are within their maximum. */
+/* A reservation that holds bytes already goes before all others, and the first of them may
+ * overdraw. So holders can never all be waiting for each other. A new reservation may overdraw if
+ * the account is empty. Stalled clients may keep their buffers, so for buffers it is enough that
+ * the account is within its maximum. */
 static bool take_turn_locked(struct node *node, enum account name, struct reservation *reservation,
                              uint64_t more, uint64_t most, const struct ledger_waiter *waiter)
 {

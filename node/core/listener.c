@@ -20,7 +20,7 @@ void listeners_used(struct worker *worker, struct slot *slot, const struct key_l
 {
     if (log->buffer->failed) {
         log_error(&worker->node->log, "out of memory for the list of changed keys: stopping");
-        abort(); /* somebody would go on using what is outdated */
+        abort(); /* a listener would go on using stale data */
     }
     CALL_EACH(worker->node, used, worker, slot, log, user)
 }

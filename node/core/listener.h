@@ -23,9 +23,9 @@ struct request;
 struct session;
 struct worker;
 
-/* For whom keys were used. */
+/* The client that has used keys. */
 struct key_user {
-    const struct session *reader; /* of a client that caches what it reads; NULL = none */
+    const struct session *reader; /* the client, if it caches what it reads; else NULL */
     uint64_t writer;              /* id of the client; 0 = not known */
 };
 
@@ -44,18 +44,19 @@ struct key_listener {
     void (*flushed)(struct node *node, struct slot *slot, const struct worker *self);
     /* This node has stopped serving the slot. */
     void (*stopped)(struct node *node, struct slot *slot);
-    /* The keys that these groups move are frozen. Their next changes may be in other slots. */
+    /* The keys that this change of key groups moves are frozen. Their next writes may be in other
+     * slots. */
     void (*frozen)(struct node *node, struct slot *slot, const struct key_groups *groups);
 
     /* Called without a lock. */
 
     /* Every slot of this node was flushed. */
     void (*flushed_all)(struct node *node, const struct worker *self);
-    /* A read to be noted is about to be sent to another node; and its answer has come, with
-     * request->reads. `noted`: that node has noted the read. */
+    /* read_sent: a tracked read is about to be forwarded. read_answered: its response has come, and
+     * request->reads is set. `noted`: the other node tracks the keys that were read. */
     void (*read_sent)(struct request *request);
     void (*read_answered)(const struct request *request, const struct session *session, bool noted);
-    /* Another node wants the reads of its clients noted. False: not possible now. */
+    /* Another node wants its clients' reads to be tracked. False: not possible now. */
     bool (*note_for_peer)(struct node *node, struct session *peer);
 };
 

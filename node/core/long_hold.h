@@ -1,7 +1,7 @@
 /*
- * Marks slots whose transaction (transactions/coordinator.h) is worth waiting for, so that requests
- * for them do not time out. The marks are only hints, and expire in case the transaction's node is
- * gone. Any thread.
+ * Marks a slot whose transaction (transactions/coordinator.h) is slow but making progress, so that
+ * requests that wait for the slot do not time out. The marks are only hints, and expire in case the
+ * transaction's node is gone. Any thread.
  */
 #ifndef TORC_NODE_CORE_LONG_HOLD_H
 #define TORC_NODE_CORE_LONG_HOLD_H
@@ -10,11 +10,10 @@
 #include "node/os/clock.h"
 
 #define LONG_HOLD_SECONDS 300
-#define PROGRESS_MS                                                                                \
-    1000 /* in that time a slot asks the home slot several times: see settling.h                   \
-          */
+/* In that time a slot asks the home slot several times: see settling.h. */
+#define PROGRESS_MS 1000
 
-/* Helpers work for the transaction. */
+/* Call it when helpers work for the slot's transaction, which may then take long. */
 static inline void long_hold_mark(struct slot *slot)
 {
     atomic_store(&slot->long_until_s, (uint32_t)(clock_monotonic_ms() / 1000 + LONG_HOLD_SECONDS));
@@ -31,14 +30,15 @@ static inline bool long_hold_is_marked(const struct slot *slot)
     return until_s != 0 && clock_monotonic_ms() / 1000 < until_s;
 }
 
-/* The slot's transaction has taken a step, here or elsewhere; or it is through, and the next one
- * comes. */
+/* Call it when the slot's transaction has taken a step, here or elsewhere, or has ended and the
+ * next one begins. */
 static inline void slot_note_progress(struct slot *slot, uint64_t now_ms)
 {
     atomic_store_explicit(&slot->progress_until_ms, now_ms + PROGRESS_MS, memory_order_relaxed);
 }
 
-/* True if either mark is there. */
+/* True if long_hold_mark or slot_note_progress has marked the slot, and the mark has not
+ * expired. */
 static inline bool slot_makes_progress(const struct slot *slot)
 {
     const uint64_t until_ms = atomic_load_explicit(&slot->progress_until_ms, memory_order_relaxed);

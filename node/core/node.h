@@ -56,25 +56,25 @@ struct worker;
 
 /* State of memory_tick. */
 struct memory_watch {
-    uint64_t bytes_before;  /* of data, at the last read of the statistics */
-    uint64_t bytes_tidied;  /* of data, at the last compaction of tables */
+    uint64_t bytes_before;  /* size of the data when the statistics were last read */
+    uint64_t bytes_tidied;  /* size of the data when tables were last compacted */
     uint64_t moved_before;  /* keys moved before the present round of compaction began */
-    uint64_t unused_paused; /* bytes of pages when compaction paused, since it did not help */
+    uint64_t unused_paused; /* unused bytes in pages when compaction paused as useless */
     unsigned looks, pause, rounds;
     uint64_t looked_ms, stock_at_ms, purge_at_ms, credit_at_ms; /* monotonic clock */
     uint64_t limit;                                             /* --memory, as last seen */
 };
 
-/* When a node passes its clients' requests on to others: only while it has the settings of the
- * cluster that count. See control/views/settings_driver.h. */
+/* When a node may forward its clients' requests: only while it has the cluster's current settings,
+ * such as users. See control/views/settings_driver.h. */
 enum forwarding {
-    FORWARD_ALWAYS = 0, /* the cluster has no settings in common, or this node cannot miss any */
-    FORWARD_WITH_LEASE = 1, /* without a lease it may be down, and miss changes */
-    FORWARD_LATER = 2,      /* it may have missed some, and asks for them */
+    FORWARD_ALWAYS = 0,     /* there are no cluster-wide settings, or this node cannot miss any */
+    FORWARD_WITH_LEASE = 1, /* without a lease it may count as down, and miss changes */
+    FORWARD_LATER = 2,      /* not now: it may have missed changes, and is fetching them */
 };
 
-/* Slots that a long command held when a view was installed. They get the view when it ends, and are
- * locked until then. */
+/* Slots that a long command held when a view was installed. Each gets the view when its command
+ * ends, and stays locked until then. */
 struct late_slots {
     size_t count;
     bool demoted; /* one of the views that they have missed demoted this node: see copy_view */
@@ -88,14 +88,14 @@ struct node {
     struct node_id id;
     uint64_t incarnation;
     char own_host[HOST_SIZE_MAX + 1]; /* the bound address, or one of this machine */
-    char announce[HOST_SIZE_MAX + 1]; /* what others are told */
+    char announce[HOST_SIZE_MAX + 1]; /* the host that other nodes and clients are told */
     struct command_table *commands;
     struct store *store;
     struct store *incoming_store; /* where refills build copies: see slot.h */
     struct worker **workers;
     unsigned worker_count;
-    _Atomic bool uses_uring; /* every worker does; a worker whose ring fails clears it */
-    unsigned helper_count;   /* behind the workers, in the same array: see helpers.h */
+    _Atomic bool uses_uring; /* all workers use io_uring; cleared if a ring fails */
+    unsigned helper_count;   /* helpers follow the workers in `workers`: see helpers.h */
     struct control *control;
     struct persistence_driver *persistence; /* see control/persistence/persistence.h */
     struct ev_loop *control_loop;
@@ -114,12 +114,13 @@ struct node {
     const struct command *(*script_read_only_form)(struct worker *worker,
                                                    const struct command *command,
                                                    struct bytes script);
-    /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
+    /* Called for a call that has reached config_slow_us. Its slot may be locked. May be NULL. */
     void (*note_slow_call)(const struct call *call, uint64_t time_us);
     /* Adds an entry to a log of COMMANDLOG. `words`: see shown_command_write_array. May be NULL. */
     void (*log_command)(struct node *node, enum command_log_type type,
                         const struct session *session, const struct buf *words, uint64_t amount);
-    /* Gives monitors the lines of scripts. Only while sessions.monitored is set, or was lately. */
+    /* Sends monitors the lines of scripts. Called only if sessions.monitored is set, or was
+     * lately. */
     void (*feed_monitors)(struct node *node, const struct buf *lines);
     uint64_t started_ms; /* wall clock */
 
@@ -161,12 +162,12 @@ struct node {
     _Atomic uint64_t epoch;          /* of the view; 0 without one */
     _Atomic uint16_t feature_level;  /* of the view; 0 without one */
     const struct settings *settings; /* of the cluster, in force here; NULL = none yet */
-    _Atomic uint64_t settings_count; /* how many there were; grows with each */
+    _Atomic uint64_t settings_count; /* grows with each change of `settings` */
 
-    /* The key groups of the view. Requests and threads borrow them without a count, so older
-     * versions are kept until no thread uses them. */
+    /* The key groups of the view. Requests and threads borrow them without a reference count, so
+     * older versions are kept until no thread uses them. */
     _Atomic(const struct key_groups *) groups;
-    struct buf groups_kept;          /* of pointers, each retained; control thread */
+    struct buf groups_kept;          /* retained pointers to those versions; control thread */
     _Atomic uint64_t group_step_end; /* see node_end_group_step */
     _Atomic uint64_t mover_epoch;    /* of the view in which the mover has begun its step */
 
@@ -178,52 +179,54 @@ struct node {
     ev_async control_wake;                /* only through node_wake_control */
     struct mailbox shared_changes;        /* for the control thread: see shared_change.h */
     _Atomic uint32_t listened_everywhere; /* number of listeners that want to hear of every key */
-    _Atomic uint64_t transaction_count;   /* above all that it has heard: see copy_transaction.h */
-    /* A bit for each slot that may know of such a transaction; the slot's lock. */
+    _Atomic uint64_t transaction_count;   /* above every count heard of: see copy_transaction.h */
+    /* A bit for each slot that may have state of a transaction over slots; set under the slot's
+     * lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
     /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
     _Atomic uint64_t pause_until_ms; /* of writes; 0 = not paused */
     _Atomic uint64_t pause_all_until_ms;
-    _Atomic uint64_t snapshot_cut; /* of the snapshot that runs; 0 = none */
+    _Atomic uint64_t snapshot_cut; /* the cut of the running snapshot; 0 = none */
     struct cuts cuts;
-    _Atomic uint32_t bare_links; /* of workers: connections without a trunk, which carries `cuts` */
+    _Atomic uint32_t bare_links; /* workers' connections outside a trunk, which lack `cuts` */
     _Atomic uint64_t queue_warning_due_ms; /* see memory/evict.c; wall clock */
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
-    _Atomic uint32_t missed_user_changes;  /* times it learned of new users or limits late */
+    _Atomic uint32_t missed_user_changes;  /* how often it learned late of new users or limits */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/execute/fingerprint.h */
     _Atomic bool stopping;
     _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
-    _Atomic uint32_t slot_tasks;      /* sum of slot->tasks */
-    _Atomic uint64_t unread_peaks[2]; /* most of one client in this period and the last one */
+    _Atomic uint32_t slot_tasks; /* sum of slot->tasks */
+    /* most unread output of one client: this period, last period */
+    _Atomic uint64_t unread_peaks[2];
     struct ledger ledger;
-    /* Of this node: when it asked (monotonic ms) * 1000 + the thousandths of its copies that may
-     * stay; 0 = none */
+    /* This node's request that primaries evict for it; 0 = none. Encoded as the time of asking
+     * (monotonic ms) * 1000 + the thousandths of its copied slots that may stay. */
     _Atomic uint64_t room_request;
     _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
-    _Atomic bool evicts_for_replica;              /* worker 0 has more of that to do */
+    _Atomic bool evicts_for_replica;              /* worker 0 has more to evict for a replica */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
-    _Atomic bool values_kept;                     /* in any of kept_slots */
-    _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* values are kept for clients: see blocking.c */
+    _Atomic bool values_kept;                     /* some bit of kept_slots is set */
+    _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* slots with kept values: see blocking.h */
     _Atomic bool compact_tables;        /* the present round of compaction moves only tables */
     _Atomic size_t helper_freeing;      /* bytes that a helper is to free: see deferred_free.h */
     _Atomic bool compact_pressed;       /* memory is short: compact with the shortest ticks */
     _Atomic uint64_t compact_budget_us; /* time for compaction in each tick of a worker */
-    _Atomic uint64_t memory_peak;       /* most bytes of keys and values, looked at each second */
+    _Atomic uint64_t memory_peak;       /* peak bytes of keys and values, sampled each second */
     _Atomic uint64_t allocator_allocated, allocator_active;     /* see allocator.h; each second */
     _Atomic uint32_t operations_per_second;                     /* commands in the last second */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */
     _Atomic size_t copied_keys;    /* held as a replica, when last counted */
     _Atomic size_t unserved_slots; /* slots that this node leads but does not serve yet */
-    /* The control thread writes these two. A reply may leave only before the lease ends, and only
+    /* The control thread writes these two. A reply may be sent only before the lease ends, and only
      * in the term in which its command was executed. The term grows whenever a view may have
      * deposed this node. */
     _Atomic uint64_t lease_until_ms; /* by clock_lease_ms */
     _Atomic uint64_t term;
     _Atomic uint64_t term_epoch;   /* of the view that began the term */
-    _Atomic uint64_t outage_epoch; /* of the view; stored before a slot has that view */
-    _Atomic uint64_t outage_ms;    /* when the node learned of it; monotonic clock */
+    _Atomic uint64_t outage_epoch; /* view->outage_epoch; stored before any slot has that view */
+    _Atomic uint64_t outage_ms;    /* when the node learned of that outage; monotonic clock */
     _Atomic bool leaving;          /* the node hands its slots over, then stops */
     _Atomic int forwarding;        /* enum forwarding; only the control thread writes it */
 };
@@ -239,8 +242,8 @@ static inline size_t node_key_count(const struct node *node)
 {
     return store_key_count(node->store) + store_key_count(node->incoming_store);
 }
-/* The same for the slots that the node leads. Keys that were copied since the last count, less than
- * a second ago, are counted too. */
+/* The number of keys in the slots that the node leads. It also includes keys that were replicated
+ * to this node since the last count, less than a second ago. */
 static inline size_t node_led_keys(const struct node *node)
 {
     size_t all = node_key_count(node);
@@ -288,8 +291,8 @@ static inline int64_t node_kept_memory(const struct node *node)
 {
     return (int64_t)node_memory(node) - (int64_t)node_freeing(node);
 }
-/* The size of the slots that this node leads: as it was last measured, and what all memory has
- * grown since, except for the copies. */
+/* The size of the slots that this node leads: the last measurement, plus the growth of all data
+ * since then, minus the growth of the copied slots. */
 static inline int64_t node_led_memory(const struct node *node)
 {
     return node_kept_memory(node) -
@@ -305,20 +308,21 @@ static inline uint64_t node_unread_peak(const struct node *node)
     return now > before ? now : before;
 }
 
-/* Counts what helpers are to do in a slot: see slot_is_busy. Any thread. */
+/* Counts a helper's task for the slot (`change` 1), or its end (-1): see slot_is_busy. Any
+ * thread. */
 static inline void node_count_task(struct node *node, struct slot *slot, int change)
 {
     atomic_fetch_add(&slot->tasks, (uint16_t)change);
     atomic_fetch_add(&node->slot_tasks, (uint32_t)change);
 }
-/* True if a slot may be busy for long. */
+/* True if any slot has a helper's task. */
 static inline bool node_has_busy_slots(const struct node *node)
 {
     return atomic_load_explicit(&node->slot_tasks, memory_order_relaxed) > 0;
 }
 
-/* Call it when a transaction over several slots may have left something in the slot, under its
- * lock: see settling.h. */
+/* Call it under the slot's lock when a transaction over several slots may have left state in the
+ * slot: see settling.h. */
 static inline void node_note_transaction(struct node *node, const struct slot *slot)
 {
     const uint16_t index = slot->copy.index;
@@ -332,22 +336,26 @@ static inline void node_note_transaction(struct node *node, const struct slot *s
  * thread. */
 const struct view *node_view(struct node *node);
 
-/* The key groups of the present view; NULL = there have never been any. Borrowed until a worker's
- * next tick, or the end of a helper's task; request->groups as long as the request waits. */
+/* The key groups of the present view; NULL = there have never been any. Borrowed until the worker's
+ * next tick, or the end of the helper's task. request->groups stays valid while the request
+ * waits. */
 static inline const struct key_groups *node_groups(const struct node *node)
 {
     return atomic_load_explicit(&node->groups, memory_order_acquire);
 }
-/* Makes them the node's. False: there is no memory. Control thread. */
+/* Installs these key groups. False: there is no memory. Control thread. */
 bool node_set_groups(struct node *node, const struct key_groups *groups) TORC_MUST_USE;
-/* Frees the versions before that one. Control thread, or when the others have ended. */
+/* Frees the key groups older than `version`. Control thread, or after the other threads have
+ * ended. */
 void node_release_groups(struct node *node, uint64_t version);
-/* Has the control thread ask for the version after `groups`. Any thread. */
+/* Reports that this node has ended the step of `groups`, so that the control thread asks for the
+ * next version. Any thread. */
 void node_end_group_step(struct node *node, const struct key_groups *groups,
                          enum key_groups_failure failure);
 bool node_has_ended_group_step(const struct node *node, const struct key_groups *groups,
                                enum key_groups_failure *failure);
-/* True if a slot may have come back from files since the mover began to delete the old keys. */
+/* True if a slot may have been reloaded from disk since the mover began to delete the old copies of
+ * moved keys. */
 bool node_must_clean_again(const struct node *node, const struct key_groups *groups);
 
 /* Any thread. */
@@ -356,7 +364,7 @@ bool node_has_lease(const struct node *node);
 /* The settings of the cluster that are in force at this node, retained: the caller releases them.
  * NULL while there are none. Any thread. */
 const struct settings *node_settings(struct node *node);
-/* Puts them in force; takes over the reference. Control thread. */
+/* Puts these settings in force; takes over the reference. Control thread. */
 void node_set_settings(struct node *node, const struct settings *settings);
 
 /* The feature level of the present view: the newest formats that this node may write to other nodes
@@ -376,7 +384,7 @@ static inline bool node_may_use(const struct node *node, enum feature feature)
  * CALL_NOT_JOINED if the node is in no cluster yet. Any thread. */
 const char *node_feature_error(const struct node *node, enum feature feature, const char *too_old);
 
-/* A number for this run of this node, which no other one has. */
+/* A number that identifies this run of this node. */
 uint64_t node_run(const struct node *node);
 
 /* For command handlers, which cannot see inside a worker. */

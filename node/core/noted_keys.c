@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HASHES_KEPT 256 /* bytes of the buffer, for the client's next keys */
+#define HASHES_KEPT 256 /* buffer capacity kept for the client's next keys */
 
 void noted_keys_deinit(struct noted_keys *noted)
 {
@@ -55,7 +55,7 @@ size_t noted_keys_count(struct buf *hashes)
     for (size_t i = 0; seen != NULL && i < count; i++) {
         uint64_t hash;
         memcpy(&hash, buf_head(hashes) + i * sizeof(hash), sizeof(hash));
-        hash |= UINT64_C(1) << 63; /* 0 is a free place */
+        hash |= UINT64_C(1) << 63; /* 0 marks a free entry */
         size_t at = hash % places;
         while (seen[at] != 0 && seen[at] != hash) {
             at = (at + 1) % places;

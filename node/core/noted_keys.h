@@ -1,7 +1,7 @@
 /*
- * The keys that a client watches or waits for, as CLIENT LIST and INFO count them. Only hashes are
- * kept, and duplicates are removed only when somebody asks, so that a client pays little for it.
- * The worker that owns the session writes; any thread may read. Zeroed = none.
+ * The keys that a client watches or is blocked on, only so that CLIENT LIST and INFO can count
+ * them. Just hashes are kept, and duplicates are removed only when counting, so that the client
+ * pays little. The worker that owns the session writes; any thread may read. Zeroed = none.
  */
 #ifndef TORC_NODE_CORE_NOTED_KEYS_H
 #define TORC_NODE_CORE_NOTED_KEYS_H

@@ -30,23 +30,23 @@ struct receive_state {
     bool applying;        /* that connection applies operations */
 };
 
-/* What a replica has asked for: see memory/replica_room.h. */
+/* A replica's request that this node evict for it, and its credit: see memory/replica_room.h. */
 struct replica_room {
-    _Atomic uint64_t request;         /* as node->room_request */
+    _Atomic uint64_t request;         /* encoded like node->room_request */
     _Atomic uint64_t until_ms;        /* monotonic clock */
-    _Atomic int64_t credit;           /* bytes of slots that may still be sent to move there */
-    _Atomic uint64_t credit_until_ms; /* from then on there is no such limit; monotonic clock */
+    _Atomic int64_t credit;           /* bytes of slots that may still be moved to the peer */
+    _Atomic uint64_t credit_until_ms; /* when the credit stops being a limit; monotonic clock */
     _Atomic uint64_t refused_ms;      /* when it last refused a refill that clients wait for */
     /* worker 0 */
-    uint64_t measured_for; /* the request that is carried out */
+    uint64_t measured_for; /* the `request` that is being carried out */
     uint64_t measured_ms;
-    uint64_t large_writes;   /* of the ledger when it began */
-    uint64_t epoch;          /* of the slots when it began */
-    uint64_t limit, excess;  /* bytes of the slots that the replica copies */
+    uint64_t large_writes;   /* ledger.large_writes when that request began */
+    uint64_t epoch;          /* the slots' newest epoch when that request began */
+    uint64_t limit, excess;  /* for the size of the slots that the replica copies */
     uint64_t slot_bytes_max; /* see struct evict_scope */
-    unsigned failures;       /* requests in a row that have found only what is spared */
-    bool has_failed;         /* this one is among them */
-    struct evictor evictor;  /* its own, so that all candidates are in those slots */
+    unsigned failures;       /* requests in a row that found only spared keys */
+    bool has_failed;         /* the present request is one of those */
+    struct evictor evictor;  /* separate, so that all candidates are in the replica's slots */
 };
 
 static inline bool replica_room_has_credit(const struct replica_room *room, uint64_t now_ms)
@@ -67,13 +67,14 @@ struct peer {
     _Atomic uint64_t incarnation; /* by the view; the control thread writes it */
     _Atomic uint64_t asked_epoch; /* epoch of the newest view under which it has asked this node to
                                      hand over its slots */
-    _Atomic uint64_t crashed_request; /* id of the request of this node that has crashed it; or 0 */
+    /* id of this node's request that has crashed the peer; or 0 */
+    _Atomic uint64_t crashed_request;
 
     struct replica_room room;
 
-    /* With --persist always, what its streams have brought is acknowledged once it is synced. */
-    _Atomic uint64_t disk_positions[WORKERS_MAX]; /* by stream: the end of that in the log */
-    _Atomic uint32_t long_effects;                /* that helpers have yet to apply and log */
+    /* With --persist always, the peer's streams are acknowledged only once the log is synced. */
+    _Atomic uint64_t disk_positions[WORKERS_MAX]; /* by stream: the log position to sync */
+    _Atomic uint32_t long_effects; /* effects that helpers have yet to apply and log */
 
     /* The control thread writes these. NULL = no stream to the peer. */
     _Atomic(struct replica_stream *) streams[WORKERS_MAX];

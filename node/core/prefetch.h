@@ -1,7 +1,8 @@
 /*
- * Pulls what commands will need into the CPU's cache: the slot, then the line of its table, then
- * the object. Each step needs what the one before it has fetched, so a caller makes each step for a
- * whole batch before the next. These are hints: a wrong key costs time, nothing else. Workers.
+ * Pulls the memory that commands will need into the CPU's cache: the slot, then the bucket of its
+ * hash table, then the object. Each step needs the result of the previous one, so a caller does
+ * each step for a whole batch before the next. These are hints: a wrong key only costs time.
+ * Workers.
  */
 #ifndef TORC_NODE_CORE_PREFETCH_H
 #define TORC_NODE_CORE_PREFETCH_H
@@ -32,7 +33,8 @@ static inline void prefetch_add(struct prefetch *batch, const struct node *node,
     __builtin_prefetch(store_keyspace(node->store, slot));
 }
 
-/* The same for a command in RESP that is not parsed yet. Most have their key as first argument. */
+/* As prefetch_add, for a command in RESP that is not parsed yet. Assumes that its first argument is
+ * the key. */
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command);
 /* Makes the other two steps. */

@@ -1,4 +1,4 @@
-/* Keeps a warning that any thread may have cause for from filling the log. */
+/* Rate limit for a warning that any thread may log, so that it cannot fill the log. */
 #ifndef TORC_NODE_CORE_RARE_WARNING_H
 #define TORC_NODE_CORE_RARE_WARNING_H
 
@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* True for one caller in each pause. *due_ms begins as 0, and goes by the clock of `now_ms`. */
+/* True for one caller in each `pause_ms`. *due_ms begins as 0, and uses the clock of `now_ms`. */
 static inline bool rare_warning_is_due(_Atomic uint64_t *due_ms, uint64_t now_ms, uint64_t pause_ms)
 {
     uint64_t seen_ms = atomic_load_explicit(due_ms, memory_order_relaxed);

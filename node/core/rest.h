@@ -1,7 +1,7 @@
 /*
- * A node rests when for a second or more it has had no request and no effect, and the cluster has
- * been calm. Its threads then wake rarely, and skip looks at slots that cannot have changed. The
- * first request or trouble ends the rest for all of them at once. Any thread.
+ * Idle mode. A node *rests* when it has had no request and no effect for a second or more, and the
+ * cluster has been calm. Its threads then wake rarely, and skip checks of slots that cannot have
+ * changed. The first request or trouble ends the rest for all threads at once. Any thread.
  */
 #ifndef TORC_NODE_CORE_REST_H
 #define TORC_NODE_CORE_REST_H
@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#define REST_AFTER_SECONDS 2 /* the first one may have been only a moment long */
+#define REST_AFTER_SECONDS 2 /* ticks; the first may come right after the last activity */
 
 static inline bool node_rests(const struct node *node)
 {
@@ -20,7 +20,7 @@ static inline bool node_rests(const struct node *node)
 
 /* The control thread calls this once a second. */
 void rest_count_second(struct node *node);
-/* Something has happened. Cheap enough for every round of a loop. */
+/* Ends the rest, because something has happened. Cheap enough for every round of a loop. */
 void rest_interrupt(struct node *node);
 
 #endif

@@ -12,7 +12,7 @@ struct script_cache {
     pthread_mutex_t lock;
     struct known_script *buckets[BUCKETS];
     struct known_script *newest, *oldest;
-    size_t count, eval_count, bytes; /* eval_count: those that only EVAL has brought */
+    size_t count, eval_count, bytes; /* eval_count: scripts not loaded by SCRIPT LOAD */
 };
 
 struct script_cache *script_cache_create(void)
@@ -45,7 +45,7 @@ static int digit_of(char c)
     return c >= '0' && c <= '9' ? c - '0' : (c | 32) - 'a' + 10;
 }
 
-/* The name has been checked, or it is compared afterwards. */
+/* `sha` need not be valid: any bucket will do, since the caller compares it afterwards. */
 static struct known_script **bucket_of(struct script_cache *cache, const char *sha)
 {
     const unsigned bucket = (unsigned)digit_of(sha[0]) << 8 | (unsigned)digit_of(sha[1]) << 4 |
@@ -63,7 +63,7 @@ static struct known_script *find(struct script_cache *cache, const char *sha)
     return script;
 }
 
-/* Takes a script out of the order of use. Lock held. */
+/* Removes a script from the LRU list. Lock held. */
 static void unlink_use(struct script_cache *cache, struct known_script *script)
 {
     *(script->newer == NULL ? &cache->newest : &script->newer->older) = script->older;
@@ -93,7 +93,7 @@ static void drop(struct script_cache *cache, struct known_script *script)
     script_cache_release(script);
 }
 
-/* Drops the script that was used least recently: one of EVAL if there is any. Lock held. */
+/* Drops the least recently used script, preferring those that came from EVAL. Lock held. */
 static void drop_oldest(struct script_cache *cache)
 {
     struct known_script *script = cache->oldest;

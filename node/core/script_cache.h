@@ -1,7 +1,7 @@
 /*
- * The scripts that EVALSHA can name, for all threads of a node. Those of SCRIPT LOAD stay; of those
- * that EVAL has brought only the last used ones, as in Redis 7.4. All together are bounded too:
- * then the least recently used ones go.
+ * The script cache for EVALSHA, shared by all threads of a node. Scripts from SCRIPT LOAD stay. Of
+ * scripts from EVAL only the most recently used stay, as in Redis 7.4. The total size is bounded
+ * too: beyond it, the least recently used scripts are dropped.
  */
 #ifndef TORC_NODE_CORE_SCRIPT_CACHE_H
 #define TORC_NODE_CORE_SCRIPT_CACHE_H
@@ -16,19 +16,19 @@
 
 struct script_cache;
 
-/* What a script's text allows: see scripts/confinement.h. */
+/* Whether a script can use only the keys that it declares: see scripts/confinement.h. */
 enum script_reach { SCRIPT_NOT_ANALYSED, SCRIPT_CONFINED, SCRIPT_UNCONFINED };
 
-/* A script; retained, so that its text stays. */
+/* A cached script. Reference counted, so that its text stays valid while it is in use. */
 struct known_script {
     struct bytes text;
     char sha[SHA1_TEXT_SIZE];
     _Atomic(enum script_reach) reach;
-    /* for the cache alone */
+    /* private to the cache */
     _Atomic unsigned references;
     bool loaded; /* by SCRIPT LOAD */
     struct known_script *next_in_bucket;
-    struct known_script *newer, *older; /* by use */
+    struct known_script *newer, *older; /* the LRU list */
 };
 
 /* NULL if there is no memory. */
@@ -39,11 +39,11 @@ void script_cache_destroy(struct script_cache *cache);
  * memory nothing happens. */
 bool script_cache_add(struct script_cache *cache, struct bytes text, const char sha[SHA1_TEXT_SIZE],
                       bool loaded);
-/* Finds a script by its name, in any case. NULL if it is not known; else release it. */
+/* Finds a script by its SHA-1, ignoring case. NULL if it is not known; otherwise release it. */
 struct known_script *script_cache_find(struct script_cache *cache, struct bytes sha) TORC_MUST_USE;
 void script_cache_release(struct known_script *script);
 void script_cache_clear(struct script_cache *cache);
-/* The number of scripts, and what they take. */
+/* The number of scripts, and the size of their texts. */
 void script_cache_measure(struct script_cache *cache, size_t *count, size_t *bytes);
 
 #endif

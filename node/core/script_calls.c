@@ -13,13 +13,13 @@
 #define ROUND_BYTES_MAX (64 * 1024) /* then a round takes no further command */
 #define LOG_BYTES_MAX (128 * 1024)  /* then the log is closed */
 #define WRITE_OVERHEAD 64           /* bytes of a command's note in the journal, and its effect */
-#define STREAKS 16                  /* places in loops that are followed at one time */
+#define STREAKS 16                  /* call sites in loops that are followed at one time */
 #define STREAK_REPLY_MAX 32         /* bytes: a few nulls, a number, or a word */
 
-/* What a call in a loop has got lately. */
+/* The latest reply to one call in a loop, and how often in a row it has come. */
 struct streak {
     uint64_t place;
-    uint64_t noted_at; /* the count of calls */
+    uint64_t noted_at; /* calls->count when it was last updated */
     uint32_t length;
     uint32_t size;
     char reply[STREAK_REPLY_MAX];
@@ -81,7 +81,8 @@ static bool may_repeat(const struct script_calls *calls)
 
 /* ---- the log ---- */
 
-/* With the true replies, the script does not call what follows in the log. */
+/* With the true replies the script has taken another path: drops the rest of the log. If that rest
+ * has a write, the script was misled. */
 static void cut_log(struct script_calls *calls)
 {
     struct entry entry;
@@ -101,7 +102,7 @@ static void cut_log(struct script_calls *calls)
     }
 }
 
-/* False: the script has called something else than before. */
+/* Gives the script its next logged reply. False: it has called another command than before. */
 static bool give_logged(struct script_calls *calls, uint64_t hash, struct buf *out)
 {
     struct entry entry;
@@ -146,7 +147,7 @@ bool script_calls_may_report(struct script_calls *calls)
 
 /* ---- loops ---- */
 
-/* That of the place; else the one that was noted longest ago. */
+/* The streak of `place`; or else the least recently updated one. */
 static struct streak *find_streak(const struct script_calls *calls, uint64_t place)
 {
     struct streak *oldest = calls->streaks;
@@ -172,7 +173,8 @@ static void note_streak(struct script_calls *calls, uint64_t place, struct bytes
     streak->noted_at = calls->count;
 }
 
-/* A loop on a command without keys waits for a change, so its reply is not guessed. */
+/* A loop on a command without keys, such as TIME, waits for a change. So its reply is not
+ * guessed. */
 static bool guess_in_loop(const struct script_calls *calls, const struct script_call *call,
                           struct buf *out)
 {

@@ -5,7 +5,7 @@
 #include "node/resp/reply.h"
 
 #define SHOWN_ARGUMENTS 32
-#define SHOWN_BYTES 128 /* of each */
+#define SHOWN_BYTES 128 /* of each argument */
 #define KILLABLE_MS 250 /* by then a script knows whether it waits for another one */
 
 static void show(struct reply_writer *writer, struct bytes text)

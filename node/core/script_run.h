@@ -1,7 +1,7 @@
 /*
- * The long scripts that this node's helpers execute, one for each helper: whose slot answers BUSY,
- * and what SCRIPT KILL and FUNCTION KILL end. These also end scripts across slots, which are mostly
- * suspended. Any thread.
+ * Records the long scripts that are running, one for each helper. It tells which slots answer BUSY,
+ * and what SCRIPT KILL and FUNCTION KILL can end. Those commands also end scripts over several
+ * slots, which are suspended most of the time, and so have lists of their own here. Any thread.
  */
 #ifndef TORC_NODE_CORE_SCRIPT_RUN_H
 #define TORC_NODE_CORE_SCRIPT_RUN_H
@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The error for whoever would have to wait; `command` ends the script. */
+/* The error for a client that would have to wait; `command` is the one that ends the script. */
 #define SCRIPT_BUSY(command)                                                                       \
     "BUSY Redis is busy running a script. You can only call " command " or SHUTDOWN NOSAVE."
 
@@ -25,18 +25,18 @@
 struct script_run {
     _Atomic bool running;
     _Atomic bool has_written;
-    _Atomic bool is_function;    /* of a library, so that FUNCTION KILL concerns it */
-    _Atomic bool kill;           /* it is to end */
+    _Atomic bool is_function;    /* FUNCTION KILL ends it, not SCRIPT KILL */
+    _Atomic bool kill;           /* the script is asked to end */
     _Atomic uint16_t slot;       /* SLOT_COUNT = none */
     _Atomic uint64_t started_ms; /* monotonic clock */
     struct spinlock lock;
     struct buf shown; /* lock; its name and its command, as RESP */
 };
 
-/* What is executed: `command` with its arguments, of which the first ones are shown. */
+/* Describes a running script. FUNCTION STATS shows `command` and the first arguments. */
 struct script_command {
     bool is_function;
-    bool has_written; /* the transaction that it is a part of */
+    bool has_written; /* the enclosing transaction has written already */
     uint16_t slot;
     const char *name;
     const char *command;
@@ -46,19 +46,19 @@ struct script_command {
 void script_run_begin(struct script_run *run, const struct script_command *command);
 void script_run_end(struct script_run *run);
 void script_run_deinit(struct script_run *run);
-/* If a function is running, appends name, command and duration, each behind the word for it, as
- * RESP. False: none is. */
+/* If a function is running, appends its name, command and duration as the RESP pairs of FUNCTION
+ * STATS. False: no function is running. */
 bool script_run_show(struct script_run *run, struct buf *out);
 
 enum script_kind { KIND_SCRIPT = 1 << 0, KIND_FUNCTION = 1 << 1 };
 
-/* A transaction over slots that has scripts. */
+/* Lets SCRIPT KILL reach a transaction over slots that contains scripts. */
 struct script_watch {
     struct script_watch *next, *previous; /* lock of the list */
     uint64_t started_ms;                  /* constant; monotonic clock */
     unsigned kinds;                       /* constant; of enum script_kind */
-    _Atomic bool is_waiting;              /* for a slot that others have */
-    _Atomic bool kill;                    /* it is to be undone */
+    _Atomic bool is_waiting;              /* for a slot that other transactions have locked */
+    _Atomic bool kill;                    /* the transaction is asked to undo itself */
 };
 
 /* A function over slots that has begun: it runs, or is suspended. */
@@ -77,20 +77,20 @@ struct script_watches {
 
 void script_watch_begin(struct script_watches *all, struct script_watch *watch);
 void script_watch_end(struct script_watches *all, struct script_watch *watch);
-/* Sets `kill` of those that have lasted for a while, and do not wait for others. Returns the kinds
- * of all such, also of those that it has left alone. */
+/* Sets `kill` of the transactions of this kind that have run for a while, and are not waiting for
+ * others. Returns the kinds of all such long transactions, including those of the other kind. */
 unsigned script_watches_kill(struct script_watches *all, enum script_kind kind);
 
 /* The caller has set `command`. */
 void open_function_begin(struct script_watches *all, struct open_function *function);
 void open_function_end(struct script_watches *all, struct open_function *function);
-/* As script_run_show, for the oldest. `out` is empty. */
+/* As script_run_show, for the oldest open function. `out` must be empty. */
 bool open_functions_show(struct script_watches *all, struct buf *out);
 
 #define SCRIPT_ANYWHERE (SLOT_COUNT + 1)
 
-/* A script that has been executed in the slot for `limit_ms` or more; NULL = none, also if that is
- * 0. SLOT_COUNT means any slot, SCRIPT_ANYWHERE also none. */
+/* A script that has run in the slot for `limit_ms` or more. NULL if there is none, or if `limit_ms`
+ * is 0. SLOT_COUNT means any slot; SCRIPT_ANYWHERE also includes scripts without a slot. */
 static inline const struct script_run *script_runs_long(const struct script_run *runs,
                                                         unsigned count, unsigned slot,
                                                         uint64_t now_ms, uint64_t limit_ms)

@@ -27,9 +27,9 @@ struct tracker;
 struct transaction;
 
 enum session_access {
-    ACCESS_ANY,    /* client port: other nodes are asked for what is not here */
-    ACCESS_DIRECT, /* direct port: MOVED is replied for what is not here */
-    ACCESS_BUS,    /* another node asks for its client: only what is here */
+    ACCESS_ANY,    /* client port: commands for other nodes' slots are forwarded */
+    ACCESS_DIRECT, /* direct port: such commands get MOVED */
+    ACCESS_BUS,    /* a peer forwards its clients' commands: never forward again */
 };
 
 enum session_reply_mode { REPLY_ON, REPLY_OFF, REPLY_SKIP_NEXT, REPLY_SKIP_THIS };
@@ -38,7 +38,7 @@ enum session_reply_mode { REPLY_ON, REPLY_OFF, REPLY_SKIP_NEXT, REPLY_SKIP_THIS 
 enum session_moving {
     MOVING_OFF,
     MOVING_TO_ADDRESS, /* the notification has to name a node */
-    MOVING_BY_ITSELF,  /* it has to name none */
+    MOVING_BY_ITSELF,  /* the notification must not name a node */
     MOVING_EITHER_WAY,
     MOVING_NOTIFIED,
 };
@@ -71,7 +71,7 @@ enum session_mode {
     SESSION_MONITORED = 1 << 15,      /* monitors see its commands; set by other threads too */
 };
 
-/* On which RESP2 clients are told that keys have changed which they cache: see tracking/. */
+/* The channel on which RESP2 clients get invalidations of cached keys: see tracking/. */
 #define INVALIDATION_CHANNEL "__redis__:invalidate"
 
 #define SESSION_NAME_SIZE_MAX 255
@@ -94,17 +94,17 @@ struct session {
     /* worker that owns it */
     int protocol; /* 2 or 3 */
     enum session_reply_mode reply_mode;
-    bool close_after_reply;          /* after QUIT or a protocol error: see session_end */
-    bool halted;                     /* execute nothing that it sends: it is closing or blocked */
-    uint8_t pipeline_order;          /* enum pipeline_order: see session_order_is_strict */
-    bool anonymous;                  /* it has yet to log in, and may send only a little */
-    bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
-    struct login *login;             /* see access/login.h; NULL for other nodes */
-    struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
-    struct export *export;           /* see export/export.h; NULL = it gets none */
-    uint64_t queued_slots;           /* bit slot % 64 of its requests since its queue was empty */
-    uint8_t export_options;          /* what it has said by REPLCONF */
-    struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
+    bool close_after_reply;  /* after QUIT or a protocol error: see session_end */
+    bool halted;             /* execute none of its input: it is closing or blocked */
+    uint8_t pipeline_order;  /* enum pipeline_order: see session_order_is_strict */
+    bool anonymous;          /* it has yet to log in, and may send only a little */
+    bool counts_nodes;       /* it has sent CLUSTER NODES, so DBSIZE is per node: dispatch.c */
+    struct login *login;     /* see access/login.h; NULL for other nodes */
+    struct monitor *monitor; /* see observe/monitor.c; NULL = not a monitor */
+    struct export *export;   /* see export/export.h; NULL = no export is running for it */
+    uint64_t queued_slots;   /* bit slot % 64 for each request since its queue was empty */
+    uint8_t export_options;  /* set by REPLCONF */
+    struct tracker *tracker; /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS];   /* see pubsub/subscriptions.h */
     struct sentinel_subscriber *sentinel_subscriber; /* see sentinel/subscribers.h */
@@ -112,7 +112,7 @@ struct session {
     struct late_commands *after_exec; /* of the EXEC under way: see late_commands.h; or NULL */
     uint16_t queued_database;         /* in MULTI: where the next command will work */
     uint16_t next_database;           /* to be selected once the EXEC under way has succeeded */
-    uint16_t moving_database;         /* that was selected when it set `moving` */
+    uint16_t moving_database;         /* the database that was selected when it set `moving` */
     uint8_t moving;                   /* enum session_moving */
 
     /* registry lock */
@@ -126,10 +126,10 @@ struct session {
     _Atomic uint64_t last_active_ms;
     _Atomic uint64_t command_count;
     _Atomic uint64_t bytes_in, bytes_out;
-    _Atomic uint64_t output_bytes;     /* written to no socket yet */
+    _Atomic uint64_t output_bytes;     /* not yet written to the socket */
     _Atomic uint64_t read_ahead_bytes; /* received and not parsed yet: see read_ahead.h */
     _Atomic uint64_t input_bytes;      /* received and not executed yet */
-    _Atomic uint64_t input_room;       /* that much more is allocated for its input */
+    _Atomic uint64_t input_room;       /* unused capacity of its input buffer */
     _Atomic(const struct command *) last_command;
     _Atomic uint64_t subscriptions[LISTEN_KINDS]; /* how many of each kind */
     _Atomic bool kill_wanted; /* the worker that owns it closes it when it next looks */
@@ -152,8 +152,8 @@ static inline bool session_is_subscribed(const struct session *session)
     return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_SUBSCRIBED) != 0;
 }
 
-/* The client's id if it is not to be told of its own changes, which other nodes must know then; or
- * 0. */
+/* The client's id if it uses CLIENT TRACKING NOLOOP; otherwise 0. Other nodes need the id, so as
+ * not to tell the client of its own writes. */
 static inline uint64_t session_writer(const struct session *session)
 {
     unsigned modes = atomic_load_explicit(&session->modes, memory_order_relaxed);
@@ -166,7 +166,7 @@ static inline const char *session_user_name(const struct session *session)
     return session->user_name == NULL ? "default" : session->user_name;
 }
 
-/* Only the worker that owns the session selects. */
+/* Only the worker that owns the session may call it. */
 static inline void session_select(struct session *session, unsigned database)
 {
     atomic_store_explicit(&session->database, (uint16_t)database, memory_order_relaxed);
@@ -201,7 +201,7 @@ struct session_registry {
 };
 
 /* Ids of sessions are below 2^53, because some clients keep them in a double. They begin with 20
- * bits of a hash of the node's id, so that two nodes do not give the same. */
+ * bits of a hash of the node's id, so that two nodes do not hand out the same ids. */
 #define SESSION_ID_COUNT_BITS 33
 void session_registry_init(struct session_registry *registry);
 void session_registry_set_node(struct session_registry *registry, const struct node_id *node);
@@ -217,7 +217,7 @@ size_t session_count(struct session_registry *registry);
 struct session_census {
     size_t subscribers, watchers;
     size_t watched_keys, awaited_keys;
-    size_t keys_awaiting_deletion; /* those of the awaited keys: see `awaits_deletion` */
+    size_t keys_awaiting_deletion; /* awaited keys of clients with `awaits_deletion` */
 };
 struct session_census session_registry_census(struct session_registry *registry);
 

@@ -15,7 +15,8 @@
 
 /* ---- passwords ---- */
 
-/* `count` words are secret behind each `keyword`; without a keyword all but the first `count`. */
+/* The `count` words after each `keyword` are secret. Without a keyword, all but the first
+ * `count`. */
 static const struct secret {
     const char *command;
     const char *keyword;

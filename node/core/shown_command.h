@@ -1,6 +1,6 @@
 /*
- * A command as the command logs and MONITOR show it: without passwords, cut to a bounded size, and
- * under the name that clients know if it came from another node. Pure.
+ * A command as the command logs and MONITOR show it: without passwords, and cut to a bounded size.
+ * An internal command from another node is shown under the name that the client used. Pure.
  */
 #ifndef TORC_NODE_CORE_SHOWN_COMMAND_H
 #define TORC_NODE_CORE_SHOWN_COMMAND_H
@@ -23,12 +23,12 @@ struct shown_command {
     bool has_secrets;
 };
 
-/* The command accepts `argc` arguments. False: it is the nodes' own business, and is not shown. */
+/* `argc` must be valid for the command. False: it is an internal command, and is not shown. */
 bool shown_command_init(struct shown_command *shown, const struct command *command,
                         const struct bytes *argv, size_t argc) TORC_MUST_USE;
 /* Appends a RESP array of at most 32 words of 128 bytes, as in Redis's slow log. */
 void shown_command_write_array(const struct shown_command *shown, struct buf *out);
-/* Appends each word in quotes behind a space, in printable ASCII. What exceeds SHOWN_LINE_BYTES
+/* Appends each word in quotes after a space, in printable ASCII. What exceeds SHOWN_LINE_BYTES
  * before escaping is left out. */
 #define SHOWN_LINE_BYTES (64u * 1024)
 void shown_command_write_quoted(const struct shown_command *shown, struct buf *out);
@@ -42,7 +42,7 @@ struct line_head {
 /* Appends a line for monitors, unless the command is an administrative one. */
 void shown_command_write_line(const struct line_head *head, const struct command *command,
                               const struct bytes *argv, size_t argc, struct buf *out);
-/* Appends the line that says that others are missing. */
+/* Appends a line that tells monitors that lines were lost. */
 void shown_command_write_loss(const struct line_head *head, struct buf *out);
 
 #endif

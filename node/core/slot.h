@@ -36,7 +36,7 @@ enum slot_listening {
 struct slot {
     struct spinlock lock;
     uint8_t listened;       /* slot lock; enum slot_listening */
-    _Atomic uint16_t tasks; /* any thread; of helpers, also those that have not begun */
+    _Atomic uint16_t tasks; /* any thread; helper tasks for it, running or queued */
 
     /* slot lock; `keys` is also read without it, to prefetch memory. What every command touches
      * fills the first two cache lines, up to copy.outcomes. */
@@ -45,27 +45,27 @@ struct slot {
     uint64_t clock_us; /* wall time at which it was last used: see slot_advance_clock */
     struct copy copy;
     struct keyspace *incoming;                 /* built by a refill; replaces `keys` at its end */
-    uint64_t incoming_size, incoming_reserved; /* its announced bytes; those yet to come */
+    uint64_t incoming_size, incoming_reserved; /* the refill's announced bytes; those to come */
     struct waiters *waiters;                   /* blocked commands; NULL = none: see blocking.h */
     struct tracked *tracked; /* keys that clients cache; NULL = none, as always while the slot is
                                 not served here: see tracking.h */
 
     _Atomic uint32_t long_until_s;      /* any thread; see long_hold.h */
-    _Atomic uint64_t progress_until_ms; /* the same */
+    _Atomic uint64_t progress_until_ms; /* any thread; see long_hold.h */
     _Atomic uint32_t commands_waiting;  /* any thread; see slot_turns.h */
-    _Atomic bool gave_way;              /* the same */
+    _Atomic bool gave_way;              /* any thread; see slot_turns.h */
     struct spinlock effects_lock;
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 
     /* slot lock */
     struct held_events *held_events; /* of a transaction; NULL = none: see held_events.h */
-    uint64_t history_entered;        /* its part of ledger.histories */
+    uint64_t history_entered;        /* its history's bytes, as counted in ledger.histories */
     struct slot_snapshot *snapshot;  /* NULL = nothing is to be saved: see replicas/snapshot.h */
-    uint64_t passed_cut;             /* of the last snapshot */
+    uint64_t passed_cut;             /* the cut of the last snapshot that has seen this slot */
     bool wanted;                     /* a request waits until a transaction has left the slot */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */
-    uint64_t unshared_until_ms; /* no replica is to answer reads before: see replica_read.h */
+    uint64_t unshared_until_ms; /* no replica reads before this time: see replica_read.h */
     char padding[16];
 };
 
@@ -77,15 +77,17 @@ static inline void slot_unlock(struct slot *slot)
     spin_unlock(&slot->lock);
 }
 
-/* False: a long command holds the slot; look again later. Workers and the control thread never wait
- * for one, since it may be waiting for them. For helpers see requests/execute/slot_visit.h. */
+/* False: a long command holds the slot; try again later. Workers and the control thread never wait
+ * for a long command, since it may be waiting for them. For helpers see
+ * requests/execute/slot_visit.h. */
 static inline bool slot_try_lock(struct slot *slot)
 {
     return spin_try_lock(&slot->lock);
 }
 
-/* For helpers, which may hold a slot for long; after slot_try_lock. They do not wait for each
- * other: all might wait for a slot whose task has not begun. */
+/* A helper calls it after slot_try_lock, to announce that it will hold the slot for long. Helpers
+ * do not block on each other either: all of them might end up waiting for a task that cannot
+ * start. */
 static inline void slot_is_long(struct slot *slot)
 {
     spin_is_long(&slot->lock);
@@ -95,7 +97,7 @@ static inline void slot_unlock_long(struct slot *slot)
     spin_unlock_long(&slot->lock);
 }
 
-/* True while a helper is to do something in the slot: see helpers.h. Any thread. */
+/* True while a helper's task for the slot is queued or running: see helpers.h. Any thread. */
 static inline bool slot_is_busy(const struct slot *slot)
 {
     return atomic_load_explicit(&slot->tasks, memory_order_relaxed) > 0;
@@ -107,8 +109,8 @@ static inline struct keyspace *slot_keys(const struct slot *slot)
     return atomic_load_explicit(&slot->keys, memory_order_relaxed);
 }
 
-/* Slot lock held. Somebody may have seen the slot as it is at that time. So no transaction may use
- * it at an earlier time, if that makes a difference: see transactions/coordinator.h. */
+/* Slot lock held. Records that somebody may have seen the slot as of `now_us`. No transaction may
+ * then use the slot with an earlier time, if the time matters: see transactions/coordinator.h. */
 static inline void slot_advance_clock(struct slot *slot, uint64_t now_us)
 {
     slot->clock_us = now_us > slot->clock_us ? now_us : slot->clock_us;
@@ -121,7 +123,7 @@ static inline bool slot_serves(const struct slot *slot)
     return copy_serves(&slot->copy);
 }
 
-/* Slot lock held. The same, but transactions may have locked the slot. */
+/* Slot lock held. As slot_serves, but also true while a transaction has locked the slot. */
 static inline bool slot_leads(const struct slot *slot)
 {
     return copy_leads(&slot->copy);

@@ -1,6 +1,6 @@
 /*
- * Whoever waits for a slot that transactions have locked gets its turn, however many of them follow
- * each other: while somebody waits who is not a transaction, no new one gets the slot. Any thread.
+ * Keeps a stream of transactions from starving other commands: while a plain command waits for a
+ * slot that transactions have locked, no new transaction gets the slot. Any thread.
  */
 #ifndef TORC_NODE_CORE_SLOT_TURNS_H
 #define TORC_NODE_CORE_SLOT_TURNS_H
@@ -14,7 +14,7 @@ static inline void slot_count_waiter(struct slot *slot, int change)
     atomic_fetch_add(&slot->commands_waiting, (uint32_t)change);
 }
 
-/* For a transaction that is about to lock the slot. */
+/* True if a transaction must not lock the slot now, because commands are waiting for it. */
 static inline bool slot_must_give_way(struct slot *slot)
 {
     if (TORC_LIKELY(atomic_load(&slot->commands_waiting) == 0)) {
@@ -24,7 +24,8 @@ static inline bool slot_must_give_way(struct slot *slot)
     return true;
 }
 
-/* Somebody who may have waited has used the slot: the transactions go on. */
+/* Call it after a command that may have waited has used the slot. Wakes the transactions that gave
+ * way. */
 static inline void slot_end_turn(struct node *node, struct slot *slot)
 {
     if (TORC_UNLIKELY(atomic_load(&slot->gave_way)) && atomic_exchange(&slot->gave_way, false)) {

@@ -1,7 +1,7 @@
 /*
- * Decides whether a thread is stuck, from looks at a counter that the thread raises as it works.
- * Only time that the watcher has seen pass counts: if the watcher was away too, the whole process
- * was stopped or had no CPU. Pure; one owner.
+ * Decides whether a thread is stuck, by sampling a counter that the thread raises as it works. Only
+ * time during which the watcher itself was running counts: if the watcher was delayed too, the
+ * whole process was stopped or had no CPU. Pure; one owner.
  */
 #ifndef TORC_NODE_CORE_STALL_H
 #define TORC_NODE_CORE_STALL_H
@@ -20,7 +20,7 @@ struct stall {
 struct stall_look {
     uint64_t progress;
     uint64_t now_ms;    /* monotonic clock */
-    uint64_t period_ms; /* the longest time between two looks of a watcher that is not held up */
+    uint64_t period_ms; /* the longest time between two samples, unless the watcher is delayed */
     uint64_t limit_ms;  /* longer than a healthy thread sleeps; UINT64_MAX = it is never stuck */
 };
 

@@ -46,7 +46,7 @@ void replica_stream_close(struct replica_stream *stream)
 {
     spin_lock(&stream->lock);
     stream_abandon(&stream->stream, owns, stream->owned);
-    replica_stream_note_skipped(stream); /* before `closed`, which replies look at first */
+    replica_stream_note_skipped(stream); /* before `closed`, which replies check first */
     atomic_store_explicit(&stream->closed, true, memory_order_release);
     /* Keep the struct, because replies may still point to it, but free its backlog. */
     if (!stream->sending) { /* otherwise its worker ends the stream */
@@ -158,7 +158,7 @@ int replica_stream_append(struct replica_stream *stream, const struct op *op, ui
 {
     spin_lock(&stream->lock);
     if (TORC_UNLIKELY(atomic_load_explicit(&stream->closed, memory_order_relaxed))) {
-        /* The slot has not got the view yet that has closed it: see struct late_slots. */
+        /* The slot does not have the view yet that has closed the stream: see struct late_slots. */
         *position = stream_append_abandoned(&stream->stream, op, owns(stream->owned, op->slot));
         replica_stream_note_skipped(stream);
         spin_unlock(&stream->lock);

@@ -41,19 +41,22 @@ struct replica_stream {
     /* any thread */
     _Atomic uint64_t acked;        /* copy of stream.acked, to be read without the lock */
     _Atomic uint64_t backlog_size; /* bytes appended and not acknowledged */
-    _Atomic uint64_t heard;        /* acknowledgements received, also of nothing new: the replica is
-                                      at work on something large */
-    _Atomic bool skipped_any;      /* stream.skipped is not empty */
-    _Atomic bool replica_is_full;  /* by its last acknowledgement: see ledger_is_full */
-    _Atomic bool closed;      /* the replica is no longer in the view: replies do not wait for it;
-                                 those about slots that are not this node's any more fail */
-    _Atomic bool closing;     /* about to be closed: slots must not start to use it again */
-    _Atomic bool dirty;       /* it has something to send, and its worker has not looked yet */
-    _Atomic bool lazy;        /* it has something that may wait for the next thing to send, until a
-                                    reply waits for it, or for the next tick */
+    /* Counts acknowledgements, including repeated ones, by which a replica shows that it is
+     * working on something large. */
+    _Atomic uint64_t heard;
+    _Atomic bool skipped_any;     /* stream.skipped is not empty */
+    _Atomic bool replica_is_full; /* by its last acknowledgement: see ledger_is_full */
+    /* The replica is no longer in the view, so replies do not wait for it. Replies about slots
+     * that this node no longer owns fail. */
+    _Atomic bool closed;
+    _Atomic bool closing; /* about to be closed: slots must not start to use it again */
+    _Atomic bool dirty;   /* it has new data, which its worker has not seen yet */
+    /* It has data that is not urgent: it is sent with the next data, when a reply waits for it,
+     * or at the next tick. */
+    _Atomic bool lazy;
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
-    _Atomic bool wakes_held;  /* then all workers try their held requests again */
+    _Atomic bool wakes_held;  /* at that acknowledgement, all workers retry their held requests */
     _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill or catch-up is refused */
     struct replica_stream *next_closed;        /* peers lock; kept until the node stops */
 };
@@ -97,8 +100,8 @@ void ack_set_merge(struct ack_set *set, const struct ack_set *from);
  * of the operations. Any thread. */
 enum ack_state ack_set_state(const struct ack_set *set, uint64_t worker_bit);
 
-/* Grows while the replicas of the set are heard of. Acknowledgements are cumulative, so any of them
- * brings those of the set nearer. Any thread. */
+/* A counter that grows while the set's replicas send acknowledgements. These are cumulative, so any
+ * of them is progress towards the set's positions. Any thread. */
 uint64_t ack_set_heard(const struct ack_set *set);
 
 /* Appends an operation. The caller marks the stream dirty and wakes its worker. Slot lock held. 0

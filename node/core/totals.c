@@ -33,7 +33,8 @@ uint64_t node_stat_sum(const struct node *node, size_t stats_offset)
     return sum;
 }
 
-/* The lock makes sure that the counters are read after what is subtracted from them. */
+/* The lock ensures that the counters are read after the base, so that the difference cannot be
+ * negative. */
 uint64_t node_stat_shown(struct node *node, size_t stats_offset)
 {
     struct totals_base *base = &node->totals_base;

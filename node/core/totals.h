@@ -1,7 +1,7 @@
 /*
  * The counters of all workers and helpers, added up. CONFIG RESETSTAT resets what INFO shows, but
- * not the counters themselves: their owners go on adding to them. It notes where they stand, and
- * that is subtracted from then on.
+ * not the counters themselves, which only their threads may write. It saves their present values,
+ * and those are subtracted from then on.
  */
 #ifndef TORC_NODE_CORE_TOTALS_H
 #define TORC_NODE_CORE_TOTALS_H
@@ -42,10 +42,10 @@ struct totals_base {
 };
 void totals_base_deinit(struct totals_base *base);
 
-/* Sums one counter since the node started: NODE_STAT(node, commands). It never gets less. */
+/* Sums one counter since the node started: NODE_STAT(node, commands). The sum never decreases. */
 uint64_t node_stat_sum(const struct node *node, size_t stats_offset);
 #define NODE_STAT(node, field) node_stat_sum((node), offsetof(struct worker_stats, field))
-/* The same since the last reset. */
+/* As node_stat_sum, but since the last reset. */
 uint64_t node_stat_shown(struct node *node, size_t stats_offset);
 #define NODE_STAT_SHOWN(node, field) node_stat_shown((node), offsetof(struct worker_stats, field))
 

@@ -139,7 +139,7 @@ unsigned worker_index(const struct worker *worker)
 
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count)
 {
-    /* The alert on refused writes must also see those of transactions. */
+    /* Count it as OOM: the alert on refused writes must also see refused transactions. */
     if (bytes_begin_with(error, BYTES_LITERAL("-" EXEC_ABORTED "OOM "))) {
         error = BYTES_LITERAL("-OOM ");
     }

@@ -68,27 +68,27 @@ struct listener {
     ev_io watcher;
 };
 
-/* Names that a worker gives to writes, all with the same origin: see replication/outcomes.h. */
+/* The request IDs that a worker gives to writes, all with one origin: see
+ * replication/outcomes.h. */
 struct names {
     uint64_t origin; /* 0 = not known yet */
     uint64_t last_id;
-    struct request *first; /* requests with such a name, oldest first */
+    struct request *first; /* unfinished requests with such an ID, oldest first */
 };
 
 #define CLIENT_NUMBERS 4096u
 
 /* See requests/peer/client_numbers.h. */
 struct client_numbers {
-    uint32_t users[CLIENT_NUMBERS]; /* how many connections have each */
-    uint32_t in_use;                /* how many have a user */
-    uint16_t last;                  /* that was given out */
+    uint32_t users[CLIENT_NUMBERS]; /* how many connections use each number */
+    uint32_t in_use;                /* how many numbers are in use */
+    uint16_t last;                  /* the number that was given out last */
 };
 
-/* What a worker knows of forwarding to one slot. It is together, so that it costs one cache miss.
- */
+/* A worker's state for forwarding to one slot, in one struct so that it costs one cache miss. */
 struct slot_route {
     uint32_t sent;   /* requests in flight to the slot's leader */
-    uint16_t leader; /* 1 + the peer to which one was forwarded under this view; 0 = none */
+    uint16_t leader; /* 1 + index of the peer last forwarded to under this view; 0 = none */
     /* A request came back unexecuted while others, which may have been executed, were still in
      * flight. Hold the slot's requests until those are answered too, then send them in order. */
     bool recalled;
@@ -98,22 +98,22 @@ struct slot_route {
 /* Each request that waits is in one of these lists, by its reason: see requests/machine/request.h.
  */
 struct wait_lists {
-    struct request *held;           /* are tried again at each tick, and when a view comes */
-    struct request *unacknowledged; /* by the replicas */
+    struct request *held;           /* retried at each tick, and when a view comes */
+    struct request *unacknowledged; /* wait for the replicas' acknowledgements */
     struct request *publishers;     /* whose messages are due, in order: see replies.h */
-    struct request *others;         /* somebody wakes them */
-    bool held_unsorted;             /* not in the order in which they began */
+    struct request *others;         /* each is woken by an event of advance.h */
+    bool held_unsorted;             /* `held` is not in the order of `sequence` */
     struct connection *deferring;   /* clients whose deferred requests may be due: see order.h */
 };
 
 /* Belongs to transactions/. Each pointer is NULL until it is needed. */
 struct worker_transactions {
-    uint64_t unsampled;                /* since the last sample of crossing_sample.h, */
-    uint64_t sampled_ms;               /* which was taken then; wall clock */
+    uint64_t unsampled;                /* transactions since the last sample: crossing_sample.h */
+    uint64_t sampled_ms;               /* when that sample was taken; wall clock */
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where values of several slots are brought together */
-    struct guesses *guesses;           /* what scripts over several slots get */
-    uint64_t last_attempt;             /* the number of the last one that this worker began */
+    struct guesses *guesses;           /* predicted replies for scripts over several slots */
+    uint64_t last_attempt;             /* numbers the attempts of this worker's transactions */
     bool pops_first; /* the last pop from several slots found a value at its first key */
 };
 
@@ -121,25 +121,25 @@ struct worker_transactions {
 struct worker_tracking {
     struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
     struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
-    unsigned bcast_clients;                /* the clients that have asked for those */
+    unsigned bcast_clients;                /* the clients that have asked for those changes */
     unsigned trim_slot;                    /* where tracking_trim goes on */
     bool is_over_limit;                    /* more keys are tracked than allowed */
 };
 
 /* The key groups, as a worker routes by them: see requests/machine/moving_keys.h and groups/. */
 struct worker_groups {
-    const struct key_groups *now;    /* they change with the worker's view, so never in a batch */
-    const struct key_groups *steady; /* the same; NULL while a change is under way */
+    const struct key_groups *now;    /* changes with the worker's view, so never within a batch */
+    const struct key_groups *steady; /* equal to `now`, but NULL while a change is under way */
     uint64_t version;                /* of `now`, which may be freed while a helper is idle */
     bool is_changing;
-    bool is_cut_off;          /* it has long been without a lease, so it holds no client for them */
+    bool is_cut_off;          /* long without a lease, so clients are not held for a key move */
     uint64_t last_sequence;   /* of the requests that began before `now` */
-    uint64_t begun, begun_ms; /* the version that it has begun to carry out, and when */
+    uint64_t begun, begun_ms; /* the version whose step it has begun, and when */
     uint64_t leased_ms;
-    _Atomic uint64_t carried_out;  /* version; the control thread reads it */
-    _Atomic uint64_t oldest;       /* version that it still uses; likewise */
+    _Atomic uint64_t carried_out;  /* the version whose step it has done; control thread reads */
+    _Atomic uint64_t oldest;       /* the oldest version in use; control thread reads */
     struct room_check *room_check; /* of worker 0; usually NULL */
-    struct mover *mover;           /* likewise */
+    struct mover *mover;           /* of worker 0; usually NULL */
 };
 
 struct worker {
@@ -147,7 +147,7 @@ struct worker {
     struct node *node;
     unsigned index;
     bool is_helper;   /* see helpers.h */
-    bool wraps_calls; /* all go through headroom_call, and are timed; set by worker_begin */
+    bool wraps_calls; /* all calls are timed and use headroom_call; set by worker_begin */
     uint64_t bit;     /* this worker's bit in replica_stream.waiting */
     pthread_t thread;
     struct ev_loop *loop;
@@ -160,7 +160,7 @@ struct worker {
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
-    _Atomic bool clients_moved;   /* the node may stop, for their part: see sentinel/moving.h */
+    _Atomic bool clients_moved;   /* its clients have left, or had their time: sentinel/moving.h */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted;     /* blocked requests of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
@@ -169,7 +169,7 @@ struct worker {
     struct mailbox invalidations; /* for its clients */
 
     /* this worker */
-    struct activity activity; /* others read a part: see there */
+    struct activity activity; /* other threads read a part: see activity.h */
     struct worker_stats stats;
     struct command_stats command_stats;
     struct listener listeners[LISTENER_COUNT];
@@ -185,15 +185,15 @@ struct worker {
     struct argument_list replayed;  /* of a held request, or an effect being applied */
     struct argument_list looked_at; /* arguments of an effect that is being published, while the two
                                        above are in use */
-    const struct key_events *events; /* NULL: nobody wants any; set by worker_begin */
+    const struct key_events *events; /* NULL: keyspace notifications are off; set by worker_begin */
     struct key_events all_events;
-    struct answer new_events; /* its messages: events that are not in the event queue yet */
+    struct answer new_events; /* in its `messages`: events that are not in the event queue yet */
     struct buf messages;      /* of the command that is being executed: see messages.h */
     struct buf effects;       /* of the command that is being executed */
-    struct buf key_log;       /* the same */
-    struct buf used_keys;     /* the same, at a replica */
+    struct buf key_log;       /* of the command that is being executed */
+    struct buf used_keys;     /* keys that this command reads at a replica: see key_uses.h */
     struct buf found_keys;    /* struct bytes each: see copy_host.find_keys */
-    struct call_tally tally;  /* of the commands inside it */
+    struct call_tally tally;  /* of the commands inside a transaction or script */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */
     struct buf early_reply;   /* of a filter or a refusal: see requests/replies/refuse.h */
@@ -201,11 +201,11 @@ struct worker {
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
     struct cross_script *cross_script; /* whose handler is being called; or NULL */
     struct headroom headroom;          /* of a helper */
-    bool has_large_request;            /* it is under way, and has a batch of its own */
-    bool has_lease;                    /* when the present batch began */
-    bool may_execute;                  /* it has the lease, and the request is not a large one */
-    uint32_t missed_user_changes;      /* of the node, when the present batch began */
-    uint64_t term;                     /* when the present batch began */
+    bool has_large_request;       /* a large request is being dispatched, in a batch of its own */
+    bool has_lease;               /* when the present batch began */
+    bool may_execute;             /* it has the lease, and the request is not a large one */
+    uint32_t missed_user_changes; /* the node's counter when the present batch began */
+    uint64_t term;                /* when the present batch began */
     struct copy_adapter *adapter;
     struct refills *refills;
     struct histories *histories;
@@ -213,9 +213,9 @@ struct worker {
     uint64_t now_wall_us, now_wall_ms;        /* when the present batch began */
     struct session peer_session;              /* the session under which effects are applied */
     struct connection *connections;           /* the oldest first */
-    struct lingering_close *lingering_closes; /* the same; and how many */
+    struct lingering_close *lingering_closes; /* the oldest first; refused_count of them */
     unsigned refused_count;
-    struct client_index *client_index; /* the same connections, by client id */
+    struct client_index *client_index; /* `connections`, by client id */
     struct connection *turns;          /* clients with requests that may go on, in order */
     size_t made;                       /* bytes of large replies in the present client's turn */
     struct connection *pushing;        /* clients with messages to send, the oldest first */
@@ -231,20 +231,21 @@ struct worker {
     struct stream_sender *senders[NODES_MAX]; /* by peer; NULL until needed */
     bool acks_arrived;                        /* look at waits.unacknowledged before sleeping */
     struct wait_lists waits;
-    size_t lazy_count;       /* of the unacknowledged: nobody waits for their replies */
-    struct names names;      /* of writes that it forwards */
-    struct names wait_names; /* of blocking commands; they have their own origin, since one that
-                                waits for long would keep later writes from being settled */
-    uint64_t age_at_ms;      /* when to age outcomes next; monotonic clock */
+    size_t lazy_count;  /* unacknowledged requests whose answers are `lazy` */
+    struct names names; /* request IDs of the writes that it forwards */
+    /* Request IDs of blocking commands. They have their own origin, since a command that waits
+     * for long would keep later writes from being settled. */
+    struct names wait_names;
+    uint64_t age_at_ms;             /* when to age outcomes next; monotonic clock */
     struct request *spare_requests; /* see request.h */
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
-    bool knows_leaders; /* otherwise no route has one */
+    bool knows_leaders; /* some route has a `leader` */
     uint32_t held_count[SLOT_COUNT];
-    uint32_t coordinated[SLOT_COUNT]; /* those of a route's `sent` that are transactions here */
+    uint32_t coordinated[SLOT_COUNT]; /* how many of a route's `sent` are local transactions */
     struct client_numbers client_numbers;
-    struct request *client_waits[CLIENT_NUMBERS]; /* held ones and transactions, by their client */
+    struct request *client_waits[CLIENT_NUMBERS]; /* held requests and transactions, by client */
     uint64_t looks;         /* how often it has tried the held requests again */
     uint64_t last_sequence; /* of the last request that began */
     struct worker_tracking tracking;
@@ -253,8 +254,8 @@ struct worker {
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
     unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */
-    unsigned swept_at_rest; /* slots looked at since the node began to rest, */
-    uint64_t sweep_due_ms;  /* and the first expiry in them; wall clock */
+    unsigned swept_at_rest; /* slots checked since the node began to rest */
+    uint64_t sweep_due_ms;  /* the first expiry in those slots; wall clock */
     uint64_t swept_at_us;   /* monotonic clock */
     bool sweep_behind;      /* the expiry sweep has more to do than its budget allows */
     struct evictor evictor;
@@ -262,44 +263,47 @@ struct worker {
     uint64_t compact_cursor;
     uint64_t accept_paused_until_ms;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
-    uint64_t room_request, room_request_ms; /* worker 0: the last one sent, and when */
+    /* worker 0: node->room_request as last sent, and when */
+    uint64_t room_request, room_request_ms;
     bool holds_clients; /* some connection may be held: see requests/machine/pause.h */
 };
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */
 void worker_wake(struct worker *worker);
-/* The stream has something to send. `caller`: the worker whose thread this is; NULL = none. */
+/* Tells the stream's worker that there is data to send. `caller`: the calling worker; or NULL. */
 void worker_note_stream(const struct worker *caller, struct node *node,
                         struct replica_stream *stream);
-/* Any thread. Makes all workers look again at the requests that they hold: a view has come, slots
- * are served again, or nothing else stands in their way. */
+/* Any thread. Makes all workers retry their held requests, for example because a view has come or a
+ * slot is free again. */
 void workers_look_again(struct node *node);
 
 /* This worker. Counts error replies; `error` as in command_stats_error. */
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count);
 
-/* How many messages and events there were before something that may be undone. */
+/* The sizes of the worker's pending messages and events, saved before work that may be undone. */
 struct messages_mark {
     size_t messages, events; /* bytes */
 };
 struct messages_mark worker_mark_messages(const struct worker *worker);
-/* It was undone. */
+/* Drops the messages and events that were added after the mark. */
 void worker_cut_messages(struct worker *worker, struct messages_mark mark);
 
 /* This worker. Call it before executing anything: it reads the clock, the lease and the term. */
 void worker_begin(struct worker *worker);
 /* This worker. Reads only the wall clock anew. */
 void worker_read_clock(struct worker *worker);
-/* Frees what requests of very many arguments have left in its lists. None of them may be in use. */
+/* Shrinks the worker's argument lists after a request with very many arguments. No list may be in
+ * use. */
 void worker_trim_arguments(struct worker *worker);
-/* True if the node has the settings of the cluster that count: see enum forwarding. Without them it
- * passes nothing on, and serves no slot. */
+/* True if the node has the cluster's current settings: see enum forwarding. Without them it
+ * forwards nothing, and serves no slot. */
 bool worker_is_current(const struct worker *worker);
-/* True if the reply to a command that was executed in that term may leave now. */
+/* True if the reply to a command that was executed in that term may be sent now. */
 bool worker_may_answer(const struct worker *worker, uint64_t term);
-/* True if the node has another view than that one, or is installing one that deposes it. */
+/* True if the node's view no longer has this epoch, or if it is installing a view that deposes
+ * it. */
 bool worker_epoch_is_outdated(const struct worker *worker, uint64_t epoch);
-/* Switches to the node's present view. True if that is a newer one: then the caller must see to the
+/* Switches to the node's present view. True if that view is newer: the caller must then reroute the
  * requests in flight (worker_follow_view). */
 bool worker_take_view(struct worker *worker);
 /* The view that the worker works with, which worker_take_view sets. NULL before the node has
@@ -326,7 +330,7 @@ static inline bool worker_is_behind(const struct worker *worker, uint16_t slot)
     return worker->sent_total > 0 && slot < SLOT_COUNT && worker->routes[slot].sent > 0;
 }
 
-/* True if the worker holds requests for the slot. The list mostly tells, without the table. */
+/* True if the worker holds requests for the slot. Checks the list first, to save a cache miss. */
 static inline bool worker_has_held(const struct worker *worker, uint16_t slot)
 {
     return TORC_UNLIKELY(worker->waits.held != NULL) && slot < SLOT_COUNT &&

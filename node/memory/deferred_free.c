@@ -24,7 +24,7 @@ static size_t free_step(struct node *node)
 
 struct freeing_task {
     struct task task;
-    void *block; /* to be freed; NULL: what the stores have left */
+    void *block; /* to be freed; NULL: free the stores' deleted values */
 };
 
 static void run(struct task *task, struct worker *helper, bool stopping)
@@ -40,7 +40,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         const size_t freed = stopping || atomic_load(&node->stopping) ? 0 : free_step(node);
         left = freed == 0 || freed > left ? 0 : left - freed;
         atomic_store(&node->helper_freeing, left);
-        /* Gives up the core between steps. The scheduler would take it within one, perhaps under
+        /* Yield the core between steps. Otherwise the scheduler would preempt a step, perhaps under
          * a lock of the allocator that a worker needs. */
         if (clock_monotonic_us() - rested_us >= TICK_US) {
             helpers_sleep(helper, TICK_US * 1000L);
@@ -49,7 +49,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     }
 }
 
-/* False if the worker has to do it. */
+/* Posts the freeing to an idle helper. False if the worker has to do it. */
 static bool post(struct worker *worker, void *block)
 {
     struct freeing_task *task =
@@ -61,7 +61,7 @@ static bool post(struct worker *worker, void *block)
     return task != NULL;
 }
 
-/* If that pays, and none is at it. */
+/* Starts a helper if much is waiting to be freed, and no helper is freeing yet. */
 static void start_helper(struct worker *worker)
 {
     struct node *node = worker->node;

@@ -1,8 +1,8 @@
 /*
- * Frees big values little by little. Once a value is taken out of its slot, it delays nobody (see
- * store_free_some). All workers share the rest of the work: each spends half a millisecond of every
- * tick on it, and more while memory is short or much is waiting to be freed. Huge amounts go to a
- * helper, if one is idle.
+ * Frees big values in small steps, like lazy freeing in Redis. A value is first unlinked from its
+ * slot, so it delays nobody (see store_free_some). All workers share the rest of the work: each
+ * spends half a millisecond of every tick on it, and more while memory is short or much is waiting
+ * to be freed. Huge amounts go to a helper, if one is idle.
  */
 #ifndef TORC_NODE_MEMORY_DEFERRED_FREE_H
 #define TORC_NODE_MEMORY_DEFERRED_FREE_H
@@ -14,7 +14,7 @@
 struct argument_list;
 struct worker;
 
-/* The keys that wait to be freed. Any thread. */
+/* The number of keys that wait to be freed. Any thread. */
 static inline uint64_t node_objects_freeing(const struct node *node)
 {
     return store_objects_left(node->store) + store_objects_left(node->incoming_store);
@@ -22,7 +22,7 @@ static inline uint64_t node_objects_freeing(const struct node *node)
 /* True while freeing is urgent: much is waiting that no helper frees, or memory is short. Any
  * thread. */
 bool deferred_free_is_behind(const struct node *node);
-/* True if something waits, and it is not left to a helper. Any thread. */
+/* True if memory waits to be freed, and the workers have to do it. Any thread. */
 bool deferred_free_needs_ticks(const struct node *node);
 /* Called at each tick of a worker. No slot lock may be held; the same holds for the functions
  * below. */
@@ -30,9 +30,9 @@ void deferred_free_tick(struct worker *worker);
 /* Called before a write while memory is short. Takes at most a millisecond, and at most half of the
  * time if writes follow one another closely. */
 void deferred_free_make_room(struct worker *worker);
-/* Called when freeing is behind, before a worker sleeps that was busy for `busy_us`. Frees for as
- * long as that, so that no worker creates this work faster than it does it; but for at most a
- * millisecond, or, while memory is short, a quarter of a second. Beyond MARK_FULL, for at least a
+/* Called when freeing is behind, before a worker sleeps that was busy for `busy_us`. Frees for the
+ * same time, so that no worker creates garbage faster than it frees it. The limit is a millisecond,
+ * or a quarter of a second while memory is short. Beyond MARK_FULL it frees for at least a
  * millisecond. */
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us);
 /* Like buf_deinit, for a buffer that may be huge. */

@@ -62,8 +62,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     return EVICT_MORE;
 }
 
-/* A list or stream that never expires is seldom a cache. Mostly it holds jobs that were accepted.
- */
+/* A list or stream without an expiry is seldom a cache: it usually is a queue of accepted jobs. */
 static void note_if_queue(struct worker *worker, struct keyspace *keys, const struct object *victim)
 {
     const enum object_type type = object_type(victim);

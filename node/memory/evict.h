@@ -15,7 +15,7 @@ enum evict_progress {
 
 /* The slots from which keys may be evicted. */
 struct evict_scope {
-    uint16_t replica;         /* the peer that copies them; COPY_PEER_NONE = any or none */
+    uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
 };

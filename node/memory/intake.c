@@ -5,10 +5,10 @@
 #include "node/os/allocator.h"
 
 #define REQUEST_WAIT_MS 30000 /* then the client gets an error */
-#define EFFECT_WAIT_MS 200    /* for each step; many writes may wait behind the effect */
-#define BUFFER_COPIES 3       /* of a request: as it has come, at a link or in a stream, stored */
-#define YIELD_MS 20           /* without a byte from a client: then it loses its turn, */
-#define STALL_MS 1000         /* and then its request, if others need the memory */
+#define EFFECT_WAIT_MS 200    /* for each read; many writes may wait behind the effect */
+#define BUFFER_COPIES 3       /* of a request: as received, in a link or stream, and stored */
+#define YIELD_MS 20           /* a client that is silent for so long loses its unfilled memory */
+#define STALL_MS 1000         /* after so long its request is refused, if others need the memory */
 #define FREED_MS 300          /* what was freed has gone back to the system by then */
 #define ASKED_MS 5000         /* primaries that were asked for room have evicted by then */
 
@@ -17,8 +17,8 @@ static bool leads_nothing(const struct node *node)
     return atomic_load(&node->ledger.led_permille) == 0;
 }
 
-/* True if the keys alone leave no room for the request, and none may be evicted. They may be
- * copies, while the slots that the node leads are within their part. */
+/* True if the keys alone leave no room for the request, and none may be evicted. The keys may be in
+ * copied slots, while the led slots are within their part. */
 static bool keys_leave_no_room(const struct node *node, const struct reservation *reservation)
 {
     const struct ledger *ledger = &node->ledger;
@@ -58,13 +58,13 @@ static enum intake_answer ask_for_request(struct worker *worker,
 {
     struct node *node = worker->node;
     const bool fits = has_room_for_step(node, reservation);
-    /* Room among the node's own keys is also room among the copies that others have of them. */
+    /* If the led slots are within their part, their replicas on other nodes have room too. */
     if (fits && !memory_is_above(node)) {
         return INTAKE_READ;
     }
     const bool empty = is_empty(worker, reservation);
     if (fits && empty) {
-        return INTAKE_READ; /* the node leads nothing, or what passes through takes the room */
+        return INTAKE_READ; /* the node leads nothing, or requests in transit take the room */
     }
     const uint64_t waited_ms = ledger_wait(node, waiter);
     const bool is_alone = ledger_requests(&node->ledger) <= reservation->bytes;
@@ -111,7 +111,8 @@ enum intake_answer intake_ask_for_buffer(struct node *node, struct reservation *
 {
     const bool is_limited = ledger_mark(node, MARK_LIMIT) != 0 && allocator_is_known();
     enum intake_answer answer = INTAKE_READ;
-    /* One that overdraws begins when the node has digested the one before. */
+    /* A buffer that overdraws is not begun until the node has reclaimed the memory of the previous
+     * one. */
     if (is_limited &&
         (!ledger_reserve(node, buffer, ACCOUNT_CLIENT_BUFFERS, BUFFER_COPIES * size, waiter) ||
          (buffer->overdraws && buffer->filled == 0 && ledger_is_reclaiming(&node->ledger)))) {

@@ -1,8 +1,8 @@
 /*
- * Requests and effects while they arrive, at a node with --memory. One of a mebibyte and more is
- * reserved in the ledger, and read only as fast as eviction and compaction make room for it. Up to
- * there a client reserves a buffer in memory that is free. Only a few KiB need no reservation, so
- * that small commands always get through.
+ * Limits the memory of requests and effects while they arrive, at a node with --memory. A message
+ * of 1 MiB or more is reserved in the ledger, and read only as fast as eviction and compaction make
+ * room for it. For a smaller request, a client reserves a buffer out of free memory. Requests of a
+ * few KiB need no reservation, so that small commands always get through.
  */
 #ifndef TORC_NODE_MEMORY_INTAKE_H
 #define TORC_NODE_MEMORY_INTAKE_H
@@ -17,7 +17,7 @@ struct worker;
 
 #define INTAKE_SIZE_MIN (1024u * 1024) /* smaller requests need not ask */
 #define INTAKE_STEP (1024u * 1024)
-/* A request that needs no buffer; also one read while memory is short. */
+/* The largest request that needs no reservation; also the size of a read while memory is short. */
 #define INTAKE_SMALL (4u * 1024)
 
 /* The error for a request that is refused. */
@@ -36,16 +36,16 @@ enum intake_answer {
 enum intake_answer intake_ask(struct worker *worker, struct reservation *reservation,
                               enum account account, uint64_t size,
                               struct ledger_waiter *waiter) TORC_MUST_USE;
-/* The same for a client's buffer, which needs `size` bytes and has `filled` already. */
+/* As intake_ask, for a client's buffer that needs `size` bytes and has `filled` bytes already. */
 enum intake_answer intake_ask_for_buffer(struct node *node, struct reservation *buffer,
                                          uint64_t size, uint64_t filled,
                                          struct ledger_waiter *waiter) TORC_MUST_USE;
-/* For a buffer whose client has sent nothing for `idle_ms`, while others wait for their turn. It
- * may lose the part that it has not filled. False: it takes memory that cannot be made up for, so
- * its request is to be refused. `in_value`: the client has stopped within a long argument. */
+/* Call it for a buffer whose client has sent nothing for `idle_ms`, while other clients wait for
+ * memory. The buffer may lose its unfilled part. False: the node cannot spare the buffer's memory,
+ * so refuse the request. `in_value`: the client has stopped within a long argument. */
 bool intake_may_stall(struct node *node, struct reservation *buffer, uint64_t idle_ms,
                       bool in_value) TORC_MUST_USE;
-/* True if clients are to be read INTAKE_SMALL bytes at a time. */
+/* True if input from clients is to be read only INTAKE_SMALL bytes at a time. */
 static inline bool intake_is_short(const struct ledger *ledger)
 {
     return ledger_is_under_pressure(ledger) || ledger_has_queue(ledger, ACCOUNT_CLIENT_BUFFERS);

@@ -17,11 +17,11 @@
 
 #define SWEEP_KEYS_PER_SLOT 64    /* deleted while holding a slot's lock */
 #define SWEEP_SLOTS_PER_TICK 4096 /* checked; a slot without work costs about 20 ns */
-#define SWEEP_IDLE_US 35000       /* between two looks, if no key has expired lately */
+#define SWEEP_IDLE_US 35000       /* between two sweeps, if no key has expired lately */
 #define SWEEP_AHEAD_MS 1000       /* longer than the tick of a worker that rests */
 #define SWEEP_BUDGET_US 350       /* of each tick: a command may have to wait so long */
-/* Writes to a slot are acknowledged only after the deletions before them. With a longer backlog
- * towards a member, a tick deletes only one batch there. */
+/* A write is acknowledged only after the deletions ahead of it in the stream. So if a replica's
+ * backlog is larger than this, a tick deletes only one batch in that slot. */
 #define SWEEP_BACKLOG_BYTES (128u * 1024)
 
 bool maintenance_may_delete(const struct worker *worker, const struct slot *slot)
@@ -91,7 +91,7 @@ static void sweep_object(void *context, struct keyspace *keys, struct object *ob
     struct sweep *sweep = context;
     if (TORC_UNLIKELY(keyspace_has_snapshot(keys)) && object_is_big(object) &&
         keyspace_snapshot_pending(keys, object_key(object)) != NULL) {
-        return; /* to save it at once would stall the worker: it expires when the scan has passed */
+        return; /* saving it now would stall the worker: it expires after the snapshot's scan */
     }
     if (object_type(object) != OBJECT_HASH ||
         object_expired_at(keyspace_expire_at_ms(keys, object), sweep->worker->now_wall_ms)) {
@@ -149,7 +149,7 @@ static bool has_member_behind(const struct slot *slot)
     return false;
 }
 
-/* A node that rests gets no new expiry times, so one round over the slots finds the first. */
+/* A node that rests gets no new expiry times, so one pass over the slots finds the earliest. */
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
     return node_has_expiries(worker->node) && !node_is_paused(worker->node, worker->now_wall_ms) &&

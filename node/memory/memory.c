@@ -23,17 +23,17 @@
 /* The overhead is an average over about so long. Within that time freed memory returns to the
  * system. It must not count as overhead, which would cause more evictions. */
 #define OVERHEAD_MS 1600
-#define OVERHEAD_FULL_MS 400 /* while the process is above MARK_FULL */
+#define OVERHEAD_FULL_MS 400 /* the window while the process is above MARK_FULL */
 #define LASTING_MS 60000   /* the lasting overhead falls at once, and rises within about so long */
 #define UNDER_SHARE_MAX 16 /* of --memory: the overhead may be below 0 by so much */
 #define NEAR_PERCENT 90    /* of --memory: measure more closely from there on */
-#define SINGLE_PERCENT 80  /* of the part for led slots: the most for one request or allocation */
+#define SINGLE_PERCENT 80  /* of the led slots' part: limit for one request or allocation */
 
-/* The overshoot of less does not hold the buffers of a node's threads and peers. */
+/* With less --memory, the allowed overshoot is too small for the buffers of threads and peers. */
 #define MEMORY_BYTES_LEAST (64u * 1024 * 1024)
 
 #define LACKING_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
-#define TIGHT_PERCENT 4      /* of --memory: they keep the copies small while less is free */
+#define TIGHT_PERCENT 4      /* of --memory: with less free, memory_is_tight is true */
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
@@ -69,25 +69,25 @@ static uint64_t led_permille(const struct node *node)
     return atomic_load_explicit(&node->ledger.led_permille, memory_order_relaxed);
 }
 
-/* For values that may only pass through: what this node leads does not matter to them. */
+/* The share to use for values that may only pass through this node, however few slots it leads. */
 static uint64_t passing_permille(const struct node *node)
 {
     const uint64_t even = atomic_load_explicit(&node->ledger.even_permille, memory_order_relaxed);
     return even > led_permille(node) ? even : led_permille(node);
 }
 
-/* A resident size to keep to, and the share of the led slots in it. */
+/* A limit on the resident size, and the led slots' share of it. */
 struct budget {
     uint64_t limit, led_permille;
 };
 
-/* For writes and reservations. */
+/* The budget for writes and reservations. */
 static struct budget strict_budget(const struct node *node)
 {
     return (struct budget){limit_of(node), led_permille(node)};
 }
 
-/* For the keys that the node has already. */
+/* The budget for keys that the node has already. It is larger while ledger.is_lenient. */
 static struct budget standing_budget(const struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
@@ -100,8 +100,8 @@ static struct budget standing_budget(const struct node *node)
                            final > led_permille(node) ? final : led_permille(node)};
 }
 
-/* The part for the slots that the node leads. Evicting for a large value raises the
- * overhead for some seconds, and that must not cost the value itself. */
+/* The bytes of the budget that the led slots may use. Evicting for a large value raises the
+ * overhead for some seconds, and that must not get the value itself evicted. */
 static int64_t led_part(const struct node *node, struct budget budget)
 {
     const uint64_t part = data_limit(node, budget.limit) / 1000 * budget.led_permille;
@@ -115,13 +115,14 @@ static int64_t led_part(const struct node *node, struct budget budget)
     return (int64_t)(part > least ? part : least);
 }
 
-/* Reservations come off that part first. */
+/* led_part, minus the reservations. */
 static int64_t led_limit(const struct node *node, struct budget budget)
 {
     const struct ledger *ledger = &node->ledger;
     const int64_t part = led_part(node, budget);
     const int64_t replies = (int64_t)ledger_balance(ledger, ACCOUNT_REPLIES);
-    /* The values that were read must stay, with the quarter that the allocator may count on top. */
+    /* Do not evict the values that unread replies came from. The allocator may count them a quarter
+     * larger. */
     const int64_t read =
         (int64_t)atomic_load_explicit(&ledger->replies_whole, memory_order_relaxed);
     const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
@@ -157,8 +158,8 @@ bool memory_is_above(const struct node *node)
     return limit_of(node) != 0 && above_share(node, strict_budget(node)) >= 0;
 }
 
-/* True if the led slots would keep to their part with a value of `size` bytes more, were it not for
- * what passes through the node. */
+/* True if the led slots would fit into their part with `size` more bytes, ignoring the requests and
+ * replies in transit. */
 static bool would_hold(const struct node *node, uint64_t size)
 {
     return node_led_memory(node) + (int64_t)size <=
@@ -191,8 +192,8 @@ size_t memory_allocation_max(const struct node *node)
     return allocation_max(node, passing_permille(node));
 }
 
-/* A syncing node may have been full when it went down, and must still get all that it had. So it
- * takes a little more than MARK_FULL, or than its old copies if those exceed that. */
+/* A syncing node may have been full when it went down, and must still get back all its slots. So it
+ * may go a little beyond MARK_FULL, or beyond the size of its old copies if that is larger. */
 uint64_t memory_credit(const struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
@@ -255,7 +256,7 @@ static bool compact_some(struct worker *worker)
             keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, counter));
         slot_unlock(slot);
     } else {
-        worker->compact_cursor = 0; /* the next one */
+        worker->compact_cursor = 0; /* skip a busy slot */
     }
     stat_add(&worker->stats.compacted, moved);
     if (worker->compact_cursor == 0) {
@@ -313,8 +314,8 @@ static bool make_room(struct worker *worker, struct budget budget)
             evictor_begin(evictor, policy);
         }
     }
-    /* Refuse writes only if nothing can be evicted. Otherwise the node gets back below its
-     * limit. A round over kept keys takes the steps of several writes. */
+    /* Refuse writes only if nothing can be evicted; otherwise the node will get back below its
+     * limit. One pass over protected keys takes the steps of several writes. */
     return evicted > 0 || !evictor->is_dry;
 }
 
@@ -341,8 +342,8 @@ static __attribute__((noinline)) bool admit_within_limits(struct worker *worker,
     if (TORC_UNLIKELY(reserved > 0) && memory_never_holds(node, reserved, false)) {
         return false;
     }
-    /* The write may fit once the large requests and replies have passed that take the room now. A
-     * large request is among those itself. */
+    /* The write may fit once the large requests and replies in transit are gone. A large write is
+     * itself one of those requests. */
     if (!memory_make_room(worker) &&
         !(reserved > 0 ? would_hold(node, reserved) : memory_is_only_crowded(node))) {
         return false;
@@ -359,8 +360,8 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
            admit_within_limits(worker, slot, argv, argc, reserved);
 }
 
-/* True if the node has to evict although nobody writes. Led slots may exceed their part while all
- * slots together fit: those that the node has taken over were sized by another node's part. */
+/* True if the node has to evict although nobody writes. The led slots may exceed their part as long
+ * as all slots together fit: slots that were taken over were sized by another node's limit. */
 static bool must_shrink(const struct node *node, struct budget budget)
 {
     const struct ledger *ledger = &node->ledger;
@@ -406,7 +407,8 @@ static int64_t compactable(const struct node *node, const struct allocator_stats
     return unused > stays && node->memory_watch.pause == 0 ? unused - stays : 0;
 }
 
-/* `stats` is NULL if the process is far from its limit. True if the average has yet to catch up. */
+/* Updates the average overhead. `stats` is NULL if the process is far from its limit. True if the
+ * average has yet to catch up. */
 static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
                            const struct allocator_stats *stats)
 {
@@ -435,8 +437,8 @@ static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
     const bool copies_linger = atomic_load(&ledger->copies_linger_ms) > 0 &&
                                atomic_fetch_sub(&ledger->copies_linger_ms, (int32_t)since_ms) > 0;
     if (above > overhead && (copies_linger || atomic_load(&ledger->copiers) > 0)) {
-        return false; /* copies of a large value: they have their room, and go before an average
-                         would */
+        /* Copies of a large value have their own reservation, and are too brief to average. */
+        return false;
     }
     if (overhead != 0 && is_lenient(node) &&
         (atomic_load(&ledger->awaited) > 0 || memory_is_tight(node))) {
@@ -456,8 +458,8 @@ static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
     return above > overhead + excess_noise(node);
 }
 
-/* Asks the primaries for room if the node will exceed --memory although its own keys keep to their
- * part. Counted and resident bytes must agree on that: each of them errs at times. */
+/* Asks the primaries to evict if this node will exceed --memory although its led slots are within
+ * their part. The counted and the resident size must both say so, since each is wrong at times. */
 static void watch_copies(struct node *node, int64_t resident)
 {
     const struct ledger *ledger = &node->ledger;
@@ -472,8 +474,8 @@ static void watch_copies(struct node *node, int64_t resident)
     const int64_t own = above_share(node, budget);
     const int64_t lacking =
         (measured < counted && refused == 0 ? measured : counted) - (own > 0 ? own : 0);
-    /* Slots that are leaving go by themselves. Beside writes they may use the room up to MARK_FULL;
-     * without writes, credits keep the node there. */
+    /* Slots that are moving away will be freed anyway. While there are writes, they may use the
+     * room up to MARK_FULL. Without writes, credits keep the node below that mark. */
     const int64_t spare =
         is_lenient(node) ? INT64_MAX : (int64_t)(ledger_mark(node, MARK_FULL) - limit);
     const int64_t leaving = (int64_t)atomic_load(&ledger->leaving);
@@ -507,8 +509,8 @@ static void start_compaction(struct node *node, bool only_tables)
     }
 }
 
-/* The tables of all slots grow together, and leave the pages of their former sizes nearly empty. So
- * tables are compacted once the data has grown by a quarter, and then stays. */
+/* The hash tables of all slots grow together, and leave the pages of their former sizes nearly
+ * empty. So tables are compacted once the data has grown by a quarter, and has stopped growing. */
 static void watch_tables(struct node *node)
 {
     struct memory_watch *watch = &node->memory_watch;
@@ -532,7 +534,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
     watch->looks = 0;
     uint64_t unused = stats->active > stats->allocated ? stats->active - stats->allocated : 0;
     if (pressed && unused > watch->unused_paused + (uint64_t)excess_noise(node)) {
-        watch->pause = 0; /* these pages are not the ones that it has failed on */
+        watch->pause = 0; /* new unused pages, on which compaction has not failed */
     }
     bool urgent = unused * 100 > stats->allocated * COMPACT_URGENT_PERCENT;
     atomic_store_explicit(&node->compact_pressed, pressed, memory_order_relaxed);
@@ -563,8 +565,8 @@ static void watch_fragmentation(struct node *node, bool pressed,
     start_compaction(node, false);
 }
 
-/* Senders wait for what the node can give back, but not for more. `may_fall`: also without eviction
- * and compaction that have begun. */
+/* Updates ledger.settled, so that senders wait only while the node can still free memory.
+ * `may_fall`: the resident size may fall even without eviction or compaction. */
 static void watch_pressure(struct node *node, uint64_t resident, bool may_fall)
 {
     struct ledger *ledger = &node->ledger;
@@ -619,7 +621,7 @@ void memory_compact(struct worker *worker)
 static void take_new_limit(struct node *node, uint64_t limit)
 {
     const uint64_t resident = ledger_measure(node);
-    /* Nobody is to wait until all is evicted that a lower limit excludes. */
+    /* After a lower limit is set, nobody should have to wait until all the excess is evicted. */
     atomic_store(&node->ledger.settled, resident + (uint64_t)excess_noise(node));
     if (limit != 0 && limit < MEMORY_BYTES_LEAST) {
         log_warning(&node->log,

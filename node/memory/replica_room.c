@@ -13,14 +13,16 @@
 
 #define MEASURE_MS 50
 #define EVICT_US 500 /* of a tick */
-/* Other primaries may have small keys to give. So a value that is much larger than the excess is
- * evicted only once so many requests of the replica have failed. */
+/* Other primaries may have small keys to evict. So a value that is much larger than the excess is
+ * evicted only after so many requests of the replica have failed. */
 #define LARGE_SPARED 5
-#define NEWEST_SPARED 10 /* the replica may be asking for the sake of this very value */
+/* likewise the newest large value: the replica may be making room for it */
+#define NEWEST_SPARED 10
 
-/* The most that one write evicts, and the largest value. Larger writes have reserved their room. */
+/* The most that one write evicts, and the largest value that it evicts. Larger writes have reserved
+ * their memory. */
 #define ADMIT_BYTES_MAX (UINT64_C(2) * INTAKE_SIZE_MIN)
-#define ADMIT_STEPS_MAX 1024 /* without an eviction */
+#define ADMIT_STEPS_MAX 1024 /* steps in a row without an eviction */
 #define KEY_COST 64          /* bytes that a key takes beside its name and value, at most */
 
 /* TORC.ROOM ID NUMBER PERMILLE */
@@ -132,7 +134,7 @@ static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
         begin_request(worker, room, bytes);
     }
     room->measured_ms = now_ms;
-    /* So does a view, after which the replica may copy other slots. */
+    /* A new view voids the request too: the replica may copy other slots now. */
     room->excess = bytes > room->limit && epoch <= room->epoch ? bytes - room->limit : 0;
     room->slot_bytes_max = room->failures < LARGE_SPARED ? 2 * room->excess : UINT64_MAX;
     const uint64_t newest = atomic_load(&ledger->newest_large);
@@ -157,7 +159,7 @@ static void evict_excess(struct worker *worker, struct peer *peer)
     }
     if (progress == EVICT_NONE) {
         room->has_failed = true;
-        room->limit += room->excess - bytes; /* what was spared is no debt */
+        room->limit += room->excess - bytes; /* do not make up later for what was spared */
         room->excess = 0;
     } else if (bytes >= room->excess) {
         room->has_failed = false;
@@ -199,7 +201,7 @@ static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t si
     const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
     const struct evict_scope scope = {replica, UINT64_MAX, ADMIT_BYTES_MAX};
     const uint64_t wanted = size < ADMIT_BYTES_MAX ? size : ADMIT_BYTES_MAX;
-    struct evictor evictor; /* the worker's has candidates in other slots */
+    struct evictor evictor; /* not the worker's, which has candidates in other slots */
     evictor_init(&evictor, prng_next(&worker->prng));
     evictor_jump(&evictor, (unsigned)(prng_next(&worker->prng) % SLOT_COUNT));
     enum evict_progress progress = EVICT_DONE;
@@ -211,7 +213,7 @@ static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t si
         }
         progress = evict_step(worker, &evictor, &scope, &bytes);
     }
-    /* Keys that were spared, or are busy, can go later. */
+    /* Accept the write if keys were only spared or busy: they can be evicted later. */
     return wanted == 0 || bytes > 0 || !(eviction_only_volatile(policy) || evictor.is_dry) ||
            atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
 }
@@ -245,7 +247,7 @@ bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
     if (!ledger_is_full(node)) {
         return true;
     }
-    /* This node knows what the writes before have added, whatever their arguments were. */
+    /* For this node itself the growth from earlier writes is known exactly, so evict that. */
     const uint64_t least = atomic_load(&node->ledger.full_bytes);
     const int64_t grown = least == 0 ? 0 : node_kept_memory(node) - (int64_t)least;
     return evict_for_write(worker, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);

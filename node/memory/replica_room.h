@@ -1,17 +1,18 @@
 /*
- * Room for a replica. Each primary bounds the sum of its slots, but large values can gather at one
- * replica, and a node cannot evict its copies. So a node that lacks room asks the others to shrink
- * the slots that it copies: see requests/fanout/room_request.h. This is the side that is asked.
+ * Evicts keys on behalf of a replica that is short of memory. Each primary limits the total size of
+ * its slots, but large values can pile up at one replica, which cannot evict from slots that it
+ * only copies. So such a node asks the primaries to shrink those slots
+ * (requests/fanout/room_request.h). This module is the primary's side.
  *
  * The slots stay at the lower size while the replica repeats its request. Writes are neither
  * delayed nor refused for that.
  *
  * A request takes time, and may find nothing to evict. So a replica that is full (ledger_is_full)
- * says so in its acknowledgements, which every writing client waits for. From then on a write to
- * its slots evicts as much there as it adds, or is refused.
+ * also says so in its acknowledgements, which every writing client waits for. From then on a write
+ * to the replica's slots evicts as much from them as it adds, or is refused.
  *
- * A node that is syncing, or to which slots move, also says how many bytes of them it can take: its
- * credit. Refills keep to that (replicas/refills.c).
+ * A node that is syncing, or to which slots are moving, also announces how many bytes of slots it
+ * can take: its *credit*. Refills stay within the credit (replicas/refills.c).
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H

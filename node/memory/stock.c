@@ -7,10 +7,10 @@
 
 struct stock {
     size_t led_slots;
-    size_t held_slots;  /* that are here, or that it needs to carry the view out */
-    size_t final_slots; /* that it has when the ring change has ended */
+    size_t held_slots;  /* slots that are here, or are needed to carry out the view */
+    size_t final_slots; /* slots that the node has when the ring change has ended */
     size_t awaited_slots;
-    size_t missing_slots, empty_slots; /* that a syncing node has to get; without an old copy */
+    size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old copy */
     uint64_t led_bytes, leaving_bytes;
     uint64_t protected_bytes; /* in slots of key groups that keep their keys */
     bool has_moved_slots;
@@ -62,7 +62,7 @@ static void count_slot(struct stock *stock, const struct slot *slot)
     }
 }
 
-/* Of a volatile policy it is estimated by the number of keys. */
+/* With a volatile policy, the result is estimated from the share of keys without an expiry. */
 static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes, uint64_t protected_bytes)
 {
     const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
@@ -78,8 +78,9 @@ static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes, uint6
     return lasting > protected_bytes ? lasting : protected_bytes;
 }
 
-/* A write that exceeds the part of the led slots ends the lenience too. But that may never come:
- * the new data may be copies, or the node may be evicting for a replica. */
+/* Ends ledger.is_lenient once new data has arrived. A write that exceeds the led slots' part ends
+ * it too, but may never come: the new data may be in copied slots, or the node may be evicting for
+ * a replica. */
 static void end_lenience_if_grown(struct node *node, int64_t kept, bool slots_arrive)
 {
     struct ledger *ledger = &node->ledger;
@@ -94,7 +95,7 @@ static void end_lenience_if_grown(struct node *node, int64_t kept, bool slots_ar
 void memory_take_stock(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
-    /* Marks of eviction exist only for keys that the node leads. */
+    /* Eviction's bookkeeping exists only for keys that the node leads. */
     struct stock stock = {.led_bytes = store_eviction_memory(node->store)};
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
@@ -125,7 +126,7 @@ void memory_take_stock(struct node *node)
                  stock.missing_slots * (bytes / (stock.held_slots - stock.empty_slots + 1) + 1));
     atomic_store(&ledger->unevictable, unevictable_bytes(node, bytes, stock.protected_bytes));
     if (stock.led_bytes < large) {
-        atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* it is gone */
+        atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
     atomic_store(&ledger->has_moved_slots, stock.has_moved_slots);
     end_lenience_if_grown(node, kept, stock.slots_arrive);

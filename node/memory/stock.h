@@ -1,4 +1,5 @@
-/* Counts the slots of this node for the ledger: which it leads, copies, awaits and gives away. */
+/* Counts this node's slots and their sizes for the ledger: the slots that it leads, copies, awaits
+ * and gives away. */
 #ifndef TORC_NODE_MEMORY_STOCK_H
 #define TORC_NODE_MEMORY_STOCK_H
 
@@ -6,12 +7,12 @@
 
 struct node;
 
-/* Call this for a new view. If the part of --memory for led slots has grown, the change holds at
- * once, so that writes to new slots are not refused. If it has shrunk, it changes at the next
- * memory_take_stock. `copies`: of each slot, by the view. */
+/* Call this for a new view. If the part of --memory for led slots grows, the change applies at
+ * once, so that writes to new slots are not refused. If the part shrinks, it changes at the next
+ * memory_take_stock. `copies`: the view's number of copies of each slot. */
 void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
                            unsigned copies);
-/* Looks at every slot. Worker 0, ten times a second while there is a limit. */
+/* Counts all slots. Worker 0, ten times a second while there is a limit. */
 void memory_take_stock(struct node *node);
 
 #endif

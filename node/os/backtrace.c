@@ -101,7 +101,8 @@ static void add_number(struct line *line, uint64_t number, struct digits digits)
     add_text(line, at);
 }
 
-/* As log_write writes it. gmtime_r takes a lock, so this counts the days itself. */
+/* Appends the time in the format of log_write. gmtime_r takes a lock, so this counts the days
+ * itself. */
 static void add_time(struct line *line)
 {
     static const unsigned month_days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
@@ -154,7 +155,8 @@ void backtrace_log(const struct backtrace_symbols *symbols, const struct log *lo
     void *frames[FRAMES_MAX];
     const int count = backtrace(frames, FRAMES_MAX);
     for (int i = 1; i < count; i++) {
-        /* A frame has the address behind its call, which may be that of the next function. */
+        /* A frame holds the return address, which may already be in the next function: subtract
+         * 1. */
         const uintptr_t offset = (uintptr_t)frames[i] - symbols->base - 1;
         const char *function = find_function(symbols, offset);
         if (function == NULL) {

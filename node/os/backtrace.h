@@ -1,5 +1,5 @@
 /*
- * Writes where the calling thread stands, from a signal handler. Only for signals.c.
+ * Logs the calling thread's backtrace, from a signal handler. Only for signals.c.
  */
 #ifndef TORC_NODE_OS_BACKTRACE_H
 #define TORC_NODE_OS_BACKTRACE_H
@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The program's own table of functions, which also has the static ones. Empty if it is stripped. */
+/* The program's symbol table, which also has the static functions. Empty if it is stripped. */
 struct backtrace_symbols {
     const Elf64_Sym *items;
     size_t count;
@@ -18,11 +18,12 @@ struct backtrace_symbols {
     uintptr_t base; /* where the program is loaded */
 };
 
-/* Does beforehand what a signal handler may not do. The symbols stay until the process ends. */
+/* Loads what backtrace_log needs, which a signal handler may not do itself. The symbols stay until
+ * the process ends. */
 void backtrace_prepare(struct backtrace_symbols *symbols);
 
-/* Async-signal-safe. Logs an error line of these words, which end with NULL, and then a line for
- * each frame of the calling thread's stack. */
+/* Async-signal-safe. Logs `words`, a list that ends with NULL, as one error line. Then logs a line
+ * for each frame of the calling thread's stack. */
 void backtrace_log(const struct backtrace_symbols *symbols, const struct log *log,
                    const char *const *words);
 

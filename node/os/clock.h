@@ -32,8 +32,8 @@ static inline uint64_t clock_monotonic_ms(void)
     return clock_ms(CLOCK_MONOTONIC);
 }
 
-/* For time-outs that are set often and seldom reached: the monotonic clock, up to 10 ms ahead. It
- * does not read the CPU's counter, which waits for all loads before it. */
+/* The monotonic clock, up to 10 ms ahead: for timeouts that are set often and seldom reached. It is
+ * cheaper, because reading the CPU's counter waits for all earlier loads. */
 static inline uint64_t clock_coarse_ms(void)
 {
     return clock_ms(CLOCK_MONOTONIC_COARSE) + 10; /* the kernel's longest tick */

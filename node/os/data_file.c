@@ -62,7 +62,7 @@ int data_file_create(const char *path, int *fd)
 int data_file_open(const char *path, int *fd, uint64_t *size)
 {
     struct stat status;
-    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* or a pipe of that name would hang it */
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not block it */
     if (*fd < 0) {
         return errno == ENOENT ? TORC_ENOTFOUND : TORC_EIO;
     }

@@ -1,6 +1,6 @@
 /*
- * All that persistence asks of the file system, so that the simulator can replace it. Every
- * function may wait for the disk. They return 0, or TORC_EIO with errno.
+ * The file system calls that persistence uses, in one place so that the simulator can replace them.
+ * Every function may block on the disk. They return 0, or TORC_EIO with errno set.
  */
 #ifndef TORC_NODE_OS_DATA_FILE_H
 #define TORC_NODE_OS_DATA_FILE_H
@@ -11,28 +11,28 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Makes it durably, unless it is there. Its parent must exist. */
+/* Creates the folder durably, unless it exists. Its parent must exist. */
 int data_folder_make(const char *folder) TORC_MUST_USE;
 /* Visits the name of each entry. A folder that does not exist has none. */
 int data_folder_list(const char *folder, void (*visit)(void *context, const char *name),
                      void *context) TORC_MUST_USE;
-/* Makes durable which files it has. */
+/* Makes the folder's list of files durable. */
 int data_folder_sync(const char *folder) TORC_MUST_USE;
-/* Free bytes of its file system; UINT64_MAX if that is not known. */
+/* Free bytes of the folder's file system; UINT64_MAX if that is not known. */
 uint64_t data_folder_room(const char *folder);
 
-/* For writing. It must not exist. */
+/* Creates a file for writing. It must not exist yet. */
 int data_file_create(const char *path, int *fd) TORC_MUST_USE;
-/* For reading. TORC_ENOTFOUND too. */
+/* Opens a file for reading. May also return TORC_ENOTFOUND. */
 int data_file_open(const char *path, int *fd, uint64_t *size) TORC_MUST_USE;
 void data_file_close(int fd);
 /* The size of the file at `path`. TORC_ENOTFOUND if there is none, or if `fd` is not -1 and the
  * path names another file than `fd`. */
 int data_file_size(const char *path, int fd, uint64_t *size) TORC_MUST_USE;
-/* All of these bytes, or it fails. */
+/* These two transfer all the bytes, or fail. */
 int data_file_read(int fd, uint64_t offset, char *out, size_t size) TORC_MUST_USE;
 int data_file_write(int fd, uint64_t offset, struct bytes data) TORC_MUST_USE;
-/* After a failure nothing is known of what was written since the last success. */
+/* After a failure, any data written since the last successful sync may be lost. */
 int data_file_sync(int fd) TORC_MUST_USE;
 int data_file_truncate(int fd, uint64_t size) TORC_MUST_USE;
 /* Drops synced pages from the kernel's cache, so that the next read comes from the disk. */

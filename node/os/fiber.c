@@ -21,7 +21,7 @@ void __tsan_destroy_fiber(void *fiber) __attribute__((weak));
 void __tsan_switch_to_fiber(void *fiber, unsigned flags) __attribute__((weak));
 /* NOLINTEND(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming) */
 
-/* A place where execution goes on. */
+/* A saved execution context: the fiber's, or its caller's. */
 struct side {
     ucontext_t context;
     const void *stack; /* for ASan */
@@ -37,7 +37,8 @@ struct fiber {
     bool has_begun;
 };
 
-/* ASan intercepts swapcontext, and warns of it. `ends`: nothing switches back to `from`. */
+/* Does not use swapcontext, which ASan intercepts with a warning. `ends`: nothing will switch back
+ * to `from`. */
 static void switch_sides(struct side *from, struct side *to, bool ends)
 {
     void *saved = NULL;

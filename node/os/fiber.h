@@ -1,7 +1,8 @@
 /*
- * A stack of its own for a function that must wait in the middle of its work, without a thread that
- * waits with it. One thread at a time uses a fiber, but any thread may resume it. So the function
- * must keep nothing of a thread, such as the address of errno, while it is suspended.
+ * A fiber is a coroutine with its own stack: its function can suspend in the middle of its work
+ * without blocking a thread. One thread at a time uses a fiber, but any thread may resume it. So
+ * the function must keep no thread-local state, such as the address of errno, while it is
+ * suspended.
  */
 #ifndef TORC_NODE_OS_FIBER_H
 #define TORC_NODE_OS_FIBER_H
@@ -18,7 +19,7 @@ struct fiber *fiber_create(size_t stack_size) TORC_MUST_USE;
 /* Its function must have returned. NULL is allowed. */
 void fiber_destroy(struct fiber *fiber);
 
-/* Sets what the next fiber_resume begins. The function before it must have returned. */
+/* Sets the function that the next fiber_resume starts. The previous function must have returned. */
 void fiber_prepare(struct fiber *fiber, void (*function)(void *context), void *context);
 /* Runs the function until it returns (true) or suspends itself (false). */
 bool fiber_resume(struct fiber *fiber) TORC_MUST_USE;

@@ -1,7 +1,7 @@
 /*
- * Receives on many sockets, or sends on them, with one system call where the kernel allows
- * io_uring, and with one for each socket elsewhere. No call waits, and all have ended on return, so
- * the kernel never holds a buffer or a socket of ours. One thread at a time for each ring.
+ * Receives or sends on many sockets with one system call, where the kernel allows io_uring.
+ * Elsewhere it makes one call for each socket. No call blocks, and all have ended on return, so the
+ * kernel never holds a buffer or a socket of ours. One thread at a time for each ring.
  */
 #ifndef TORC_NODE_OS_IO_BATCH_H
 #define TORC_NODE_OS_IO_BATCH_H

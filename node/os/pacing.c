@@ -4,7 +4,7 @@
 #define BATCH_MAX 48   /* more save nothing further */
 #define CLIENT_SHARE 4 /* a batch has at most a quarter of the clients, so the others are busy */
 #define RATE_MIN 80000 /* receives a second; below it a worker has CPU to spare */
-#define PEER_SHARE 64  /* of the receives */
+#define PEER_SHARE 64  /* no pacing if peers cause more than 1/64 of the receives */
 
 static uint32_t interval_after(const struct pacing *pacing, uint64_t window_us, uint32_t limit_us)
 {

@@ -1,9 +1,10 @@
 /*
- * How a worker gets more requests into each round of its loop. With few in a round, they bear all
- * of its system calls and wake-ups. Pure; one thread.
+ * Batches requests by slowing a worker's loop down a little. With few requests in a round of the
+ * loop, each bears a large share of the round's system calls and wake-ups. Pure; one thread.
  *
- * With many busy clients it sleeps for the rest of a short interval, as a network card delays its
- * interrupts. Not while other nodes take part, because a request passes several rounds then.
+ * With many busy clients, the worker sleeps for the rest of a short interval, like interrupt
+ * coalescing in a network card. It does not while other nodes take part, because a request then
+ * passes through several rounds.
  */
 #ifndef TORC_NODE_OS_PACING_H
 #define TORC_NODE_OS_PACING_H
@@ -11,15 +12,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PACING_WINDOW_US 10000 /* each interval follows from the window before it */
+/* the interval is computed from the previous window of this length */
+#define PACING_WINDOW_US 10000
 
 /* Zeroed = no interval. */
 struct pacing {
     uint32_t interval_us;
-    uint32_t window;                   /* its number */
+    uint32_t window;                   /* number of the present window */
     uint64_t began_us;                 /* of the window */
-    uint32_t clients;                  /* different ones that have sent in it */
-    uint32_t from_clients, from_peers; /* receives */
+    uint32_t clients;                  /* different clients that have sent in the window */
+    uint32_t from_clients, from_peers; /* receives in the window */
 };
 
 /* Counts a receive. `mark` belongs to the connection, and begins at 0. */

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* At the same time. A dead name must not hold up the living ones, so there are enough for many. */
+/* Concurrent lookups. There are enough that names which time out do not delay the others. */
 #define THREADS_MAX 32
 #define NAMES_MAX (2 * (size_t)NODES_MAX)
 #define FRESH_MS 5000 /* an address is not looked up again before */

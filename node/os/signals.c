@@ -169,7 +169,7 @@ void *signals_stack_create(void)
 {
     stack_t stack;
     if (sigaltstack(NULL, &stack) != 0 || (stack.ss_flags & SS_DISABLE) == 0) {
-        return NULL; /* a sanitizer has given it one */
+        return NULL; /* a sanitizer has installed a signal stack */
     }
     stack = (stack_t){.ss_sp = malloc(STACK_SIZE), .ss_size = STACK_SIZE};
     if (stack.ss_sp != NULL) {

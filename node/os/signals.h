@@ -1,7 +1,7 @@
 /*
- * All that a node does with signals: those of an operator, those of a crash, and the one that makes
- * a thread log its backtrace. Handlers belong to the process, so signals.c has the node's only
- * global state. The simulator replaces that file.
+ * All signal handling of a node: an operator's signals, crashes, and the signal that makes a thread
+ * log its backtrace. Handlers belong to the process, so signals.c has the node's only global state.
+ * The simulator replaces that file.
  */
 #ifndef TORC_NODE_OS_SIGNALS_H
 #define TORC_NODE_OS_SIGNALS_H
@@ -21,8 +21,8 @@ enum signal_event {
     SIGNAL_UNUSED, /* SIGUSR1, SIGUSR2 */
 };
 
-/* Call it before any thread starts. From now on these signals wait for signals_wait, and a write
- * that fails raises none. */
+/* Call it before any thread starts. From now on these signals are delivered only to signals_wait,
+ * and SIGPIPE and SIGXFSZ are ignored. */
 void signals_block(void);
 enum signal_event signals_wait(uint32_t limit_ms);
 /* Ends the present or next signals_wait of that thread. */
@@ -30,7 +30,7 @@ void signals_wake(pthread_t thread);
 
 /* ---- crashes and backtraces ---- */
 
-/* What the thread that a handler has interrupted was doing. The texts are constant. */
+/* What a thread was doing when a signal interrupted it. The texts are constant. */
 struct thread_report {
     const char *thread;  /* "a worker" */
     const char *command; /* NULL = none */
@@ -42,20 +42,21 @@ struct signal_hooks {
     const struct log *log;
     void *context;
     struct thread_report (*describe)(void *context);
-    /* signals_log_backtrace has interrupted it. */
+    /* Called on a thread that signals_log_backtrace has interrupted. */
     void (*traced)(void *context);
-    /* The process dies when this returns. `own_fault`: no other process has sent the signal. */
+    /* The process dies when this returns. `own_fault`: the signal did not come from another
+     * process. */
     void (*crashed)(void *context, bool own_fault);
 };
 
 /* From now on a crash logs a backtrace and calls the hook. Then a sanitizer reports it, if there is
  * one, and the process dies by the signal. The hooks are copied. */
 void signals_catch_crashes(const struct signal_hooks *hooks);
-/* Before what the hooks use is freed. */
+/* Removes the crash handlers. Call it before freeing what the hooks use. */
 void signals_release_crashes(void);
 
-/* Gives the calling thread a stack on which an overflow of its own can be reported. The thread
- * passes the result, which may be NULL, to signals_stack_destroy before it ends. */
+/* Gives the calling thread a signal stack, so that an overflow of its normal stack can be reported.
+ * The thread passes the result, which may be NULL, to signals_stack_destroy before it ends. */
 void *signals_stack_create(void);
 void signals_stack_destroy(void *stack);
 

@@ -11,7 +11,7 @@
 #define TIMER_SLACK_NS 1000UL
 #define GUARD_SIZE ((size_t)64 * 1024) /* below a stack: more than any frame */
 #define NICE_MAX 19
-#define BACKGROUND_NICE 5 /* above the process's: a quarter of a core beside a busy worker */
+#define BACKGROUND_NICE 5 /* added to the process's: a quarter of a core beside a busy worker */
 /* From Linux 6.12 on, a thread that wakes up preempts one with a longer time slice at once, not at
  * the next timer tick. The default slice is at most 3 ms. */
 #define BACKGROUND_SLICE_NS 4000000
@@ -39,7 +39,7 @@ static int set_default_stack(void)
 struct main_call {
     void *(*run)(void *);
     void *context;
-    sigset_t blocked; /* as the process began */
+    sigset_t blocked; /* the signal mask with which the process began */
 };
 
 static void *call_main(void *context)

@@ -1,4 +1,4 @@
-/* The stacks of threads, and hints on how the kernel treats one. A refused hint is ignored. */
+/* Thread stacks, names and scheduling hints. A hint that the kernel refuses is ignored. */
 #ifndef TORC_NODE_OS_THREAD_H
 #define TORC_NODE_OS_THREAD_H
 
@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-/* Of every thread and of a script's fiber. Only the part that has been used takes memory. */
+/* The stack of every thread and of a script's fiber. Only the part that was used takes memory. */
 #define THREAD_STACK_SIZE ((size_t)8 * 1024 * 1024)
 
 /* For main. Gives all later threads THREAD_STACK_SIZE, also those of libraries, and runs the

@@ -9,7 +9,7 @@
  * A *channel* is a transport without a socket: its codec exchanges the bytes with another transport
  * (bus/trunk.h). Channels receive right after the sockets, and send right before them.
  *
- * A callback may close any transport and free its owner: no callback for that one follows.
+ * A callback may close any transport and free its owner: no callback for that transport follows.
  */
 #ifndef TORC_NODE_OS_TRANSPORT_H
 #define TORC_NODE_OS_TRANSPORT_H
@@ -33,40 +33,40 @@ struct transport;
 struct transfer {
     struct transport *transport; /* NULL: it was closed meanwhile */
     struct io_call call;
-    bool shared;  /* the bytes were received into memory that the next batch uses again */
+    bool shared;  /* received into shared memory, which the next batch overwrites */
     size_t taken; /* of the owner's output, in this batch */
 };
 
 /* What a kind of connection does with its bytes. `context` is that of transport_open. */
 struct transport_owner {
-    /* Says where the next bytes go: sets `data` and `size`, or leaves them at shared memory, of
-     * which it may ask for less. False: receive nothing now. */
+    /* Says where the next bytes go: sets `data` and `size`. Left unchanged they point to shared
+     * memory, and `size` may be lowered. False: receive nothing now. */
     bool (*room)(void *context, struct io_call *call);
-    /* Bytes have arrived there. 0: the peer sends no more. Negative: the connection has failed. */
+    /* `size` bytes have arrived. 0: the peer sends no more. Negative: the connection has failed. */
     void (*received)(void *context, ssize_t size);
-    /* Instead of `received`, for an owner that handles neighbours in a batch together. A result
-     * may also be -EAGAIN here. */
+    /* Instead of `received`, for an owner that handles consecutive transfers of a batch together. A
+     * result may also be -EAGAIN here. */
     void (*received_many)(struct transfer *transfers, size_t count);
     /* The next bytes to send; may be none. It closes nothing, and changes no other output. */
     struct bytes (*output)(void *context);
-    /* Follows each `output`: so many of its bytes have left, perhaps 0. Negative: the connection
-     * has failed. True if there is more to send. */
+    /* Follows each `output`: `size` of its bytes were sent, perhaps 0. Negative: the connection has
+     * failed. Returns true if there is more to send. */
     bool (*sent)(void *context, ssize_t size);
-    bool urgent; /* its bytes leave before those of others */
+    bool urgent; /* its output is sent before that of other transports */
 };
 
 /* Stands between the socket and the owner, as TLS does. It works on memory alone. */
 struct transport_codec {
     struct buf wire_in;        /* received, for `decode` to consume */
     struct buf wire_out;       /* to be sent; both functions may append */
-    struct transport *channel; /* that has it; NULL with a socket */
-    bool full;  /* of a channel: `encode` has left bytes over; it calls transport_want_send later */
+    struct transport *channel; /* the channel that owns this codec; NULL with a socket */
+    bool full;  /* of a channel: `encode` took only a part, and calls transport_want_send later */
     bool ended; /* `decode` has met the end or an error, and returns that after the last bytes */
     /* Like recv and send, but an error is -errno; -EAGAIN: it needs more of the peer's bytes.
      * `decode` returns less than `size` only if it has no more. */
     ssize_t (*decode)(struct transport_codec *codec, char *plain, size_t size);
     ssize_t (*encode)(struct transport_codec *codec, struct bytes plain);
-    void (*finish)(struct transport_codec *codec);  /* may append last words; NULL = none */
+    void (*finish)(struct transport_codec *codec);  /* may append final output; NULL = none */
     void (*destroy)(struct transport_codec *codec); /* with both buffers */
 };
 
@@ -105,7 +105,7 @@ struct transport {
     ev_io writer;
 };
 
-/* All transports are closed. */
+/* All transports must be closed. */
 void transports_deinit(struct transports *all);
 /* Call these two before the loop sleeps, and never from an owner's callback. */
 void transports_receive(struct transports *all);
@@ -116,7 +116,7 @@ static inline bool transports_have_work(const struct transports *all)
     return all->sockets.ready != NULL || all->sockets.sending != NULL ||
            all->channels.ready != NULL || all->channels.sending != NULL;
 }
-/* Both, until no work is left: for a loop that has nothing to do between them. */
+/* Receives and sends until no work is left: for a loop that has nothing to do in between. */
 void transports_serve(struct transports *all);
 
 /* Takes over a socket, which may still be connecting, and starts reading. */
@@ -136,13 +136,13 @@ struct transport_codec *transport_take_codec(struct transport *transport) TORC_M
 void transport_close(struct transport *transport);
 /* Closes a socket that no transport has taken over, and destroys its codec; that may be NULL. */
 void transport_discard(int fd, struct transport_codec *codec);
-/* The same, but returns the socket open; -1 if there is none. */
+/* As transport_close, but returns the socket open; -1 if there is none. */
 int transport_release(struct transport *transport) TORC_MUST_USE;
 /* Makes the next receive or send fail: for callers that may not close the connection themselves. */
 void transport_abort(struct transport *transport);
 void transport_set_reading(struct transport *transport, bool reading);
-/* Empties the socket a little while the owner is not reading. The bytes are kept as they came over
- * the wire, and later receives get them first. Returns what recv does, but an error as -errno. */
+/* Reads a little from the socket while the owner is not reading. The bytes are kept undecoded, and
+ * later receives get them first. Returns what recv does, but an error as -errno. */
 ssize_t transport_read_ahead(struct transport *transport) TORC_MUST_USE;
 /* Frees what was read ahead. Nothing may be received afterwards. */
 void transport_drop_ahead(struct transport *transport);
@@ -152,8 +152,8 @@ bool transport_has_input(const struct transport *transport);
 void transport_want_receive(struct transport *transport);
 /* Asks the owner for output in the next batch. */
 void transport_want_send(struct transport *transport);
-/* Sends outside a batch, without callbacks, and returns how much has left. The owner must have no
- * earlier output. A failure shows in the next batch. */
+/* Sends outside a batch, without callbacks, and returns how many bytes were sent. The owner must
+ * have no earlier output. A failure shows in the next batch. */
 size_t transport_send_now(struct transport *transport, struct bytes bytes);
 
 /* For `room`: receive at the end of `in`, which gets room for `size` bytes. False: no memory. */
@@ -165,7 +165,8 @@ static inline bool transport_is_blocked(const struct transport *transport)
     return transport->blocked || (transport->codec != NULL && transport->codec->full);
 }
 
-/* True if bytes that count as sent have not reached the socket. `sent` follows when they have. */
+/* True if the codec holds bytes that were reported as sent, but have not reached the socket. `sent`
+ * is called again when they have. */
 static inline bool transport_holds_output(const struct transport *transport)
 {
     return transport->codec != NULL && buf_size(&transport->codec->wire_out) > 0;
