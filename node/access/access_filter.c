@@ -114,7 +114,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     const struct invocation request = {command, prepared->argv, prepared->request.count,
                                        in_multi(session) ? session->queued_database
                                                          : atomic_load(&session->database)};
-    const bool lawful = prepared_is_lawful(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
+    const bool lawful = prepared_is_valid(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
     bool passes = true;
     if (login->user == NULL) {
         passes = check_anonymous(connection, lawful ? &request : NULL, writer);

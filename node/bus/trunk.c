@@ -171,8 +171,8 @@ static void end(struct channel *channel)
 
 static bool accept_channel(struct trunk *trunk, uint32_t id)
 {
-    const bool lawful = (id & OPENED_BY_PEER) != 0 && trunk->accepted_count < TRUNK_CHANNELS_MAX;
-    struct channel *channel = lawful ? create(trunk, id) : NULL;
+    const bool valid = (id & OPENED_BY_PEER) != 0 && trunk->accepted_count < TRUNK_CHANNELS_MAX;
+    struct channel *channel = valid ? create(trunk, id) : NULL;
     if (channel == NULL) {
         return false;
     }
@@ -230,21 +230,21 @@ static bool take_data(struct trunk *trunk, struct bytes data)
 
 bool trunk_receive(struct trunk *trunk, struct bytes bytes)
 {
-    bool lawful = true;
-    while (lawful && bytes.size > 0) {
+    bool valid = true;
+    while (valid && bytes.size > 0) {
         const size_t wanted =
             trunk->data_left > 0 ? trunk->data_left : TRUNK_HEADER_SIZE - trunk->header_size;
         const struct bytes piece = {bytes.data, wanted < bytes.size ? wanted : bytes.size};
         bytes = (struct bytes){bytes.data + piece.size, bytes.size - piece.size};
         if (trunk->data_left > 0) {
-            lawful = take_data(trunk, piece);
+            valid = take_data(trunk, piece);
             continue;
         }
         memcpy(trunk->header + trunk->header_size, piece.data, piece.size);
         trunk->header_size = (trunk->header_size + piece.size) % TRUNK_HEADER_SIZE;
-        lawful = trunk->header_size > 0 || take_header(trunk);
+        valid = trunk->header_size > 0 || take_header(trunk);
     }
-    return lawful;
+    return valid;
 }
 
 void trunk_sent(struct trunk *trunk, size_t size)
@@ -264,10 +264,10 @@ void trunk_sent(struct trunk *trunk, size_t size)
     }
 }
 
-void trunk_end(struct trunk *trunk, struct bytes last_words)
+void trunk_end(struct trunk *trunk, struct bytes final_input)
 {
     while (trunk->channels != NULL) {
-        buf_append(&trunk->channels->in, last_words.data, last_words.size);
+        buf_append(&trunk->channels->in, final_input.data, final_input.size);
         end(trunk->channels);
     }
     buf_deinit(&trunk->out);

@@ -32,10 +32,10 @@ struct trunk_connection {
 
 static const struct transport_owner trunk_owner;
 
-static void close_with(struct trunk_connection *connection, struct bytes last_words)
+static void close_with(struct trunk_connection *connection, struct bytes final_input)
 {
     transport_close(&connection->transport);
-    trunk_end(&connection->trunk, last_words);
+    trunk_end(&connection->trunk, final_input);
     LIST_REMOVE(connection->all->first, connection, next, previous);
     buf_deinit(&connection->in);
     buf_deinit(&connection->greeting);

@@ -3,7 +3,7 @@
 #include "node/core/worker.h"
 
 /* Has the streams that the answer waits for sent now, even if their data was lazy. */
-static void urge(const struct answer *answer, const struct worker *worker)
+static void flush_streams(const struct answer *answer, const struct worker *worker)
 {
     const struct ack_set *set = &answer->acks;
     for (size_t i = 0; i < set->count; i++) {
@@ -22,7 +22,7 @@ enum ack_state answer_state(const struct answer *answer, const struct worker *wo
     enum ack_state state =
         answer->acks.count == 0 ? ACKS_DONE : ack_set_state(&answer->acks, wake ? worker->bit : 0);
     if (state == ACKS_PENDING && wake && !answer->lazy) {
-        urge(answer, worker);
+        flush_streams(answer, worker);
     }
     if (!answer->guarded || state == ACKS_FAILED) {
         return state;

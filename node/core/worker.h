@@ -136,8 +136,8 @@ struct worker_groups {
     uint64_t last_sequence;   /* of the requests that began before `now` */
     uint64_t begun, begun_ms; /* the version whose step it has begun, and when */
     uint64_t leased_ms;
-    _Atomic uint64_t carried_out;  /* the version whose step it has done; control thread reads */
-    _Atomic uint64_t oldest;       /* the oldest version in use; control thread reads */
+    _Atomic uint64_t carried_out;  /* the last version whose step it has done; any thread */
+    _Atomic uint64_t oldest;       /* the oldest version that it uses; any thread */
     struct room_check *room_check; /* of worker 0; usually NULL */
     struct mover *mover;           /* of worker 0; usually NULL */
 };

@@ -70,9 +70,9 @@ static enum intake_answer ask_for_request(struct worker *worker,
     const bool is_alone = ledger_requests(&node->ledger) <= reservation->bytes;
     const bool others_evict =
         atomic_load(&node->room_request) != 0 || (leads_nothing(node) && node_may_evict(node));
-    const uint64_t hope_ms = others_evict ? ASKED_MS : FREED_MS;
-    return waited_ms > (empty && is_alone ? hope_ms : REQUEST_WAIT_MS) ? INTAKE_REFUSE
-                                                                       : INTAKE_WAIT;
+    const uint64_t grace_ms = others_evict ? ASKED_MS : FREED_MS;
+    return waited_ms > (empty && is_alone ? grace_ms : REQUEST_WAIT_MS) ? INTAKE_REFUSE
+                                                                        : INTAKE_WAIT;
 }
 
 static enum intake_answer ask(struct worker *worker, struct reservation *reservation,

@@ -155,7 +155,7 @@ static enum filtered before(struct connection *connection, const struct prepared
                             struct reply_writer *writer)
 {
     const unsigned modes = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
-    if ((modes & (SESSION_MONITOR | SESSION_MONITORED)) == 0 || !prepared_is_lawful(prepared)) {
+    if ((modes & (SESSION_MONITOR | SESSION_MONITORED)) == 0 || !prepared_is_valid(prepared)) {
         return FILTER_PASS;
     }
     const unsigned on_keys = COMMAND_READONLY | COMMAND_WRITE | COMMAND_SCRIPT;

@@ -12,8 +12,8 @@ static enum filtered before(struct connection *connection, const struct prepared
                             struct reply_writer *writer)
 {
     const struct session *session = &connection->session;
-    if (!session_is_subscribed(session) || session->protocol != 2 ||
-        !prepared_is_lawful(prepared) || (prepared->command->flags & COMMAND_SUBSCRIBED) != 0) {
+    if (!session_is_subscribed(session) || session->protocol != 2 || !prepared_is_valid(prepared) ||
+        (prepared->command->flags & COMMAND_SUBSCRIBED) != 0) {
         return FILTER_PASS;
     }
     reply_error(writer,

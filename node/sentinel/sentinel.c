@@ -115,7 +115,7 @@ static bool is_served(const struct command *command)
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
-    if (!connection->session.is_sentinel || !prepared_is_lawful(prepared) ||
+    if (!connection->session.is_sentinel || !prepared_is_valid(prepared) ||
         is_served(prepared->command)) {
         return FILTER_PASS;
     }

@@ -59,7 +59,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     if (prepared->slot == FRAME_NO_SLOT) {
         tracking_deliver(connection);
     }
-    bool lawful = prepared_is_lawful(prepared);
+    bool lawful = prepared_is_valid(prepared);
     if ((modes & SESSION_CACHING) != 0 && !keeps_caching(command, modes)) {
         atomic_fetch_and(&session->modes, ~(unsigned)SESSION_CACHING);
     }

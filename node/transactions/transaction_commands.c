@@ -264,12 +264,12 @@ static enum filtered before(struct connection *connection, const struct prepared
     if (!in_multi(session)) {
         return FILTER_PASS;
     }
-    if (is_exec(command) && !prepared_is_lawful(prepared)) {
+    if (is_exec(command) && !prepared_is_valid(prepared)) {
         reply_error(writer, "EXECABORT Transaction discarded because of: wrong number of arguments "
                             "for 'exec' command");
         return FILTER_ANSWERED;
     }
-    if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
+    if (!prepared_is_valid(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
         return FILTER_PASS; /* it gets the error that it always gets */
     }
     if ((command->flags & COMMAND_IN_MULTI) != 0) {

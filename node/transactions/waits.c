@@ -288,7 +288,7 @@ static void time_out(struct waits *waits)
         return;
     }
     if (client != NULL) {
-        client->waited_in_vain = true;
+        client->last_pop_timed_out = true;
     }
     wait_parent_time_out(&waits->parent);
 }
@@ -360,9 +360,9 @@ static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
     struct worker *worker = request->worker;
     struct connection *client = request->connection;
     const struct command *command = request->command;
-    const bool is_idle = client != NULL && client->waited_in_vain;
+    const bool is_idle = client != NULL && client->last_pop_timed_out;
     if (client != NULL) {
-        client->waited_in_vain = false;
+        client->last_pop_timed_out = false;
     }
     waits->first = NO_KEY;
     if (needs_all_keys(command)) {

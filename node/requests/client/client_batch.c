@@ -374,7 +374,7 @@ void client_batch_resume(struct connection *connection)
     connection->turn_wanted = true;
     if (connection->hold != HOLD_NONE) {
         connection->hold = HOLD_NONE;
-        pause_lets_go(connection->worker->node, &connection->session);
+        pause_releases(connection->worker->node, &connection->session);
     }
     LIST_APPEND(connection->worker->turns, connection, turn_next, turn_previous);
 }

@@ -30,8 +30,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES /* the estimate until real replies are seen   \
-                                                      */
+#define REPLY_SIZE_EXPECTED                                                                        \
+    CONNECTION_PENDING_BYTES /* the estimate until real replies are seen                           \
+                              */
 
 static const struct transport_owner client_owner;
 
@@ -211,7 +212,7 @@ static bool has_unsent_messages(const struct connection *connection)
 /* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
  * be executed, including commands that wait for their turn. False: no command waits, and the
  * connection was closed. */
-static bool outlive_socket(struct connection *connection)
+static bool drain_or_close(struct connection *connection)
 {
     if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
         connection->session.after_exec == NULL && !has_unsent_messages(connection)) {
@@ -236,7 +237,7 @@ static bool on_sent(void *context, ssize_t size)
         buf_consume_releasing(out, (size_t)size);
     }
     if (TORC_UNLIKELY(size < 0 || connection->gone)) {
-        if (!outlive_socket(connection)) {
+        if (!drain_or_close(connection)) {
             return false;
         }
         buf_consume(out, buf_size(out));
@@ -320,7 +321,7 @@ static bool note_received(struct connection *connection, const struct transfer *
         if (got == 0) {
             connection->half_closed = true;
         } else if (got != -EAGAIN) {
-            (void)outlive_socket(connection);
+            (void)drain_or_close(connection);
         }
         return false;
     }

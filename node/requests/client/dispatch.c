@@ -266,15 +266,15 @@ static inline bool is_public(const struct command *command)
     return command != NULL && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
-static inline bool is_lawful(const struct connection *connection, const struct prepared *prepared)
+static inline bool is_valid(const struct connection *connection, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
-    return prepared_is_lawful(prepared) && is_public(command) &&
+    return prepared_is_valid(prepared) && is_public(command) &&
            !command_lacks_value(command, prepared->request.count) &&
            ((command->flags & COMMAND_LOADING) != 0 || worker_view(connection->worker) != NULL);
 }
 
-static void refuse_unlawful(struct connection *connection, const struct prepared *prepared)
+static void refuse_invalid(struct connection *connection, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
     const struct bytes *argv = prepared->argv;
@@ -290,7 +290,7 @@ static void refuse_unlawful(struct connection *connection, const struct prepared
         reply_unknown_command(&writer, argv, argc);
     } else if (command->handler == NULL && argc >= 2) {
         reply_unknown_subcommand(&writer, command, argv, argc);
-    } else if (!prepared_is_lawful(prepared) || command_lacks_value(command, argc)) {
+    } else if (!prepared_is_valid(prepared) || command_lacks_value(command, argc)) {
         reply_wrong_arity(&writer, command);
     } else {
         reply_error(&writer, CALL_NOT_JOINED);
@@ -317,7 +317,7 @@ static bool may_cross(const struct connection *connection, const struct executio
 
 /* True for an XREAD with the ID `$`. That ID must be resolved before the command waits anywhere:
  * see transactions/stream_waits.h. */
-static bool waits_behind_last(const struct execution *execution)
+static bool has_dollar_id(const struct execution *execution)
 {
     const struct command *command = execution->command;
     const bool reads =
@@ -349,7 +349,7 @@ static void wait_for_keys(struct connection *connection, const struct execution 
             "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
             "are in several slots");
     } else {
-        begin_blocking(connection, execution, crosses || waits_behind_last(execution));
+        begin_blocking(connection, execution, crosses || has_dollar_id(execution));
     }
 }
 
@@ -516,7 +516,7 @@ static const struct asker *asker_for(const struct connection *connection,
 }
 
 /* Carries out a command that has turned out to be a fence. */
-static void carry_out_first(struct connection *connection, struct execution *execution)
+static void carry_out_as_fence(struct connection *connection, struct execution *execution)
 {
     carry_out(connection, execution);
     order_fence(connection, FRAME_NO_SLOT);
@@ -546,7 +546,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.argc = execution->argc + 2;
     next.asker = asker_for(connection, execution, execution->asker);
     next.is_rewritten = true;
-    carry_out_first(connection, &next);
+    carry_out_as_fence(connection, &next);
     free(argv);
 }
 
@@ -574,7 +574,7 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     if (rewrite->any_slot) {
         carry_out_together(connection, &next);
     } else if (next.asker != NULL) {
-        carry_out_first(connection, &next);
+        carry_out_as_fence(connection, &next);
     } else {
         const struct buf *replies = &connection->worker->chunk.bytes;
         const size_t before = buf_size(replies);
@@ -590,7 +590,7 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
 /* The first attempt of a retried write may have been applied before its key moved to or from a key
  * group. Only the former slot knows, so the write goes there first. False: the key has not
  * moved. */
-static bool carry_out_by_detour(struct connection *connection, struct execution *execution)
+static bool try_former_slot(struct connection *connection, struct execution *execution)
 {
     const size_t count =
         key_groups_former_slots(connection->worker->groups.now,
@@ -618,10 +618,10 @@ static bool carry_out_by_detour(struct connection *connection, struct execution 
 }
 
 /* `plain`: the session has no modes. */
-static inline __attribute__((always_inline)) void carry_out_lawful(struct connection *connection,
-                                                                   const struct prepared *prepared,
-                                                                   struct execution *execution,
-                                                                   bool plain)
+static inline __attribute__((always_inline)) void carry_out_valid(struct connection *connection,
+                                                                  const struct prepared *prepared,
+                                                                  struct execution *execution,
+                                                                  bool plain)
 {
     struct session *session = &connection->session;
     struct write_name write_name;
@@ -634,7 +634,7 @@ static inline __attribute__((always_inline)) void carry_out_lawful(struct connec
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
     if (TORC_LIKELY(!prepared->named) || execution->write_name_age_ms == 0 ||
-        !carry_out_by_detour(connection, execution)) {
+        !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }
     execution->write_name = NULL;
@@ -652,7 +652,7 @@ void dispatch_late(struct connection *connection, const struct prepared *prepare
                                   .answer = &connection->worker->chunk,
                                   .rank = RANK_FENCE};
     execution.answer->count++;
-    carry_out_lawful(connection, prepared, &execution, false);
+    carry_out_valid(connection, prepared, &execution, false);
 }
 
 /* A filter has answered the request with an early reply, or replaces it. */
@@ -722,10 +722,10 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     chunk->count++;
     if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
         take_filtered(connection, &execution, is_error, rewrite);
-    } else if (TORC_UNLIKELY(!is_lawful(connection, prepared))) {
-        refuse_unlawful(connection, prepared);
+    } else if (TORC_UNLIKELY(!is_valid(connection, prepared))) {
+        refuse_invalid(connection, prepared);
     } else {
-        carry_out_lawful(connection, prepared, &execution, plain);
+        carry_out_valid(connection, prepared, &execution, plain);
     }
     if (TORC_UNLIKELY(place.rank == RANK_FENCE)) {
         order_fence(connection, place.slot);

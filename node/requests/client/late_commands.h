@@ -1,9 +1,10 @@
 /*
- * Some commands between MULTI and EXEC cannot be undone, such as those that change the node or the
- * client. These *late commands* run after the transaction has committed, as if the client had sent
- * them one by one. Meanwhile the reply to EXEC stays first in the client's queue, so nothing is
- * sent. Their replies queue behind it, and are then moved into it. The receiver counts of the
- * transaction's PUBLISH commands are filled in too, since only this node learns them.
+ * Some commands between MULTI and EXEC cannot run in a slot, or could not be undone: INFO, for
+ * example, or those that change the node or the client. These *late commands* run after the
+ * transaction has committed, as if the client had sent them one by one. Meanwhile the reply to EXEC
+ * stays first in the client's queue, so nothing is sent. Their replies queue behind it, and are
+ * then moved into it. The receiver counts of the transaction's PUBLISH commands are filled in too,
+ * since only this node learns them.
  *
  * A list of late commands has two RESP elements for each: its index in the reply to EXEC, and its
  * arguments. One thread: the client's worker.

@@ -74,7 +74,7 @@ bool connection_text_is_plain(struct bytes text)
     return true;
 }
 
-static bool name_is_lawful(struct call *call, struct bytes name)
+static bool name_is_valid(struct call *call, struct bytes name)
 {
     if (!connection_text_is_plain(name)) {
         reply_error(call->reply, "ERR Client names cannot contain spaces, newlines or special "
@@ -103,7 +103,7 @@ static void put_name(struct call *call, struct bytes name)
 
 bool connection_set_name(struct call *call, struct bytes name)
 {
-    if (!name_is_lawful(call, name)) {
+    if (!name_is_valid(call, name)) {
         return false;
     }
     put_name(call, name);
@@ -182,7 +182,7 @@ bool hello_read(struct call *call, struct hello *hello)
             i += 2;
         } else if (call_argument_is(call, i, "setname") && left >= 1) {
             const struct bytes name = call->argv[i + 1];
-            if (!name_is_lawful(call, name)) {
+            if (!name_is_valid(call, name)) {
                 return false;
             }
             hello->has_name = true;

@@ -204,7 +204,7 @@ static struct bytes *changed_keys(struct worker *worker, const struct call *call
 
 /* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
  * held. */
-static void tell_members(struct worker *worker, struct slot *slot,
+static void send_effects(struct worker *worker, struct slot *slot,
                          const struct execution *execution, const struct call *call,
                          const struct write_name *write_name, size_t before)
 {
@@ -281,7 +281,7 @@ static inline void publish(struct worker *worker, struct slot *slot,
                            const struct write_name *write_name, size_t before)
 {
     if (!TORC_LIKELY(copy_publish_unread(&slot->copy, write_name))) {
-        tell_members(worker, slot, execution, call, write_name, before);
+        send_effects(worker, slot, execution, call, write_name, before);
         return;
     }
     stat_add(&worker->stats.changes, 1);

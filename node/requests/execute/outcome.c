@@ -108,7 +108,7 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     struct buf storage = {0};
     if (answer_is_incomplete(execution->answer)) {
         reply = (struct bytes){NULL, 0};
-    } else if ((flags & COMMAND_BATCH) != 0) { /* as in tell_members */
+    } else if ((flags & COMMAND_BATCH) != 0) { /* as in send_effects */
         reply = outcome_of_write(call->worker->node, reply, buf_bytes(&execution->answer->messages),
                                  &storage);
     }

@@ -69,7 +69,7 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
 
 /* True for a write whose result is known not to depend on the time. It must have only one key: a
  * replica forwards reads of a key that expires soon, but would still answer for the other keys. */
-static bool is_timeless(const struct execution *execution)
+static bool ignores_time(const struct execution *execution)
 {
     static command_handler *const handlers[] = {
         incr_command,        decr_command,    incrby_command,       decrby_command,
@@ -103,7 +103,7 @@ bool replica_recall_for(struct worker *thread, struct slot *slot, const struct e
 {
     /* A transaction over slots recalls the reads when it locks each slot. */
     return (execution->command->flags & (COMMAND_WRITE | COMMAND_TOGETHER)) != COMMAND_WRITE ||
-           is_timeless(execution) || replica_recall_reads(thread, slot);
+           ignores_time(execution) || replica_recall_reads(thread, slot);
 }
 
 void replica_allow_reads(struct worker *worker, uint16_t index, uint16_t peer)

@@ -71,7 +71,7 @@ static inline void set_paused(struct request *request, bool paused)
     struct connection *client = whole_of(request)->connection;
     request->paused = paused;
     if (client != NULL) {
-        (paused ? pause_holds : pause_lets_go)(request->worker->node, &client->session);
+        (paused ? pause_holds : pause_releases)(request->worker->node, &client->session);
     }
 }
 

@@ -197,7 +197,7 @@ struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms,
 
 /* ---- under the slot's lock ---- */
 
-static bool same_name(const struct write_name *a, const struct write_name *b)
+static bool same_request_id(const struct write_name *a, const struct write_name *b)
 {
     return a->id != 0 && a->id == b->id && a->origin == b->origin;
 }
@@ -235,7 +235,7 @@ static void take_out(struct slot *slot, struct queued_command *queued, struct bl
 
 /* Removes an earlier copy of the same request from the queue. A peer sends a request again when its
  * connection has broken; this node may not have noticed that yet. */
-static void put_out_namesake(struct slot *slot, const struct blocking_state *blocked,
+static void remove_duplicate(struct slot *slot, const struct blocking_state *blocked,
                              const struct bytes *keys)
 {
     const struct write_name *name = &blocked->request->write_name;
@@ -243,7 +243,8 @@ static void put_out_namesake(struct slot *slot, const struct blocking_state *blo
         waiters_first(slot->waiters, blocked->request->database, keys[0], key_hash(keys[0]));
     for (; place != NULL; place = place->next) {
         struct blocking_state *other = queued_at(place)->blocked;
-        if (asker_is_peer(other->request->asker) && same_name(&other->request->write_name, name)) {
+        if (asker_is_peer(other->request->asker) &&
+            same_request_id(&other->request->write_name, name)) {
             struct blocking_state *out = NULL;
             other->superseded = true;
             take_out(slot, queued_at(place), &out);
@@ -263,7 +264,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
     const struct request *request = blocked->request;
     const struct bytes *keys = execution->argv + wait->first;
     if (asker_is_peer(request->asker) && blocked->again && request->write_name.id != 0) {
-        put_out_namesake(slot, blocked, keys);
+        remove_duplicate(slot, blocked, keys);
     }
     assert(blocked->queued_count < (blocked->slots == NULL ? 1 : blocked->slot_count));
     struct queued_command *queued = &blocked->queued[blocked->queued_count];
@@ -427,7 +428,8 @@ static bool fetches(const struct queued_command *queued)
 
 /* True if the waiter is costly to wake, and a waiter from the same node in the list `served` will
  * fetch the value anyway. */
-static bool has_stand_in(const struct queued_command *queued, const struct blocking_state *served)
+static bool is_fetched_by_other(const struct queued_command *queued,
+                                const struct blocking_state *served)
 {
     if (!fetches(queued) || (queued->ticket == 0 && !queued->if_gone)) {
         return false;
@@ -461,7 +463,7 @@ static struct blocking_state **serve_queue(struct worker *worker, struct slot *s
             (group.data == NULL || finished.data == NULL || !bytes_equal(group, finished));
         place = place->next;
         if (object_type(object) != queued->type ||
-            (!has_turn && (!is_overdue || has_stand_in(queued, *served_here)))) {
+            (!has_turn && (!is_overdue || is_fetched_by_other(queued, *served_here)))) {
             continue;
         }
         const enum served served = serve(worker, slot, queued);

@@ -79,16 +79,16 @@ struct connection {
     struct order order;
     struct overtakers overtakers;
     size_t pending_count;
-    size_t reply_size;   /* recent average; estimates the size of the pending replies */
-    uint16_t number;     /* see client_numbers.h */
-    bool waited_in_vain; /* its last pop from many slots timed out: see transactions/waits.h */
-    bool half_closed;    /* the client sends no more, but still gets its replies */
-    bool gone;           /* the socket has failed, but the commands received are still executed */
-    bool refused;        /* after a protocol error: see lingering_close.h */
-    bool stalled;        /* `in` may hold requests that had to wait, e.g. for unread replies */
-    uint8_t hold;        /* enum client_hold: why the next command stays in `in` */
-    bool turn_wanted;    /* in worker->turns */
-    bool has_pushes;     /* in worker->pushing: see replies.h */
+    size_t reply_size;       /* recent average; estimates the size of the pending replies */
+    uint16_t number;         /* see client_numbers.h */
+    bool last_pop_timed_out; /* its last pop from many slots timed out: see transactions/waits.h */
+    bool half_closed;        /* the client sends no more, but still gets its replies */
+    bool gone;        /* the socket has failed, but the commands received are still executed */
+    bool refused;     /* after a protocol error: see lingering_close.h */
+    bool stalled;     /* `in` may hold requests that had to wait, e.g. for unread replies */
+    uint8_t hold;     /* enum client_hold: why the next command stays in `in` */
+    bool turn_wanted; /* in worker->turns */
+    bool has_pushes;  /* in worker->pushing: see replies.h */
     struct connection *push_next, *push_previous;
     struct large_request large;    /* the request that is being read, if it is large */
     struct large_copy *large_copy; /* of the request that is being dispatched; usually NULL */

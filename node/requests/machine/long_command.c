@@ -21,7 +21,7 @@ struct long_command {
 
 /* Waits for the scripts that hold slots now, before a command that locks one slot after the other.
  * False: a script has exceeded busy-reply-threshold. */
-static bool outlast_scripts(struct worker *helper)
+static bool wait_for_scripts(struct worker *helper)
 {
     struct node *node = helper->node;
     for (unsigned i = 0; i < HELPERS; i++) {
@@ -56,7 +56,7 @@ static void execute(struct long_command *command, struct worker *helper)
     execution.argc = argc;
     execution.intake = &request->intake;
     execution.reads = request_reads(request);
-    if (task->waits && !outlast_scripts(helper)) {
+    if (task->waits && !wait_for_scripts(helper)) {
         task->refused = true;
         return;
     }

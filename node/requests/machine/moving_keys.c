@@ -78,7 +78,7 @@ enum client_hold moving_keys_hold(const struct connection *connection,
 {
     const struct worker *worker = connection->worker;
     const struct session *session = &connection->session;
-    if (!moving_keys_hold_lasts(worker, HOLD_ALL_KEYS) || !prepared_is_lawful(prepared)) {
+    if (!moving_keys_hold_lasts(worker, HOLD_ALL_KEYS) || !prepared_is_valid(prepared)) {
         return HOLD_NONE;
     }
     const bool holds_keys = moving_keys_hold_lasts(worker, HOLD_MOVING_KEYS);

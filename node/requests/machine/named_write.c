@@ -68,8 +68,8 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
 
 void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms)
 {
-    const bool lawful = read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, out, age_ms);
-    assert(lawful); /* named_write_unwrap has checked it */
+    const bool valid = read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, out, age_ms);
+    assert(valid); /* named_write_unwrap has checked it */
 }
 
 bool named_write_is_repeated(const struct prepared *prepared)

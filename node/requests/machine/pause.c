@@ -85,7 +85,7 @@ static bool waits_for_writes(const struct connection *connection, const struct p
         return filters_place(connection->worker, session, command, &exec) &&
                (!exec.only_reads || exec.spreads);
     }
-    if ((command->flags & COMMAND_SCRIPT) != 0 && prepared_is_lawful(prepared)) {
+    if ((command->flags & COMMAND_SCRIPT) != 0 && prepared_is_valid(prepared)) {
         command = pause_script_form(connection->worker, command, prepared->argv[1]);
     }
     const unsigned flags = command->flags;
@@ -132,7 +132,7 @@ void pause_holds(struct node *node, struct session *session)
     }
 }
 
-void pause_lets_go(struct node *node, struct session *session)
+void pause_releases(struct node *node, struct session *session)
 {
     if (--session->held_requests == 0) {
         set_paused(node, session, false);

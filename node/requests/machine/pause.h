@@ -54,9 +54,9 @@ static inline bool pause_spares(const struct node *node, const struct command *c
 }
 
 /* pause_holds counts the client as blocked by the pause, for one request or for its whole input;
- * pause_lets_go undoes one such call. Only for the worker that owns the session. */
+ * pause_releases undoes one such call. Only for the worker that owns the session. */
 void pause_holds(struct node *node, struct session *session);
-void pause_lets_go(struct node *node, struct session *session);
+void pause_releases(struct node *node, struct session *session);
 /* Call it when the session ends. */
 void pause_forgets(struct node *node, struct session *session);
 

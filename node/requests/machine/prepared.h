@@ -18,7 +18,7 @@ struct prepared {
 };
 
 /* True if the command exists and has a valid number of arguments. */
-static inline bool prepared_is_lawful(const struct prepared *prepared)
+static inline bool prepared_is_valid(const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
     return command != NULL && command->handler != NULL &&

@@ -5,7 +5,7 @@
 
 /* True if `owner` may not have the view yet in which it took the slot from this node. It would
  * redirect the client back here, again and again until the client gives up. */
-static bool is_unaware(struct worker *worker, uint16_t slot, const struct node_id *owner)
+static bool may_lack_view(struct worker *worker, uint16_t slot, const struct node_id *owner)
 {
     struct node *node = worker->node;
     if (!slot_try_lock(&node->slots[slot])) {
@@ -29,7 +29,7 @@ bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply
         return true;
     }
     const struct view_node *owner = &view->nodes[owners[0]];
-    if (node_id_equal(&owner->id, &worker->node->id) || is_unaware(worker, slot, &owner->id)) {
+    if (node_id_equal(&owner->id, &worker->node->id) || may_lack_view(worker, slot, &owner->id)) {
         return false;
     }
     reply_error(writer, "MOVED %u %s:%u", slot, owner->host, view_node_direct_port(owner, tls));

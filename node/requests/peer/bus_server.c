@@ -580,11 +580,11 @@ static bool serve_bundle(struct bus_connection *bus, struct frame frame)
         request_head_take(&frame, &fields) && bundle_table_decode(&frame.payload, &table) == TORC_OK
             ? parse_command(bus, &frame, &words, &argv, &argc)
             : NULL;
-    bool lawful = command != NULL && command->route == ROUTE_SPLIT && frame.whole == NULL &&
-                  !request_is_large(frame.payload.size) &&
-                  bus_prefetch_bundle(bus->worker->node, &table, command, &words);
+    bool valid = command != NULL && command->route == ROUTE_SPLIT && frame.whole == NULL &&
+                 !request_is_large(frame.payload.size) &&
+                 bus_prefetch_bundle(bus->worker->node, &table, command, &words);
     struct bytes *next = words.items;
-    for (size_t i = 0; lawful && i < table.count; next += table.parts[i++].argc) {
+    for (size_t i = 0; valid && i < table.count; next += table.parts[i++].argc) {
         const struct frame part = {.kind = FRAME_BUNDLE,
                                    .flags =
                                        (uint8_t)((frame.flags & ~FRAME_FLAG_FIRST) |
@@ -593,10 +593,10 @@ static bool serve_bundle(struct bus_connection *bus, struct frame frame)
                                    .id = bundle_part_id(frame.id, i)};
         bus->worker->activity.origin.id = part.id;
         *next = *argv; /* overwrites an argument of the previous part with the command's name */
-        lawful = serve_command(bus, &part, &fields, command, next, 1u + table.parts[i].argc);
+        valid = serve_command(bus, &part, &fields, command, next, 1u + table.parts[i].argc);
     }
     argument_list_deinit(&words);
-    return lawful;
+    return valid;
 }
 
 /* A crash during this call is blamed on the request. False: the request is invalid. */
@@ -605,11 +605,11 @@ static bool take_request(struct bus_connection *bus, const struct frame *frame)
     struct activity *activity = &bus->worker->activity;
     const struct request_origin outer =
         activity_serve(activity, (struct request_origin){bus->peer, frame->id});
-    const bool lawful = frame->kind == FRAME_REQUEST
-                            ? serve_request(bus, *frame)
-                            : frame->kind == FRAME_BUNDLE && serve_bundle(bus, *frame);
+    const bool valid = frame->kind == FRAME_REQUEST
+                           ? serve_request(bus, *frame)
+                           : frame->kind == FRAME_BUNDLE && serve_bundle(bus, *frame);
     activity_serve(activity, outer);
-    return lawful;
+    return valid;
 }
 
 /* False: the peer has sent something invalid. */
@@ -633,9 +633,9 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
     if (result != TORC_OK) {
         return result == TORC_EAGAIN;
     }
-    bool lawful = take_request(bus, &whole);
+    bool valid = take_request(bus, &whole);
     parts_drop(&bus->parts, frame->id);
-    return lawful;
+    return valid;
 }
 
 /* ---- reading ---- */

@@ -28,7 +28,7 @@ static void add_sent(struct connection *connection, enum command_log_type type,
                      const struct prepared *sent, size_t size)
 {
     /* A client that has not logged in must not push other entries out of the log. */
-    if (!connection->session.anonymous && prepared_is_lawful(sent) &&
+    if (!connection->session.anonymous && prepared_is_valid(sent) &&
         (sent->command->flags & COMMAND_INTERNAL) == 0) {
         struct buf words = {0};
         write_words(sent->command, sent->argv, sent->request.count, &words);

@@ -57,7 +57,7 @@ static struct place place_of(struct connection *connection, const struct prepare
     const struct command *command = prepared->command;
     const size_t argc = prepared->request.count;
     struct place place = everywhere;
-    if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
+    if (!prepared_is_valid(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
         return nowhere;
     }
     if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
