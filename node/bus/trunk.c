@@ -11,7 +11,7 @@
 #define OPENED_BY_PEER (UINT32_C(1) << 31)
 #define SIZE_BITS 24
 #define CREDIT_MIN (TRUNK_WINDOW / 4) /* less is not worth a frame */
-/* queued bytes of one channel: limits how long a refill delays others */
+/* Queued bytes of one channel: limits how long a refill delays others. */
 #define OUT_MAX (128u * 1024)
 
 enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4, KIND_COUNT = 5 };

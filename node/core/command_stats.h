@@ -40,9 +40,7 @@ struct command_cost {
 #define ERROR_NAME_SIZE 32
 
 struct error_count {
-    char
-        /* the error's first word, such as "WRONGTYPE"; constant once listed */
-        name[ERROR_NAME_SIZE];
+    char name[ERROR_NAME_SIZE]; /* first word, such as "WRONGTYPE"; constant once listed */
     _Atomic uint64_t count;
 };
 

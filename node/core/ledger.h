@@ -136,7 +136,7 @@ struct ledger {
 
     /* Nodes that are full: see ledger_is_full. */
     _Atomic uint64_t full_bytes; /* least data size since this node became full; 0 = not full */
-    /* 1 if this node is full, plus 1 for each stream to a full replica */
+    /* Counts this node if it is full, and each stream to a full replica. */
     _Atomic int32_t full_count;
 
     /* Moving slots adds no data to the cluster, so it should evict no keys. After a new view the

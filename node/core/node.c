@@ -67,7 +67,7 @@ void node_leave(struct node *node)
 
 const char *node_feature_error(const struct node *node, enum feature feature, const char *too_old)
 {
-    /* the level is stored before the epoch */
+    /* The level is stored before the epoch. */
     const bool has_joined = atomic_load(&node->epoch) != 0;
     return node_may_use(node, feature) ? NULL : has_joined ? too_old : CALL_NOT_JOINED;
 }

@@ -198,7 +198,7 @@ struct node {
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
     _Atomic uint32_t slot_tasks; /* sum of slot->tasks */
-    /* most unread output of one client: this period, last period */
+    /* Most unread output of one client: this period, last period. */
     _Atomic uint64_t unread_peaks[2];
     struct ledger ledger;
     /* This node's request that primaries evict for it; 0 = none. Encoded as the time of asking

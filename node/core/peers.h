@@ -67,7 +67,7 @@ struct peer {
     _Atomic uint64_t incarnation; /* by the view; the control thread writes it */
     _Atomic uint64_t asked_epoch; /* epoch of the newest view under which it has asked this node to
                                      hand over its slots */
-    /* id of this node's request that has crashed the peer; or 0 */
+    /* Id of this node's request that has crashed the peer; or 0. */
     _Atomic uint64_t crashed_request;
 
     struct replica_room room;

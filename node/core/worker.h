@@ -263,7 +263,7 @@ struct worker {
     uint64_t compact_cursor;
     uint64_t accept_paused_until_ms;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
-    /* worker 0: node->room_request as last sent, and when */
+    /* Worker 0: node->room_request as last sent, and when. */
     uint64_t room_request, room_request_ms;
     bool holds_clients; /* some connection may be held: see requests/machine/pause.h */
 };

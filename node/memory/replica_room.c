@@ -16,7 +16,7 @@
 /* Other primaries may have small keys to evict. So a value that is much larger than the excess is
  * evicted only after so many requests of the replica have failed. */
 #define LARGE_SPARED 5
-/* likewise the newest large value: the replica may be making room for it */
+/* The newest large value is spared for longer: the replica may be making room for it. */
 #define NEWEST_SPARED 10
 
 /* The most that one write evicts, and the largest value that it evicts. Larger writes have reserved

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* the interval is computed from the previous window of this length */
+/* The interval is computed from the previous window of this length. */
 #define PACING_WINDOW_US 10000
 
 /* Zeroed = no interval. */

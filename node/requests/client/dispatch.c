@@ -208,7 +208,7 @@ static void begin_request(struct connection *connection, const struct execution 
         refuse_without_memory(connection, execution);
         return;
     }
-    /* the request takes over the reservation */
+    /* The request takes over the reservation. */
     if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) {
         request->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};

@@ -166,7 +166,7 @@ void large_request_note_sent(struct connection *connection)
     struct buf *in = &connection->in;
     const size_t spare =
         intake_is_short(&connection->worker->node->ledger) ? INTAKE_SMALL : TRANSPORT_SHARE_MAX;
-    /* shrink the buffer, which the next request now uses */
+    /* Shrink the buffer, which the next request now uses. */
     if (in->capacity > 2 * (buf_size(in) + spare)) {
         struct buf kept = {0};
         buf_append(&kept, buf_head(in), buf_size(in));

@@ -23,7 +23,7 @@ struct read_ahead {
     struct connection *connection;
     ev_io reader;
     uint64_t counted; /* bytes in the ledger */
-    /* since when the limit stops reading; monotonic clock; 0 = it does not */
+    /* Since when the limit stops reading; monotonic clock; 0 = it does not. */
     uint64_t full_since_ms;
     bool has_ended; /* the socket has no more input */
     struct read_ahead *next, *previous;

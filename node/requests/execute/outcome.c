@@ -9,7 +9,7 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
                           struct reply_writer *writer)
 {
     if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->write_name))) {
-        /* nobody waits for it */
+        /* The sender has settled this ID, so nobody waits for the reply. */
         reply_error(writer, "UNCERTAIN the write has been answered before");
         return true;
     }
@@ -85,7 +85,7 @@ struct bytes outcome_of_write(const struct node *node, struct bytes reply, struc
         return reply;
     }
     if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
-        /* a reply without them would imply that they were published */
+        /* A reply without its messages would imply that they were published. */
         return (struct bytes){NULL, 0};
     }
     buf_append(storage, reply.data, reply.size);
@@ -101,7 +101,7 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     /* After such an error a client retries with the same request ID. A node does not retry. */
     const bool is_retried =
         (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
-    /* no later command can overtake a blocking one */
+    /* No later command can overtake a blocking one. */
     if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
         return;
     }

@@ -441,7 +441,7 @@ static bool route(struct request *request)
     }
     if (!asker_is_peer(request->asker)) {
         if (!worker_is_current(worker)) {
-            /* without the cluster's settings it leads no slot */
+            /* Without the cluster's settings it leads no slot. */
             return wait_for(request, WAIT_LEADER);
         }
         if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {

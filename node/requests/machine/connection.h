@@ -71,7 +71,7 @@ struct connection {
     struct request_parser parser;
     struct buf in;  /* unexecuted input; has no memory while the client is idle */
     struct buf out; /* replies ready to be sent */
-    /* the large request in `in` that is being executed; size 0 = none */
+    /* The large request in `in` that is being executed; size 0 = none. */
     struct bytes large_request;
     struct request *first, *last; /* the queue: requests whose replies are awaited, in order */
     struct request *unfinished;   /* the first request without a final reply; NULL = none */

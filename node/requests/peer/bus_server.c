@@ -158,9 +158,8 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     frame_encode(&bus->out, &frame);
     transport_want_send(&bus->transport);
     if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
-        transport_abort(
-            /* the peer is not reading; the close tells it that it has missed some */
-            &bus->transport);
+        /* The peer is not reading. The close tells it that it has missed invalidations. */
+        transport_abort(&bus->transport);
     }
     return true;
 }

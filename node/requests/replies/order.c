@@ -129,7 +129,7 @@ void order_list_read(struct connection *connection, const struct request *reques
     const uint64_t oldest = requests_oldest_sequence(connection);
     catch_up(connection, oldest);
     if ((command->flags & ORDER_HIDDEN_KEYS) != 0 || execution->argc > ARGUMENTS_LOOKED_AT) {
-        /* the slot stands for all its keys */
+        /* The slot stands for all its keys. */
         list_key(order, execution->slot, request->sequence, oldest);
         return;
     }
