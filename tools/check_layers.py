@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that each folder includes only headers of itself and of folders before it.
 
-A large folder is split into rooms, which are in such an order too. In the folders of WITHOUT_CYCLES so are the
-modules (a header and its source). The linker checks the order of folders for calls: see cmake/layer.cmake.
+A large folder is split into rooms, which are in such an order too. In the folders of WITHOUT_CYCLES so are
+the modules (a header and its source). The linker checks the order of folders for calls: see cmake/layer.cmake.
 """
 import graphlib
 import re
@@ -32,8 +32,8 @@ ROOT = Path(__file__).resolve().parent.parent
 VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/types").iterdir()
                        if path.is_dir())
 
-# The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room may use
-# all that its folder may use, and whoever may use the folder may use all of its rooms.
+# The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room
+# may use all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
     "replication": ". disk",
     "node/store": ". algorithms table keys eviction+rdb types " + VALUE_TYPES,
