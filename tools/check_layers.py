@@ -2,7 +2,8 @@
 """Checks that each folder includes only headers of itself and of folders before it.
 
 A large folder is split into rooms, which are in such an order too. In the folders of WITHOUT_CYCLES so are
-the modules (a header and its source). The linker checks the order of folders for calls: see cmake/layer.cmake.
+the modules (a header and its source). The linker checks the order of folders for calls: see
+cmake/layer.cmake.
 """
 import graphlib
 import re
