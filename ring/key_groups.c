@@ -212,7 +212,33 @@ static const struct key_groups *seal(struct key_groups *groups)
         }
         groups->first[byte] = (uint8_t)at;
     }
+    assert(groups->count <= GROUP_PREFIXES_MAX);
+    assert((key_groups_moving(groups) == NULL) == (groups->step == GROUPS_STEADY));
     return groups;
+}
+
+/* The arrows of the diagram in key_groups.h. */
+static bool may_follow(enum key_groups_step from, enum key_groups_step to)
+{
+    switch (from) {
+    case GROUPS_STEADY: return to <= GROUPS_DRAIN;
+    case GROUPS_MEASURE: return to == GROUPS_DRAIN || to == GROUPS_STEADY;
+    case GROUPS_DRAIN: return to == GROUPS_COPY || to == GROUPS_SWITCH;
+    case GROUPS_COPY: return to == GROUPS_SWITCH;
+    case GROUPS_SWITCH: return to == GROUPS_CLEAN;
+    case GROUPS_CLEAN: return to == GROUPS_STEADY;
+    }
+    return false;
+}
+
+/* Seals the version after `groups`. Keys change their slots only when a copy has succeeded. */
+static const struct key_groups *seal_step(const struct key_groups *groups, struct key_groups *next)
+{
+    seal(next);
+    assert(may_follow(key_groups_step(groups), next->step));
+    const bool switches = next->in_force != (groups == NULL ? 0 : groups->in_force);
+    assert(!switches || key_groups_step(groups) == GROUPS_COPY);
+    return next;
 }
 
 /* ---- proposals ---- */
@@ -357,7 +383,7 @@ int key_groups_begin(const struct key_groups *groups, const struct group_proposa
                  : proposal->prefix_count > 0    ? GROUPS_MEASURE
                                                  : GROUPS_DRAIN;
     next->failure = GROUPS_NO_FAILURE;
-    *out = seal(next);
+    *out = seal_step(groups, next);
     return TORC_OK;
 }
 
@@ -376,7 +402,7 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
         for (size_t i = 0; i < next->count && step == GROUPS_MEASURE; i++) {
             next->prefixes[i].moving = false;
         }
-        return seal(next);
+        return seal_step(groups, next);
     }
     next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
     next->switches += step == GROUPS_COPY;
@@ -389,7 +415,7 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
         prefix->moving = prefix->moving && step != GROUPS_CLEAN;
         prefix->recent = prefix->recent && step != GROUPS_STEADY;
     }
-    return seal(next);
+    return seal_step(groups, next);
 }
 
 const char *key_groups_step_name(enum key_groups_step step)

@@ -17,6 +17,7 @@
 #include "node/tracking/tracking.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -363,6 +364,7 @@ static void on_datagram(struct ev_loop *loop, ev_io *watcher, int events)
 
 static void run_loop(struct control *control)
 {
+    assert(control->thread.quorum != NULL);
     ev_io_init(&control->udp_reader, on_datagram, control->gossip.udp_fd, EV_READ);
     ev_timer_init(&control->tick, on_tick, 0, TICK_SECONDS);
     control->udp_reader.data = &control->gossip;
@@ -378,6 +380,7 @@ static void run_loop(struct control *control)
 
 int control_run(struct control *control, const struct node_state *remembered)
 {
+    assert(control_thread_is_current(&control->thread));
     struct view *view = join_cluster(&control->thread, &control->lone, remembered->view);
     if (view == NULL) {
         return atomic_load(&control->thread.node->stopping) || control->lone.gave_up ? TORC_OK

@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 const struct view *node_view(struct node *node)
@@ -117,6 +118,9 @@ void node_release_groups(struct node *node, uint64_t version)
 void node_end_group_step(struct node *node, const struct key_groups *groups,
                          enum key_groups_failure failure)
 {
+    assert(groups->step != GROUPS_STEADY);
+    assert(groups->step != GROUPS_SWITCH); /* the voters end that step */
+    assert(failure == GROUPS_NO_FAILURE || groups->step <= GROUPS_COPY);
     atomic_store(&node->group_step_end, groups->version << FAILURE_BITS | failure);
     node_wake_control(node);
 }

@@ -10,6 +10,8 @@
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/moving_keys.h"
 
+#include <assert.h>
+
 #define DRAIN_TIMEOUTS 2 /* of a request; only a long command or a pause lasts longer */
 
 /* True if it began before the change, and may still get to a slot. */
@@ -44,6 +46,7 @@ static void recall_all(struct worker *worker)
 /* True once no request of the worker's clients is under way for a moving key. */
 static bool drain(struct worker *worker)
 {
+    assert(worker->groups.now->step == GROUPS_DRAIN);
     bool is_drained = true;
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
         struct request *blocked = at->blocked;
@@ -73,11 +76,13 @@ void group_steps_stop(struct worker *worker)
 
 void group_steps_tick(struct worker *worker, uint64_t now_ms)
 {
+    assert(!worker->is_helper);
     struct worker_groups *own = &worker->groups;
     const struct key_groups *groups = own->now;
     if (groups == NULL) {
         return;
     }
+    assert(groups->version == own->version);
     const bool is_new = own->begun != groups->version;
     const bool has_missed_steps = groups->version > own->begun + 1;
     if (is_new) {

@@ -9,6 +9,7 @@
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define LANES 64          /* slots that are worked on at a time */
@@ -20,6 +21,13 @@
  * at the primary and in its replicas' streams. */
 #define SENDING_BYTES ((size_t)32 * 1024)
 
+/*
+ * A lane works on one slot, a batch of keys at a time:
+ *
+ *      FREE ──► DUE ──► FINDING ──► FOUND ──► SENDING ──► FREE, or DUE if the slot has more keys
+ *                ▲         ▼                     ▼
+ *                └────── FAILED ◄────────────────┘
+ */
 enum lane_state {
     LANE_FREE,
     LANE_DUE,     /* to ask its slot for the keys from `cursor` on */
@@ -86,9 +94,12 @@ static void ask(struct mover *self, struct lane *lane, uint16_t slot, uint16_t d
 
 static void note_answered(struct mover *self, struct lane *lane)
 {
+    assert(lane->state == LANE_FINDING || lane->state == LANE_SENDING);
+    assert(lane->awaited > 0);
     if (--lane->awaited > 0) {
         return;
     }
+    assert(self->sending_bytes >= lane->sending_bytes);
     self->sending_bytes -= lane->sending_bytes;
     lane->sending_bytes = 0;
     if (lane->failed) {
@@ -122,6 +133,8 @@ static void take_reply(void *owner, struct request *child)
 
 static void find(struct mover *self, struct lane *lane)
 {
+    assert(lane->state == LANE_DUE);
+    assert(lane->awaited == 0);
     char cursor[NUMBER_INT64_SIZE];
     struct bytes words[HEAD_WORDS + 1] = {
         BYTES_LITERAL("torc.group.find"), [HEAD_WORDS] = {cursor,
@@ -145,6 +158,8 @@ static struct bytes take_bulk(struct lane *lane, struct bytes *left)
 /* Sends the keys that were found; those for one slot that follow each other go together. */
 static void send_keys(struct mover *self, struct lane *lane)
 {
+    assert(lane->state == LANE_FOUND);
+    assert(lane->awaited == 0);
     const bool copies = self->groups->step == GROUPS_COPY;
     struct bytes words[HEAD_WORDS + 3 * BATCH_KEYS] = {
         bytes_of(copies ? "torc.group.put" : "torc.group.drop")};
@@ -183,6 +198,7 @@ static void send_keys(struct mover *self, struct lane *lane)
 
 static void end(struct mover *self, enum key_groups_failure failure)
 {
+    assert(!self->is_over);
     self->is_over = true;
     node_end_group_step(self->join.worker->node, self->groups, failure);
 }
@@ -209,6 +225,8 @@ static void go_on(struct mover *self)
         is_busy = is_busy || lane->state != LANE_FREE;
     }
     if (!is_busy && !self->is_over) {
+        assert(self->next_slot == self->end_slot);
+        assert(self->sending_bytes == 0);
         end(self, GROUPS_NO_FAILURE);
     }
 }
@@ -231,6 +249,7 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     }
     self->join = (struct join){.worker = worker, .owner = self, .take_reply = take_reply};
     self->groups = worker->groups.now;
+    assert(self->groups->step == GROUPS_COPY || self->groups->step == GROUPS_CLEAN);
     self->progress_ms = now_ms;
     const struct group_prefix *moving = key_groups_moving(self->groups);
     /* Keys that leave the group, or have left it, lie in its slot. Others may lie anywhere. */
@@ -272,6 +291,7 @@ static bool must_begin_again(const struct worker *worker)
 
 void mover_tick(struct worker *worker, uint64_t now_ms)
 {
+    assert(worker->index == 0);
     struct mover *self = worker->groups.mover;
     const bool needed = is_needed(worker);
     if (self != NULL &&

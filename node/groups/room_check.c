@@ -9,6 +9,7 @@
 #include "node/resp/element.h"
 #include "node/resp/request_text.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define FAILED_TIMEOUTS 3 /* of a request; so long a node that fails is asked again */
@@ -47,6 +48,7 @@ static void judge(void *owner)
     if (self->failed || self->epoch != worker->view_epoch) {
         return; /* the next tick asks again */
     }
+    assert(groups->step == GROUPS_MEASURE); /* the groups change only with the view */
     if (self->bytes > self->room) {
         log_warning(&worker->node->log,
                     "key group '%s' is refused: its keys have %llu bytes, and an owner of its slot "
@@ -71,6 +73,7 @@ static bool is_owner(const struct view *view, uint16_t slot, const struct node_i
 
 static void ask_nodes(struct room_check *self)
 {
+    assert(self->join.worker->groups.now->step == GROUPS_MEASURE);
     struct worker *worker = self->join.worker;
     struct node *node = worker->node;
     const struct group_prefix *group = key_groups_moving(worker->groups.now);
@@ -109,6 +112,7 @@ void room_check_destroy(struct worker *worker)
 
 void room_check_tick(struct worker *worker, uint64_t now_ms)
 {
+    assert(worker->index == 0);
     const struct key_groups *groups = worker->groups.now;
     struct room_check *self = worker->groups.room_check;
     if (self != NULL && self->epoch == worker->view_epoch &&

@@ -6,6 +6,7 @@
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,7 @@ int64_t clock_watch_ahead_ms(const struct clock_watch *watch)
 
 static void judge(struct clock_watch *watch)
 {
+    assert(watch->waiting == 0);
     int64_t ahead_ms = clock_watch_ahead_ms(watch);
     int64_t off_ms = ahead_ms < 0 ? -ahead_ms : ahead_ms;
     if (!watch->off && off_ms > CLOCK_WATCH_OFF_MS) {
@@ -51,6 +53,8 @@ static void judge(struct clock_watch *watch)
 static void on_time(void *context, struct bytes info)
 {
     struct clock_watch *watch = context;
+    assert(watch->waiting > 0);
+    assert(watch->count + watch->waiting <= CLOCK_WATCH_PEERS);
     uint64_t now_ms = clock_wall_ms();
     const char *field =
         info.data == NULL ? NULL : memmem(info.data, info.size, TIME_FIELD, strlen(TIME_FIELD));
@@ -89,6 +93,7 @@ static size_t choose(struct clock_watch *watch, const struct view *view,
 
 void clock_watch_tick(struct clock_watch *watch, uint64_t now_ms)
 {
+    assert(control_thread_is_current(watch->thread));
     const struct view *view = node_view(watch->thread->node);
     if (view != NULL && now_ms >= watch->ask_at_ms && watch->waiting == 0) {
         struct peer *peers[CLOCK_WATCH_PEERS];

@@ -11,6 +11,7 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/resp/number.h"
 
+#include <assert.h>
 #include <poll.h>
 
 #define TELL_LIMIT_MS 1000 /* the control thread may need a lock that the crashed thread holds */
@@ -104,6 +105,7 @@ static void on_reply(void *context, struct bytes bulk)
 {
     struct crash_notice *notice = context;
     (void)bulk;
+    assert(notice->awaited > 0);
     if (--notice->awaited == 0 && atomic_load(&notice->stage) == CRASH_SENDING) {
         atomic_store(&notice->stage, CRASH_TOLD);
     }
@@ -144,6 +146,7 @@ static void name_request(struct crash_notice *notice, const struct request_origi
 
 bool crash_notice_send(struct crash_notice *notice)
 {
+    assert(control_thread_is_current(notice->thread));
     const int stage = atomic_load(&notice->stage);
     if (stage != CRASH_POSTED) {
         return stage != CRASH_NONE;
@@ -159,6 +162,7 @@ bool crash_notice_send(struct crash_notice *notice)
 
 void crash_notice_send_stuck(struct crash_notice *notice)
 {
+    assert(control_thread_is_current(notice->thread));
     if (atomic_load(&notice->has_stuck_origin)) {
         if (is_worth_naming(notice->thread->node, notice->stuck_origin)) {
             name_request(notice, &notice->stuck_origin);

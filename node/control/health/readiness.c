@@ -8,6 +8,8 @@
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
 
+#include <assert.h>
+
 /* A node that joins, or was replaced while it was away, gets its share in the next change of the
  * ring. One to which somebody gave weight 0 has all that it is to have. */
 static bool has_share(const struct node *node, const struct view *view,
@@ -19,6 +21,7 @@ static bool has_share(const struct node *node, const struct view *view,
 
 void readiness_update(struct readiness *readiness, bool complete)
 {
+    assert(control_thread_is_current(readiness->thread));
     struct node *node = readiness->thread->node;
     const struct view *view = node_view(node);
     int index = view == NULL ? -1 : view_find(view, &node->id);

@@ -9,6 +9,7 @@
 #include "ring/quorum.h"
 #include "ring/waits.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define FIRST_MS 5000 /* a restart or a failover takes less */
@@ -93,9 +94,7 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
 
 void wait_log_tick(struct wait_log *log, uint64_t now_ms)
 {
-    if (log->thread->quorum == NULL) {
-        return;
-    }
+    assert(control_thread_is_current(log->thread));
     note_shortage(log, now_ms);
     const struct view *view = quorum_view(log->thread->quorum);
     struct waited found = find_waited(log, view);

@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/os/signals.h"
 
+#include <assert.h>
 #include <time.h>
 
 #define WORKER_PERIOD_MS 300 /* a control thread that rests ticks every 260 ms */
@@ -76,6 +77,7 @@ static bool look_at_threads(struct watchdog *watchdog)
 
 void watchdog_watch_workers(struct watchdog *watchdog)
 {
+    assert(control_thread_is_current(watchdog->thread));
     bool stuck = look_at_threads(watchdog);
     if (stuck && watchdog->crash_notice->awaited > 0 &&
         clock_monotonic_ms() < watchdog->stand_still_ms) {
@@ -95,6 +97,7 @@ void watchdog_watch_workers(struct watchdog *watchdog)
 
 void watchdog_watch_control(struct watchdog *watchdog)
 {
+    assert(!control_thread_is_current(watchdog->thread));
     const struct node *node = watchdog->thread->node;
     const struct stall_look look = {.progress = atomic_load(&watchdog->progress),
                                     .now_ms = clock_monotonic_ms(),

@@ -10,6 +10,7 @@
 #include "node/resp/number.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -187,6 +188,7 @@ bool find_members_refresh(struct member_search *search, uint64_t now_ms)
 
 void find_members_tick(struct member_search *search, uint64_t now_ms)
 {
+    assert(control_thread_is_current(search->thread));
     if (now_ms >= search->look_at_ms) {
         search->look_at_ms = now_ms + LOOK_PERIOD_MS;
         look(search, now_ms);
@@ -200,6 +202,8 @@ void find_members_tick(struct member_search *search, uint64_t now_ms)
 
 int find_members_start(struct member_search *search)
 {
+    assert(search->thread->quorum != NULL);
+    assert(search->seeds.seeds == NULL);
     search->seeds = (struct seed_calls){.thread = search->thread,
                                         .question = "INFO torc",
                                         .answered = on_seed_answered,

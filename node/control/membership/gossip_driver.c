@@ -92,6 +92,8 @@ void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
 
 int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
 {
+    assert(control_thread_is_current(driver->thread));
+    assert(driver->thread->node->gossip == NULL);
     struct node *node = driver->thread->node;
     struct gossip_options options = {.self = node->id,
                                      .incarnation = node->incarnation,
@@ -178,6 +180,7 @@ static void act_on_events(struct gossip_driver *driver)
 
 void gossip_driver_receive(struct gossip_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     uint64_t now_ms = clock_monotonic_ms();
     for (int i = 0; i < DATAGRAMS_PER_EVENT; i++) {
@@ -212,6 +215,7 @@ void gossip_driver_receive(struct gossip_driver *driver)
 
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms)
 {
+    assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL && gossip_next_ms(node->gossip) <= now_ms) {
@@ -261,6 +265,7 @@ void gossip_driver_exchange(struct gossip_driver *driver)
 
 void gossip_driver_leave(struct gossip_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL) {

@@ -10,6 +10,7 @@
 #include "node/os/service_manager.h"
 #include "ring/feature_level.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #define RETRY_MS 500
@@ -32,8 +33,17 @@ struct joining {
     bool ended;
 };
 
+/* Takes over the reference to `view`. NULL: the node must stop, or start again as a new node. */
+static void end(struct joining *joining, struct view *view)
+{
+    assert(!joining->ended);
+    joining->ended = true;
+    joining->view = view;
+}
+
 static struct view *found_cluster(struct joining *joining)
 {
+    assert(joining->lone->state == LONE_NO);
     struct node *node = joining->thread->node;
     const struct config *config = &node->config;
     log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
@@ -172,6 +182,7 @@ static bool fits(const struct joining *joining, const struct view *view,
 /* The view has the members. Gossip and find_members.h find out what has changed since. */
 static struct view *resume(struct joining *joining)
 {
+    assert(joining->remembered != NULL);
     const struct view *remembered = joining->remembered;
     if (!fits(joining, remembered, NULL)) {
         return NULL;
@@ -196,23 +207,25 @@ static void keep_own_cluster(struct joining *joining)
 {
     log_info(&joining->thread->node->log,
              "no node of --join offers another cluster: this node keeps its own");
-    joining->ended = true;
-    joining->view = resume(joining);
+    end(joining, resume(joining));
 }
 
 /* A seed has given its view to a node that is alone. */
 static void judge_as_lone_node(struct joining *joining, struct seed *seed, const struct view *view)
 {
+    assert(joining->lone->state != LONE_NO);
     if (node_id_equal(&view->cluster_id, &joining->remembered->cluster_id) &&
         view->node_count == 1) {
         seed_ask(seed, "INFO torc"); /* it waits to be admitted here, or is a clone */
     } else if (strcmp(view->cluster_name, joining->thread->node->config.cluster_name) == 0) {
-        joining->ended = true;
+        end(joining, NULL);
         lone_node_give_up(joining->lone);
     } else if (joining->lone->state == LONE_ASKS_ONCE) {
         keep_own_cluster(joining);
     } else {
-        joining->ended = !fits(joining, view, NULL); /* which names both clusters */
+        const bool is_ours = fits(joining, view, NULL); /* logs the names of both clusters */
+        assert(!is_ours);
+        end(joining, NULL);
     }
 }
 
@@ -226,7 +239,7 @@ static bool take_info(struct joining *joining, struct seed *seed, const redisRep
     }
     node_id_format(&joining->thread->node->id, own + strlen(own));
     if (strstr(reply->str, own) != NULL && joining->lone->state == LONE_WAITS) {
-        joining->ended = true;
+        end(joining, NULL);
         lone_node_give_up(joining->lone);
     } else if (lone_node_note_answer(joining->lone, seed, reply)) {
         keep_own_cluster(joining);
@@ -264,12 +277,8 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         return;
     }
     if (outcome == SEED_VIEW) {
-        joining->ended = true;
-        if (fits(joining, view, joining->remembered)) {
-            joining->view = view;
-        } else {
-            view_release(view);
-        }
+        end(joining, fits(joining, view, joining->remembered) ? view_retain(view) : NULL);
+        view_release(view);
         return;
     }
     if (lone &&
@@ -279,8 +288,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         return;
     }
     if (!lone && bootstrap_note_answer(seed, reply)) {
-        joining->ended = true;
-        joining->view = found_cluster(joining);
+        end(joining, found_cluster(joining));
         return;
     }
     seed_complain(seed, reason);
@@ -289,10 +297,10 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
     if (outcome == SEED_NEWER) {
         log_error(log, "this release is too old for the cluster to join");
-        joining->ended = true;
+        end(joining, NULL);
     } else if (all_are_foreign(&joining->calls)) {
         log_error(log, "none of the addresses in --join belongs to a Torc node");
-        joining->ended = true;
+        end(joining, NULL);
     }
 }
 
@@ -357,6 +365,10 @@ static struct view *get_view(struct joining *joining)
 struct view *join_cluster(struct control_thread *thread, struct lone_node *lone,
                           const struct view *remembered)
 {
+    assert(control_thread_is_current(thread));
+    assert(thread->quorum == NULL);
     struct joining joining = {.thread = thread, .lone = lone, .remembered = remembered};
-    return get_view(&joining);
+    struct view *view = get_view(&joining);
+    assert(view == NULL || !lone->gave_up);
+    return view;
 }

@@ -215,8 +215,7 @@ void leave_tick(struct leave *leave, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
     assert(control_thread_is_current(leave->thread));
-    if (!atomic_load(&node->leaving) || leave->thread->quorum == NULL ||
-        now_ms < leave->look_at_ms) {
+    if (!atomic_load(&node->leaving) || now_ms < leave->look_at_ms) {
         return;
     }
     leave->look_at_ms = now_ms + LOOK_PERIOD_MS;

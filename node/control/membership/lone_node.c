@@ -17,6 +17,7 @@
 #include "node/core/node.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -73,6 +74,7 @@ static bool is_first_seed(const struct node *node)
 
 void lone_node_examine(struct lone_node *lone, const struct node_state *remembered)
 {
+    assert(lone->state == LONE_NO);
     const struct node *node = lone->thread->node;
     const struct view *view = remembered->view;
     if (node->config.join[0] == '\0' || view == NULL || view->outline || view->node_count != 1 ||
@@ -106,6 +108,7 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
 
 bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redisReply *reply)
 {
+    assert(lone->state != LONE_NO);
     const struct seed_calls *calls = seed->calls;
     const char *error = reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply->str : "";
     const bool has_own_view = reply != NULL && reply->type == REDIS_REPLY_STRING;
@@ -139,6 +142,9 @@ static bool put_aside(const struct node *node, const char *path)
 /* The first rename decides: after a crash the node is either the old one or a new one. */
 void lone_node_give_up(struct lone_node *lone)
 {
+    assert(control_thread_is_current(lone->thread));
+    assert(lone->state != LONE_NO);
+    assert(!lone->gave_up);
     const struct node *node = lone->thread->node;
     log_warning(&node->log,
                 "this node was alone and has no keys: it gives up its cluster, and starts as a new "

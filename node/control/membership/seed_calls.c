@@ -10,6 +10,7 @@
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,6 +89,7 @@ void seed_calls_deinit(struct seed_calls *calls)
 
 void seed_ask(struct seed *seed, const char *question)
 {
+    assert(!seed->asked);
     char *command = NULL;
     const int size = redisFormatCommand(&command, question);
     if (size > 0) { /* without memory the question times out */
@@ -126,6 +128,7 @@ static bool is_allowed(const struct node *node, const struct secrets *secrets, u
 /* Connects in the first allowed way from `way` on. */
 static void connect_from(struct seed *seed, unsigned way)
 {
+    assert(seed->reader == NULL);
     struct control_thread *thread = seed->calls->thread;
     const struct secrets secrets = credentials_secrets(thread->node->credentials);
     while (way < WAY_COUNT && !is_allowed(thread->node, &secrets, way)) {
@@ -293,6 +296,7 @@ void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms)
 
 void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms)
 {
+    assert(control_thread_is_current(calls->thread));
     seed_calls_expire(calls, now_ms);
     for (size_t i = 0; i < calls->count; i++) {
         struct seed *seed = &calls->seeds[i];

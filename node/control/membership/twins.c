@@ -8,6 +8,7 @@
 #include "node/os/clock.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -81,6 +82,7 @@ static void tell_others(struct twins *twins, const char *own, const char *other)
 
 void twins_tick(struct twins *twins, uint64_t now_ms)
 {
+    assert(control_thread_is_current(twins->thread));
     const struct view_node *successor = find_successor(twins);
     if (successor != NULL && now_ms >= twins->tell_at_ms) {
         char own[TWIN_ADDRESS_SIZE];
@@ -95,6 +97,7 @@ void twins_tick(struct twins *twins, uint64_t now_ms)
 
 void twins_met(struct twins *twins, const char *host, uint16_t port)
 {
+    assert(control_thread_is_current(twins->thread));
     char own[TWIN_ADDRESS_SIZE];
     char other[TWIN_ADDRESS_SIZE];
     write_own_address(twins->thread->node, own);

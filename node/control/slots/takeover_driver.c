@@ -11,6 +11,7 @@
 #include "node/resp/request_text.h"
 #include "replication/takeover.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define REQUEST_LIMIT_MS 2000
@@ -80,6 +81,8 @@ static struct ask *ask_of(struct takeover_driver *driver, uint16_t peer)
 
 void takeover_driver_restart(struct takeover_driver *driver, const struct copy_view *installed)
 {
+    assert(control_thread_is_current(driver->thread));
+    assert(installed->view == driver->thread->node->view);
     if (takeover_begin(driver->takeover, installed) != TORC_OK) {
         log_error(&driver->thread->node->log, "out of memory for taking slots over: stopping");
         abort();
@@ -92,6 +95,8 @@ static void on_answer(struct link_request *request, int result, const struct fra
 {
     struct ask *ask = (struct ask *)((char *)request - offsetof(struct ask, request));
     struct bytes answer = {NULL, 0};
+    assert(ask->active);
+    assert(ask->epoch <= takeover_epoch(ask->driver->takeover));
     if (result == TORC_OK) {
         answer = frame_bulk(frame);
         ask->answers += answer.data != NULL;
@@ -104,6 +109,7 @@ static void on_answer(struct link_request *request, int result, const struct fra
 static void send_request(struct takeover_driver *driver, struct ask *ask, struct bytes body,
                          uint64_t now_ms)
 {
+    assert(!ask->active);
     struct control_thread *thread = driver->thread;
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&thread->node->id, id);
@@ -125,6 +131,7 @@ static void send_request(struct takeover_driver *driver, struct ask *ask, struct
 
 void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
 {
+    assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     if (atomic_load(&node->disk.is_recovering)) {
         return;
@@ -155,6 +162,7 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
 
 void takeover_driver_ask_again(struct takeover_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     takeover_ask_again(driver->takeover);
 }
 

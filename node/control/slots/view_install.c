@@ -85,6 +85,7 @@ static void assign_slot(struct node *node, const struct copy_adapter *adapter,
         log_error(&node->log, "out of memory for a view: stopping");
         abort(); /* half of the slots would follow another view */
     }
+    assert(slot->copy.epoch == installed->view->epoch);
 }
 
 static bool is_late(const struct late_slots *late, uint32_t slot)
@@ -131,6 +132,7 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
     }
     node->late_slots.demoted =
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
+    assert(assigned.led + assigned.copied + node->late_slots.count <= SLOT_COUNT);
     atomic_store(&node->unserved_slots, assigned.unserved);
     memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->copies);
 }
@@ -194,11 +196,13 @@ static int find_self(const struct node *node, const struct view *view)
 bool view_install(struct node *node, const struct copy_adapter *adapter, const struct view *view,
                   uint16_t *peers)
 {
+    assert(adapter->worker == NULL); /* the control thread's adapter */
     if (view->epoch <= atomic_load(&node->epoch)) {
         return false;
     }
     map_peers(node, view, peers);
     int self = find_self(node, view);
+    assert(self < 0 || peers[self] == PEER_NONE);
     struct copy_view installed = {
         .view = view,
         .self = self,
@@ -238,6 +242,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
 
 void view_install_late(struct node *node, const struct copy_adapter *adapter, const uint16_t *peers)
 {
+    assert(adapter->worker == NULL); /* the control thread's adapter */
     struct late_slots *late = &node->late_slots;
     const size_t before = late->count;
     if (before == 0) {
@@ -251,6 +256,7 @@ void view_install_late(struct node *node, const struct copy_adapter *adapter, co
             assign_or_claim(node, adapter, &installed, i, &assigned);
         }
     }
+    assert(late->count <= before);
     late->demoted = late->demoted && late->count > 0;
     if (late->count < before) {
         workers_look_again(node);

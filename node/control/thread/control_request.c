@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/resp/request_text.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define REQUEST_LIMIT_MS 2000
@@ -43,6 +44,7 @@ static void on_response(struct link_request *request, int result, const struct f
 void control_request_send(struct control_thread *thread, struct peer *peer, size_t argc,
                           const struct bytes *argv, control_request_done *done, void *context)
 {
+    assert(control_thread_is_current(thread));
     struct control_request *control_request = calloc(1, sizeof(*control_request));
     struct link *link = links_get(&thread->links, peer->index);
     int result = TORC_ENOMEM;

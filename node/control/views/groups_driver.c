@@ -78,6 +78,7 @@ void groups_driver_post(struct groups_driver *driver, struct call *call,
 /* Asks for the next group of the config file, once the cluster can have it. */
 static void take_config_line(struct groups_driver *driver)
 {
+    assert(driver->first == NULL);
     const char *text = driver->thread->node->config.group_lines + driver->lines_read;
     if (*text == '\0' || !atomic_load(&driver->readiness->ready) ||
         !node_may_use(driver->thread->node, FEATURE_KEY_GROUPS)) {
@@ -107,6 +108,7 @@ static void take_posted(struct groups_driver *driver)
 /* Answers the first request. `error` is NULL for OK. */
 static void answer(struct groups_driver *driver, const char *error, const char *cause)
 {
+    assert(driver->first != NULL);
     struct group_request *request = driver->first;
     if (request->reply != NULL) {
         struct reply_writer writer = {.out = &request->reply->bytes, .protocol = 2};
@@ -162,6 +164,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
                has_lease ? "the ring is changing, or a node has not applied the view"
                          : "this node has lost contact with the others");
     } else if (result == TORC_OK) {
+        assert(next->version == key_groups_version(groups) + 1);
         request->version = next->version;
         propose_for(driver, key_groups_retain(next), now_ms);
     }
@@ -222,6 +225,7 @@ static void free_old_versions(struct groups_driver *driver, uint64_t oldest)
         oldest = used < oldest ? used : oldest;
     }
     if (oldest > driver->kept_version && helpers_are_idle(node->helpers)) {
+        assert(oldest <= key_groups_version(node_groups(node)));
         driver->kept_version = oldest;
         node_release_groups(node, oldest);
     }
@@ -229,12 +233,13 @@ static void free_old_versions(struct groups_driver *driver, uint64_t oldest)
 
 void groups_driver_tick(struct groups_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     const struct key_groups *groups = node_groups(driver->thread->node);
     take_posted(driver);
     if (driver->first == NULL) {
         take_config_line(driver);
     }
-    if (driver->thread->quorum == NULL || (groups == NULL && driver->first == NULL)) {
+    if (groups == NULL && driver->first == NULL) {
         return;
     }
     const uint64_t now_ms = clock_monotonic_ms();
@@ -254,6 +259,7 @@ void groups_driver_tick(struct groups_driver *driver)
 
 void groups_driver_stop(struct groups_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     take_posted(driver);
     while (driver->first != NULL) {
         answer(driver, "UNCERTAIN the change has not ended: ", "the node is stopping");

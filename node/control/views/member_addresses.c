@@ -8,6 +8,8 @@
 #include "node/os/net.h"
 #include "node/os/resolver.h"
 
+#include <assert.h>
+
 bool member_addresses_find(struct node *node, const struct node_id *id, struct gossip_address *out)
 {
     pthread_mutex_lock(&node->gossip_lock);
@@ -58,6 +60,7 @@ static bool guess_address(struct control_thread *thread, const struct view_node 
 
 void member_addresses_update(struct control_thread *thread, const struct view *view)
 {
+    assert(control_thread_is_current(thread));
     struct node *node = thread->node;
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *other = &view->nodes[i];

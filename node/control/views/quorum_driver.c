@@ -18,6 +18,7 @@
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define CONSIDER_PERIOD_MS 40
@@ -150,15 +151,11 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
     member_addresses_update(driver->thread, view);
     settings_driver_install(driver->settings, view);
     persistence_install(driver->thread->node->persistence, view);
-    bool installed_now =
+    const bool is_newer =
         view_install(node, &driver->thread->adapter, view, driver->thread->peers_of_view);
-    if (installed_now) {
-        log_view(node, before, view);
-    }
+    assert(is_newer);
+    log_view(node, before, view);
     view_release(before);
-    if (!installed_now) {
-        return;
-    }
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL && !driver->has_left) { /* see farewell.h */
         gossip_set_epoch(node->gossip, view->epoch);
@@ -185,6 +182,7 @@ static void on_view_fetched(void *context, struct bytes content)
 {
     struct quorum_driver *driver = context;
     struct view *view = NULL;
+    assert(driver->fetching);
     driver->fetching = false;
     if (content.data != NULL &&
         view_decode(&view, content, quorum_view(driver->thread->quorum)) == TORC_OK) {
@@ -197,6 +195,7 @@ static void on_view_fetched(void *context, struct bytes content)
 
 void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id *from)
 {
+    assert(control_thread_is_current(driver->thread));
     struct peer *peer = peers_get(driver->thread->node->peers, from);
     struct gossip_address address;
     if (peer == NULL || driver->fetching) {
@@ -249,6 +248,7 @@ static void write_down(struct quorum_driver *driver)
 /* Does everything that follows from new input of the quorum. */
 static void settle(struct quorum_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     if (quorum_view(driver->thread->quorum)->epoch > atomic_load(&node->epoch)) {
         /* The view is decided, whether or not it is on disk here, and slots wait for it. */
@@ -258,6 +258,7 @@ static void settle(struct quorum_driver *driver)
     write_down(driver);
     send_messages(driver);
     adopt_view(driver, quorum_view(driver->thread->quorum)); /* perhaps just decided */
+    assert(quorum_view(driver->thread->quorum)->epoch == atomic_load(&node->epoch));
     /* Publish the lease last: it is valid only for the view that is installed now. */
     atomic_store_explicit(&node->lease_until_ms, quorum_lease_until_ms(driver->thread->quorum),
                           memory_order_release);
@@ -282,10 +283,8 @@ static void receive(struct quorum_driver *driver, struct bytes message)
 
 void quorum_driver_receive(struct quorum_driver *driver, struct bytes message)
 {
-    if (driver->thread->quorum != NULL) {
-        receive(driver, message);
-        settle(driver);
-    }
+    receive(driver, message);
+    settle(driver);
 }
 
 static void empty_inbox(struct quorum_driver *driver)
@@ -392,10 +391,9 @@ void quorum_driver_consider_soon(struct quorum_driver *driver)
 
 void quorum_driver_tick(struct quorum_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
+    assert(driver->thread->quorum != NULL);
     uint64_t now_ms = clock_monotonic_ms();
-    if (driver->thread->quorum == NULL) {
-        return;
-    }
     empty_inbox(driver);
     pass_on_proposals(driver);
     if (now_ms >= driver->report_at_ms) { /* this may look at every slot */
@@ -416,16 +414,17 @@ void quorum_driver_tick(struct quorum_driver *driver)
 
 void quorum_driver_leave(struct quorum_driver *driver)
 {
-    if (driver->thread->quorum != NULL) {
-        atomic_store(&driver->thread->node->lease_until_ms, 0); /* before others hear of it */
-        driver->has_left = true;
-        quorum_leave(driver->thread->quorum, clock_lease_ms());
-        send_messages(driver);
-    }
+    assert(control_thread_is_current(driver->thread));
+    assert(atomic_load(&driver->thread->node->leaving));
+    atomic_store(&driver->thread->node->lease_until_ms, 0); /* before others hear of it */
+    driver->has_left = true;
+    quorum_leave(driver->thread->quorum, clock_lease_ms());
+    send_messages(driver);
 }
 
 int quorum_driver_start(struct quorum_driver *driver, const struct view *view, struct bytes durable)
 {
+    assert(driver->thread->quorum == NULL);
     struct node *node = driver->thread->node;
     struct quorum_options options = {.self = node->id,
                                      .incarnation = node->incarnation,

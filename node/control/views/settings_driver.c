@@ -17,6 +17,7 @@
 #include "node/requests/replies/async_reply.h"
 #include "ring/settings_agreement.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -313,6 +314,7 @@ static bool is_connected(const struct settings_driver *driver)
 
 void settings_driver_tick(struct settings_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     if (driver->agreement != NULL) {
         /* First, as changes are made only while the node is connected: its lease may have ended
          * while this process stood still. */
@@ -353,10 +355,9 @@ static void offer_own_options(struct settings_driver *driver, bool founds)
 
 void settings_driver_install(struct settings_driver *driver, const struct view *view)
 {
+    assert(control_thread_is_current(driver->thread));
+    assert(driver->agreement != NULL);
     bool shared = level_has(view->level, FEATURE_SHARED_SETTINGS);
-    if (driver->agreement == NULL) {
-        return;
-    }
     if (shared && !level_has(driver->level, FEATURE_SHARED_SETTINGS)) {
         offer_own_options(driver, view->epoch == 1);
     }
@@ -410,6 +411,8 @@ const char *settings_driver_path(const struct settings_driver *driver)
 
 int settings_driver_start(struct settings_driver *driver, const struct view *view)
 {
+    assert(control_thread_is_current(driver->thread));
+    assert(driver->agreement == NULL);
     struct node *node = driver->node;
     if (driver->remembered != NULL && !node_id_equal(&driver->cluster_id, &view->cluster_id)) {
         log_info(&node->log, "%s has the settings of another cluster: ignored", driver->file.path);
@@ -431,6 +434,7 @@ int settings_driver_start(struct settings_driver *driver, const struct view *vie
 
 void settings_driver_stop(struct settings_driver *driver)
 {
+    assert(control_thread_is_current(driver->thread));
     settings_agreement_destroy(driver->agreement);
     driver->agreement = NULL;
     take_messages(driver);
@@ -445,6 +449,7 @@ void settings_driver_stop(struct settings_driver *driver)
 void settings_driver_destroy(struct settings_driver *driver)
 {
     if (driver != NULL) {
+        assert(driver->pending == NULL);
         settings_release(driver->remembered);
         config_shared_deinit(&driver->options);
         free(driver);

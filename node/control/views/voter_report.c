@@ -15,6 +15,7 @@
 #include "node/replicas/refills.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define WELL_PERIOD_MS 1000 /* once the view is carried out */
@@ -51,6 +52,7 @@ static void look(struct voter_report *report, uint64_t now_ms)
 {
     struct node *node = report->thread->node;
     uint64_t epoch = atomic_load(&node->epoch);
+    assert(report->complete_epoch <= epoch);
     bool complete = report->complete_epoch == epoch;
     if (now_ms < report->look_at_ms || (complete && node_rests(node))) {
         return;
@@ -267,6 +269,7 @@ static void find_slow(struct voter_report *report, uint64_t now_ms)
 
 void voter_report_update(struct voter_report *report, uint64_t now_ms)
 {
+    assert(control_thread_is_current(report->thread));
     look(report, now_ms);
     update_moves(report, now_ms);
     find_slow(report, now_ms);
@@ -285,6 +288,7 @@ void voter_report_update(struct voter_report *report, uint64_t now_ms)
 
 void voter_report_view_changed(struct voter_report *report)
 {
+    assert(control_thread_is_current(report->thread));
     memset(report->watched, 0xff, sizeof(report->watched));
     report->look_at_ms = 0;
     report->any_ready = false;

@@ -10,6 +10,8 @@
 #include "node/requests/machine/prepared.h"
 #include "node/requests/machine/request.h"
 
+#include <assert.h>
+
 bool moving_keys_any_grouped(const struct key_groups *groups, const struct command *command,
                              const struct bytes *argv, size_t argc)
 {
@@ -100,6 +102,7 @@ enum client_hold moving_keys_hold(const struct connection *connection,
 
 bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold)
 {
+    assert(hold == HOLD_MOVING_KEYS || hold == HOLD_ALL_KEYS);
     const struct key_groups *groups = worker->groups.now;
     return !worker->groups.is_cut_off &&
            (hold == HOLD_ALL_KEYS ? key_groups_step(groups) >= GROUPS_DRAIN
@@ -119,6 +122,7 @@ bool moving_keys_hold_request(struct request *request)
 
 bool moving_keys_route_anew(struct request *request)
 {
+    assert(request->state < STATE_EXECUTED);
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
     request->groups = request->worker->groups.now;
