@@ -124,9 +124,9 @@ static void start_listener(struct listener *listener)
     ev_io_start(listener->worker->loop, &listener->watcher);
 }
 
-/* The first worker makes the socket, and the others share it. Config files that name one began as
- * those of Redis, and have started nodes while the option had no effect. So a failure is no error.
- */
+/* The first worker creates the socket, and the others share it. A failure is only a warning: config
+ * files that were written for Redis may name a socket, and such files started nodes while the
+ * option had no effect. */
 static void listen_at_unix_socket(struct worker *worker)
 {
     const struct config *config = &worker->node->config;
@@ -177,7 +177,7 @@ int worker_listen(struct worker *worker)
     return TORC_OK;
 }
 
-/* ---- what others ask of it ---- */
+/* ---- requests of other threads ---- */
 
 static void close_killed(struct worker *worker)
 {
@@ -194,8 +194,9 @@ static void close_killed(struct worker *worker)
     }
 }
 
-/* This process may have been stopped for long. A client that has given up meanwhile goes on at
- * another node, and the requests that it left here would undo its later writes. */
+/* Closes the connections that clients have reset. This process may have been paused for long. A
+ * client that gave up meanwhile has gone on at another node, and the requests that it left here
+ * would overwrite its later writes. */
 static void close_abandoned(struct worker *worker)
 {
     for (struct connection *next = worker->connections; next != NULL;) {
@@ -331,7 +332,8 @@ static void set_pace(struct worker *worker)
         worker->loop, pacing_interval_us(&worker->transports.pacing, now_us, limit_us) / 1e6);
 }
 
-/* There is more to do, which on_before_sleep sees to. */
+/* Does nothing. The idle watcher only keeps the loop from sleeping, so that on_before_sleep runs
+ * again. */
 static void on_idle(struct ev_loop *loop, ev_idle *watcher, int events)
 {
     (void)loop;
@@ -355,7 +357,7 @@ static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
     set_tick(worker);
     set_pace(worker);
     if (atomic_load_explicit(&worker->view_came, memory_order_relaxed)) {
-        worker_wake(worker); /* on_wake looks at it */
+        worker_wake(worker); /* on_wake takes the view */
     }
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be
      * handled before it sleeps. */
@@ -546,7 +548,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     }
 }
 
-/* ---- life ---- */
+/* ---- start and stop ---- */
 
 static void on_told(struct link *link, const struct frame *frame)
 {
@@ -668,7 +670,7 @@ static void close_everything(struct worker *worker)
     requests_abandon(worker); /* among them are those of the coordinators */
     group_steps_stop(worker);
     coordinators_destroy(worker);
-    pubsub_end_worker(worker); /* all of these may have left messages */
+    pubsub_end_worker(worker); /* the modules above may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);
     invalidation_discard(worker);
 }

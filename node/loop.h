@@ -1,6 +1,6 @@
 /*
  * A worker's event loop: accepts connections, handles wake-ups and ticks, and before each sleep
- * gives every module its turn. This file and main.c are the only ones that know all modules of
+ * gives every module its turn. loop.c and process.c are the only files that know all modules of
  * node/.
  */
 #ifndef TORC_NODE_LOOP_H

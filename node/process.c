@@ -160,8 +160,9 @@ static void raise_file_limit(struct node *node)
     buf_deinit(&text);
 }
 
-/* Two processes that start from copies of one state directory must not come to the same number: the
- * higher one is the node, see control/membership/twins.h. */
+/* Raises the incarnation by a random step. Two processes that start from copies of one state
+ * directory must get different numbers, because the higher one counts as the node
+ * (control/membership/twins.h). */
 static int next_incarnation(struct node *node, uint64_t *incarnation)
 {
     uint16_t step = 0;
@@ -307,7 +308,7 @@ static void *watch_signals(void *context)
     return NULL;
 }
 
-/* ---- the whole ---- */
+/* ---- running the node ---- */
 
 static int run_node(struct node *node, bool *again)
 {
@@ -387,7 +388,7 @@ static int choose_io(struct node *node)
     return TORC_OK;
 }
 
-/* Adapts what nobody has set to the container around the process. */
+/* Fits the options that nobody has set to the limits of the process's container. */
 static void fit_machine(struct node *node)
 {
     struct cgroup_limits limits;

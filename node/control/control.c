@@ -25,14 +25,15 @@
 
 #define TICK_SECONDS 0.01
 #define TAKEOVER_TICK_SECONDS 0.002 /* see takeover_driver_is_urgent */
-#define REST_MS_MAX 250             /* between two ticks of a node that rests: see rest.h */
-#define CALM_MS_MAX 90              /* the same while it serves clients in a calm cluster */
+#define REST_MS_MAX 250             /* between two ticks of an idle node: see core/rest.h */
+#define CALM_MS_MAX 90              /* between two ticks while the cluster is stable */
 #define CATCH_UP_PERIOD_MS 100
 #define HOUSEKEEPING_PERIOD_MS 1000
 #define EXCHANGE_PERIOD_MS 30000 /* full state with a random member: repairs lost datagrams */
 #define EXCHANGE_SOON_MS 3000    /* the second exchange, once others know this node */
 
-/* There is work for this thread, or trouble. Requests of clients alone are neither. */
+/* Keeps the thread at its usual tick rate for a while, because it has work or the cluster has
+ * trouble. Requests of clients do not call for that. */
 static void alert(struct control *control)
 {
     control->alert_until_ms = clock_monotonic_ms() + REST_AFTER_SECONDS * 1000;
@@ -48,7 +49,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
         return;
     }
     if (control->thread.quorum == NULL) {
-        return; /* it is still joining */
+        return; /* the node is still joining */
     }
     if (crash_notice_send(&control->crash_notice)) {
         ev_timer_stop(loop, &control->tick);
@@ -67,7 +68,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 
 /* ---- regularly ---- */
 
-/* A slot that a long command holds is left out. */
+/* Counts the keys that this node holds as a replica. Skips a slot that a long command holds. */
 static void count_copied(struct node *node)
 {
     size_t keys = 0;
@@ -125,7 +126,7 @@ static void housekeeping(struct control *control)
     pthread_mutex_unlock(&node->gossip_lock);
 }
 
-/* Gossip reports only once that a member knows a newer view, so fetches that failed are repeated
+/* Gossip reports only once that a member knows a newer view, so a fetch that has failed is repeated
  * here. */
 static void catch_up(struct control *control)
 {
@@ -172,7 +173,7 @@ static uint64_t rest_ms(struct control *control)
     return due_ms < 0 ? 0 : (uint64_t)(due_ms < most_ms ? due_ms : most_ms);
 }
 
-/* After a tick it sets the next one. After other events it may only bring that forward. */
+/* Schedules the next tick. Unless the thread has just `ticked`, the tick may only move earlier. */
 static void set_tick(struct control *control, bool ticked)
 {
     if (control->thread.quorum == NULL || !ev_is_active(&control->tick)) {
@@ -189,7 +190,7 @@ static void set_tick(struct control *control, bool ticked)
     }
 }
 
-/* Once the node can serve, or has somebody to forward to. */
+/* Logs "ready" once the node can serve, or knows a node to forward to. */
 static void say_ready(struct control *control)
 {
     const struct config *config = &control->thread.node->config;
@@ -262,7 +263,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
 }
 
-/* ---- life ---- */
+/* ---- start and stop ---- */
 
 static void on_name_answered(void *context)
 {

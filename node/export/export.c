@@ -27,45 +27,45 @@
 #include <stdlib.h>
 
 #define READ_SIZE (64u * 1024)   /* from each node in a round */
-#define UNREAD_MAX (256u * 1024) /* by the client: then no round reads anything */
-#define BEGIN_LIMIT_MS 3000      /* for attempts to begin */
-#define BEGIN_PAUSE_MS 100       /* between two of them, at most */
+#define UNREAD_MAX (256u * 1024) /* reading pauses while the client has left so much unread */
+#define BEGIN_LIMIT_MS 3000      /* how long attempts to begin are repeated */
+#define BEGIN_PAUSE_MS 100       /* between two attempts, at most */
 #define IDLE_PAUSE_MS 1          /* after a round without records, or while the client lags */
 #define BUSY_PAUSE_MS 1          /* after each round, while clients need the processors too */
-#define BUSY_FOR_MS 20           /* after their last request */
+#define BUSY_FOR_MS 20           /* the node counts as busy for so long after a request */
 #define ALIVE_MS (SNAPSHOT_IDLE_MS / 10)
 #define STALL_LIMIT_MS 60000 /* as Redis's repl-timeout */
 #define NUMBERS_MAX 5        /* arguments of a request to a node */
 #define FAILURE_SIZE 320
 
-/* A node that is up. */
+/* A node that is up, whose snapshot is read. */
 struct source {
-    size_t node;   /* in the view */
+    size_t node;   /* index in the view */
     uint16_t peer; /* PEER_NONE: this node */
     enum snapshot_progress progress;
     uint64_t offset;    /* bytes that have come */
-    struct buf records; /* that are not in the file yet */
+    struct buf records; /* received, but not yet sent to the client */
 };
 
 struct export
 {
     struct connection *connection;
-    struct async_reply *reply; /* keeps the client blocked; it brings the last bytes */
+    struct async_reply *reply; /* keeps the client blocked, and carries the last bytes */
     ev_timer timer;            /* for the next round */
     struct join join;          /* of the round under way */
     const struct view *view;   /* of this attempt; retained; NULL = there is none */
     uint64_t id;               /* of this attempt */
     struct source *sources;
     size_t source_count;
-    struct source *within; /* the file ends in the middle of its record; NULL = in none */
+    struct source *within; /* the source of which half a record was sent; NULL = none */
     bool has_header;
     uint64_t crc;
     uint64_t size;                           /* of the file so far */
     uint64_t started_ms, asked_ms, moved_ms; /* monotonic clock */
-    uint64_t activity, active_ms; /* a count of the node's other work; when it last grew */
+    uint64_t activity, active_ms; /* a counter of the node's other work, and when it last grew */
     char mark[RDB_SYNC_MARK_SIZE + 1];
-    char failure[FAILURE_SIZE]; /* the first of this attempt; "" = none */
-    bool is_hopeless;           /* another attempt would fail too */
+    char failure[FAILURE_SIZE]; /* the first error of this attempt; "" = none */
+    bool is_permanent;          /* the failure would also end another attempt */
 };
 
 static bool has_option(const struct export *export, enum export_option option)
@@ -79,7 +79,7 @@ static void pause_for(struct export *export, uint64_t pause_ms)
     ev_timer_start(export->join.worker->loop, &export->timer);
 }
 
-/* `source`: the node that has said so; NULL = none. */
+/* Keeps the first error of the attempt. `source` is the node that reported the error, or NULL. */
 static void note_failure(struct export *export, const struct source *source, struct bytes why)
 {
     char node[NODE_ID_TEXT_SIZE] = "";
@@ -117,7 +117,7 @@ static void ask(struct export *export, struct source *source, const char *comman
     child->text.failed ? request_fail(child, "ERR there is no memory") : request_start(child);
 }
 
-/* False: it is no reply to a read. */
+/* False if `reply` is not a valid reply to torc.export.read. */
 static bool take_records(struct source *source, struct bytes reply)
 {
     struct bytes records;
@@ -146,14 +146,15 @@ static void take_reply(void *owner, struct request *child)
         const char *blank = memchr(text.data, ' ', text.size);
         const size_t code = blank == NULL ? 0 : (size_t)(blank + 1 - text.data);
         note_failure(export, source, (struct bytes){text.data + code, text.size - code});
-        export->is_hopeless = export->is_hopeless || is_plain;
+        export->is_permanent = export->is_permanent || is_plain;
     } else if (!is_whole || !(export->has_header ? take_records(source, reply)
                                                  : bytes_equal(reply, BYTES_LITERAL("+OK\r\n")))) {
         note_failure(export, source, BYTES_LITERAL("its reply cannot be read"));
     }
 }
 
-/* A node that does not hear of it notices by itself, somewhat later. */
+/* Tells the nodes to end their snapshots. A node that misses the request ends its snapshot after
+ * SNAPSHOT_IDLE_MS. */
 static void end_attempt(struct export *export)
 {
     const bool is_stopping = atomic_load(&export->join.worker->node->stopping);
@@ -173,7 +174,7 @@ static void end_attempt(struct export *export)
     export->view = NULL;
 }
 
-/* Returns the reply, which is still to be given. */
+/* Returns the client's reply, which the caller must still give. */
 static struct async_reply *destroy(struct export *export)
 {
     struct async_reply *reply = export->reply;
@@ -186,7 +187,7 @@ static struct async_reply *destroy(struct export *export)
 
 /* ---- the file ---- */
 
-/* Takes the bytes out of the buffer. */
+/* Sends the bytes to the client as part of the file, and empties the buffer. */
 static void append(struct export *export, struct buf *bytes)
 {
     export->crc = rdb_crc_continue(export->crc, buf_bytes(bytes));
@@ -220,7 +221,7 @@ static void send_header(struct export *export)
     export->moved_ms = clock_monotonic_ms();
 }
 
-/* Unless the file is in the middle of another node's record. */
+/* Sends the source's records, unless half a record of another source has been sent. */
 static void send_records(struct export *export, struct source *source)
 {
     if (export->within == source || (export->within == NULL && buf_size(&source->records) > 0)) {
@@ -258,16 +259,16 @@ static void after_begin(void *owner)
     if (export->failure[0] == '\0') {
         send_header(export);
         pause_for(export, 0);
-    } else if (export->is_hopeless || clock_monotonic_ms() > export->started_ms + BEGIN_LIMIT_MS) {
+    } else if (export->is_permanent || clock_monotonic_ms() > export->started_ms + BEGIN_LIMIT_MS) {
         finish(export);
     } else {
         end_attempt(export);
-        /* By chance, so that two exports do not keep each other from beginning. */
+        /* A random pause, so that two exports do not keep each other from beginning. */
         pause_for(export, prng_below(&export->join.worker->prng, BEGIN_PAUSE_MS));
     }
 }
 
-/* NULL, or why there are none. */
+/* Lists the nodes to read from. Returns NULL, or the reason why the export cannot begin. */
 static const char *find_sources(struct export *export)
 {
     struct worker *worker = export->join.worker;
@@ -296,8 +297,9 @@ static const char *find_sources(struct export *export)
     return export->sources == NULL ? "there is no memory" : NULL;
 }
 
-/* No counter reaches the cut before the first read, when all nodes know of it. A node whose counter
- * is further refuses, and its reply raises ours. */
+/* Asks all nodes for a snapshot at the next cut (replication/cut.h). No node's counter reaches that
+ * cut before the first read, and by then all nodes know of the cut. A node whose counter is already
+ * past the cut refuses, and its reply raises this node's counter for the next attempt. */
 static void begin(struct export *export)
 {
     struct worker *worker = export->join.worker;
@@ -321,7 +323,7 @@ static void begin(struct export *export)
 
 /* ---- reading ---- */
 
-/* The other nodes are likely to be as busy as this one. */
+/* True if this node has served requests lately. The other nodes are then likely to be busy too. */
 static bool has_clients_at_work(struct export *export)
 {
     const struct node *node = export->join.worker->node;
@@ -342,12 +344,12 @@ static void after_read(void *owner)
     struct export *export = owner;
     const uint64_t size = export->size;
     bool is_whole = true;
-    bool is_behind = false; /* old values wait at a node, and take its memory */
+    bool is_behind = false; /* records queue up at a node, and take its memory */
     if (export->failure[0] != '\0') {
         finish(export);
         return;
     }
-    /* From the one after the node that had the file, so that all get their turn. */
+    /* Begin with the source whose record is half sent, then give each other source its turn. */
     const size_t first = export->within == NULL ? 0 : (size_t)(export->within - export->sources);
     for (size_t i = 0; i < export->source_count; i++) {
         struct source *source = &export->sources[(first + i) % export->source_count];
@@ -395,7 +397,7 @@ static void read_on(struct export *export)
     join_wait(&export->join);
 }
 
-/* Each round begins here, so that the worker serves its other clients between two. */
+/* Each round begins from the timer, so that the worker serves its other clients between rounds. */
 static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
 {
     (void)loop;

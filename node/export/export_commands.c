@@ -1,4 +1,5 @@
-/* SYNC and REPLCONF as redis-cli --rdb sends them, and what the collecting node asks of all. */
+/* SYNC and REPLCONF as redis-cli --rdb sends them, and the commands with which the exporting node
+ * reads the snapshots of all nodes. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/export/export.h"
@@ -8,7 +9,7 @@
 #define READ_SIZE_MAX (1024u * 1024)
 #define SHOWN_MAX 64 /* bytes of an argument in an error */
 
-/* ---- of clients ---- */
+/* ---- from clients ---- */
 
 static const struct {
     const char *name, *value;
@@ -32,7 +33,7 @@ static bool apply_option(const struct call *call, size_t at, unsigned *chosen)
             return true;
         }
     }
-    /* A client may be capable of anything, and have any version. */
+    /* Any capability and any version are accepted, and ignored. */
     return call_argument_is(call, at, "capa") || call_argument_is(call, at, "version");
 }
 
@@ -85,7 +86,7 @@ void sync_command(struct call *call)
 
 /* ---- between nodes ---- */
 
-/* All arguments are numbers. False after it has replied. */
+/* Parses all arguments as numbers. False after it has replied with an error. */
 static bool read_numbers(struct call *call, uint64_t *out)
 {
     for (size_t i = 1; i < call->argc; i++) {

@@ -12,9 +12,9 @@
 
 #include <assert.h>
 
-#define DRAIN_TIMEOUTS 2 /* of a request; only a long command or a pause lasts longer */
+#define DRAIN_TIMEOUTS 2 /* in request timeouts; only a long command or a pause lasts longer */
 
-/* True if it began before the change, and may still get to a slot. */
+/* True if a request of the connection began before the change, and may still reach a slot. */
 static bool has_older_request(const struct connection *connection, uint64_t sequence)
 {
     for (const struct request *at = connection->unfinished; at != NULL; at = at->next) {
@@ -26,14 +26,16 @@ static bool has_older_request(const struct connection *connection, uint64_t sequ
     return false;
 }
 
-/* A client may also be blocked by a command without keys. */
+/* True for a request that blocks on keys. A client may also be blocked by a command without
+ * keys. */
 static bool waits_for_keys(const struct request *request)
 {
     return request != NULL && request->blocked != NULL && request->slot != FRAME_NO_SLOT &&
            request->gaps == 0 && request->state < STATE_EXECUTED && request->wait != WAIT_GROUPS;
 }
 
-/* For a worker that has missed steps: any key may have left the slot where a client waits. */
+/* Recalls every blocked client. After the worker has missed steps, any key may have left the slot
+ * in which a client waits. */
 static void recall_all(struct worker *worker)
 {
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
@@ -59,7 +61,8 @@ static bool drain(struct worker *worker)
     return is_drained;
 }
 
-/* Of the groups by which the requests of the list are routed. */
+/* The oldest version of the groups by which a request of the list is routed, or `oldest` if that is
+ * older. */
 static uint64_t oldest_version(const struct request *list, uint64_t oldest)
 {
     for (const struct request *at = list; at != NULL; at = at->wait_next) {
@@ -107,7 +110,8 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
         }
     }
     if (is_new && groups->step == GROUPS_SWITCH) {
-        group_advice_forget(&worker->node->key_stats->advice); /* it may have been taken */
+        group_advice_forget(
+            &worker->node->key_stats->advice); /* the operator may have followed it */
     }
     if (worker->index == 0) {
         room_check_tick(worker, now_ms);

@@ -1,7 +1,8 @@
 /*
- * A worker's part in the steps of ring/key_groups.h. Each worker drains its requests, and says
- * which version it has carried out. Worker 0 of the node that leads the group's slot also moves the
- * keys: see mover.h.
+ * A worker's part in a change of the key groups, whose steps are in ring/key_groups.h. Each worker
+ * lets its requests for the moving keys finish, and publishes the version of the groups that it has
+ * applied. On the primary of the group's slot, worker 0 also checks that the keys fit
+ * (room_check.h) and moves them (mover.h). One thread: the worker.
  */
 #ifndef TORC_NODE_GROUPS_GROUP_STEPS_H
 #define TORC_NODE_GROUPS_GROUP_STEPS_H
@@ -10,9 +11,9 @@
 
 struct worker;
 
-/* At each tick, and when a view has come. */
+/* Call it at each tick, and after each new view. */
 void group_steps_tick(struct worker *worker, uint64_t now_ms);
-/* When the worker ends. */
+/* Call it when the worker ends. */
 void group_steps_stop(struct worker *worker);
 
 #endif

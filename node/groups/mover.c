@@ -13,12 +13,12 @@
 #include <stdlib.h>
 
 #define LANES 64          /* slots that are worked on at a time */
-#define TURN_REQUESTS 128 /* begun in one round of the worker, which has clients too */
+#define TURN_REQUESTS 128 /* started in one turn of the worker, which also serves clients */
 #define STALLED_TIMEOUTS 3
 #define HEAD_WORDS 3 /* the command, a key of the slot, the version */
 #define BATCH_KEYS 64
-/* No more keys are sent while so many bytes of them are under way: other writes wait behind them,
- * at the primary and in its replicas' streams. */
+/* The most bytes of keys in flight. Clients' writes queue behind them, at the primary and in the
+ * streams to its replicas. */
 #define SENDING_BYTES ((size_t)32 * 1024)
 
 /*
@@ -30,10 +30,10 @@
  */
 enum lane_state {
     LANE_FREE,
-    LANE_DUE,     /* to ask its slot for the keys from `cursor` on */
-    LANE_FINDING, /* it has asked */
+    LANE_DUE,     /* must ask its slot for the keys from `cursor` on */
+    LANE_FINDING, /* waits for the reply to torc.group.find */
     LANE_FOUND,   /* `found` has the reply */
-    LANE_SENDING, /* the keys are being put into their next slots, or dropped */
+    LANE_SENDING, /* the keys are being copied to their new slots, or deleted */
     LANE_FAILED,  /* due again at the next tick */
 };
 
@@ -69,7 +69,7 @@ static void go_on_soon(struct mover *self)
 
 /* ---- requests ---- */
 
-/* Fills in the head of `words`, except for the command. */
+/* Sends a request to `slot`. Fills in words[1] and words[2]; the caller has set the other words. */
 static void ask(struct mover *self, struct lane *lane, uint16_t slot, uint16_t database,
                 struct bytes *words, size_t count)
 {
@@ -155,7 +155,7 @@ static struct bytes take_bulk(struct lane *lane, struct bytes *left)
     return text;
 }
 
-/* Sends the keys that were found; those for one slot that follow each other go together. */
+/* Sends the keys that were found. Consecutive keys for the same slot go in one request. */
 static void send_keys(struct mover *self, struct lane *lane)
 {
     assert(lane->state == LANE_FOUND);
@@ -252,7 +252,8 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     assert(self->groups->step == GROUPS_COPY || self->groups->step == GROUPS_CLEAN);
     self->progress_ms = now_ms;
     const struct group_prefix *moving = key_groups_moving(self->groups);
-    /* Keys that leave the group, or have left it, lie in its slot. Others may lie anywhere. */
+    /* The keys to find are all in the group's slot if they are copied out of the group, or deleted
+     * after a move out of it or an undone move into it. Otherwise they may be in any slot. */
     const bool in_one_slot = moving->in_force == (self->groups->step == GROUPS_COPY);
     self->next_slot = in_one_slot ? moving->slot : 0;
     self->end_slot = in_one_slot ? moving->slot + 1u : SLOT_COUNT;
@@ -300,7 +301,8 @@ void mover_tick(struct worker *worker, uint64_t now_ms)
     }
     if (needed && worker->groups.mover == NULL) {
         if (worker->groups.now->step == GROUPS_CLEAN) {
-            atomic_store(&worker->node->group_step_end, 0); /* first: see has_ended_step */
+            atomic_store(&worker->node->group_step_end,
+                         0); /* first: groups_driver.c reads in the opposite order */
             atomic_store(&worker->node->mover_epoch, worker->view_epoch);
         }
         worker->groups.mover = create(worker, now_ms);
@@ -309,7 +311,7 @@ void mover_tick(struct worker *worker, uint64_t now_ms)
     if (self == NULL || self->is_over) {
         return;
     }
-    /* Only copying is given up: requests wait for it. */
+    /* Only the copy is ever given up, because requests wait for it. The cleanup keeps trying. */
     const bool stalls = now_ms > self->progress_ms + STALLED_TIMEOUTS * request_timeout_ms(worker);
     if (self->groups->step == GROUPS_COPY && (self->lacks_memory || stalls)) {
         end(self, self->lacks_memory ? GROUPS_NO_MEMORY : GROUPS_NO_COPY);

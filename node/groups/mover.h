@@ -1,8 +1,9 @@
 /*
- * Copies the moving keys of a key group to their next slots, and later deletes them where they no
- * longer belong. It asks the slots with ordinary requests (slot_keys.c), so failovers and ring
- * changes need no rule here. The keys are frozen, so each request may be made again: when another
- * node comes to lead the group's slot, its mover begins anew. One thread: worker 0.
+ * Moves the keys of a key group: copies them to their new slots in GROUPS_COPY, and deletes the
+ * leftover copies in GROUPS_CLEAN. The mover sends ordinary requests to the slots (slot_keys.c), so
+ * failovers and ring changes need no special care. No client can change the keys during the copy,
+ * so every request can be repeated: if another node becomes primary of the group's slot, its mover
+ * starts over. One thread: worker 0.
  */
 #ifndef TORC_NODE_GROUPS_MOVER_H
 #define TORC_NODE_GROUPS_MOVER_H

@@ -12,14 +12,14 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define FAILED_TIMEOUTS 3 /* of a request; so long a node that fails is asked again */
+#define FAILED_TIMEOUTS 3 /* request timeouts, for which a failed check is repeated */
 #define HEAD_WORDS 3      /* TORC.GROUP SIZE name */
 
 struct room_check {
-    struct join join; /* a child's `part` is 1 if its node owns the slot */
+    struct join join; /* a child's `part` is 1 if its node owns the group's slot */
     uint64_t epoch;   /* of the view whose nodes are asked */
-    uint64_t bytes;   /* of all nodes */
-    uint64_t room;    /* the least of the owners */
+    uint64_t bytes;   /* of the moving keys, on all nodes */
+    uint64_t room;    /* of the owner that has the least */
     bool failed;
 };
 

@@ -1,6 +1,7 @@
 /*
- * Before any key is frozen: would the keys of a group fit every owner of its slot? The primary of
- * that slot asks all nodes (size_command.c), and ends GROUPS_MEASURE. One thread: worker 0.
+ * Checks that the keys of a key group would fit into the memory of every owner of the group's slot,
+ * before any request has to wait for the move. The primary of that slot asks all nodes for their
+ * sizes (size_command.c), and then ends GROUPS_MEASURE. One thread: worker 0.
  */
 #ifndef TORC_NODE_GROUPS_ROOM_CHECK_H
 #define TORC_NODE_GROUPS_ROOM_CHECK_H

@@ -1,6 +1,7 @@
 /*
- * TORC.GROUP SIZE name prefix ...: what such a key group would get from this node, and what it may
- * have here. See struct group_size. A helper executes it, and locks each slot only briefly.
+ * TORC.GROUP SIZE name prefix ...: how many keys and bytes this node would give to such a key
+ * group, and how much room it has for the group (struct group_size). A helper executes the command,
+ * and locks each slot only briefly.
  */
 #include "base/error.h"
 #include "node/commands/handlers.h"
@@ -12,9 +13,9 @@
 #define KEYS_BATCH 1000 /* visited while holding a slot's lock */
 
 struct survey {
-    const struct key_groups *planned; /* their moving keys are measured */
+    const struct key_groups *planned; /* the groups after the change would begin */
     struct group_size size;
-    uint64_t lasting_bytes; /* of the group's slot, and of led slots whose keys are kept */
+    uint64_t lasting_bytes; /* in the group's slot, and in led slots of KEEP groups */
 };
 
 static void visit(void *context, const struct object *object)
@@ -57,8 +58,9 @@ static uint64_t rest_of(uint64_t all, uint64_t used)
     return all > used ? all - used : 0;
 }
 
-/* The slots that a node leads have only a share of its memory: the rest is for copies. A replica
- * needs that room too, for when it takes over. */
+/* The room for the group. The slots that a node leads get only a share of its memory, and the rest
+ * is for replicas. A replica of the group's slot needs the same room, because it may become the
+ * primary. */
 static uint64_t room_of(const struct node *node, uint64_t lasting_bytes)
 {
     const struct capacity capacity = memory_capacity(node);

@@ -1,13 +1,13 @@
 /*
- * A slot's part in moving the keys of a key group: the commands of mover.h. Each begins with a key
- * of the slot and the version of the groups, so one that was delayed changes nothing.
+ * The commands that the mover (mover.h) sends to a slot. Each begins with a key that routes it to
+ * the slot, and with the version of the groups, so that a delayed command changes nothing.
  *
  *      torc.group.find KEY VERSION CURSOR      next cursor, database, and the keys; while they
  *                                              are copied, with their expiry times and values
  *      torc.group.put  KEY VERSION key expiry dump ...
  *      torc.group.drop KEY VERSION key ...
  *
- * No client has changed these keys, so there are no keyspace events.
+ * No client has changed these keys, so the commands raise no keyspace events.
  */
 #include "node/commands/handlers.h"
 #include "node/core/listener.h"
@@ -20,7 +20,8 @@
 #define FIRST 3                  /* argument after the version */
 #define FIND_BYTES (128u * 1024) /* of the keys that are looked at; the last one may exceed it */
 
-/* NULL after an error reply. */
+/* The present groups, if they have the version that the command names. Otherwise NULL, after an
+ * error reply. */
 static const struct key_groups *groups_of(struct call *call)
 {
     const struct key_groups *groups = node_groups(call->worker->node);
@@ -38,7 +39,7 @@ struct search {
     const struct key_groups *groups;
     struct call *call;
     struct keyspace *keys;
-    struct reply_writer *writer; /* NULL: it only counts */
+    struct reply_writer *writer; /* NULL = only count the keys */
     size_t count, bytes;
 };
 
@@ -122,7 +123,8 @@ void torc_group_find_command(struct call *call)
     }
 }
 
-/* Executes the command for each `step` arguments, which follow its name in `words`. */
+/* Executes the command words[0] once for each `step` arguments of the call, which become words[1]
+ * and the following words. */
 static void run_for_each(struct call *call, struct bytes *words, size_t count, size_t step)
 {
     const struct command *command = command_find(call->worker->node->commands, words[0]);
@@ -139,7 +141,8 @@ static void run_for_each(struct call *call, struct bytes *words, size_t count, s
     if (writer.errors > 0 && !reply.failed) {
         buf_append(call->reply->out, buf_head(&reply), buf_size(&reply));
     } else if (reply.failed || call_is_deferred(call)) {
-        call->outcome = CALL_REPLIED; /* it has waited for room in vain */
+        call->outcome =
+            CALL_REPLIED; /* the inner command found no memory, and is not tried again */
         call_reply_no_memory(call);
     } else {
         reply_ok(call->reply);

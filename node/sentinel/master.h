@@ -9,9 +9,10 @@
 #include "base/bytes.h"
 #include "ring/view.h"
 
-/* Spreads hosts evenly over the nodes that are up, by rendezvous hashing: a host gets another node
- * only if its own goes, or if the other has just come. Nodes that are about to go are the last
- * choice. `tls`: the client needs a port with TLS; otherwise one without. NULL if no node fits. */
+/* Spreads client hosts evenly over the nodes that are up, by rendezvous hashing: a host changes its
+ * node only if that node goes, or if the new node has just joined. Nodes that are about to leave
+ * are the last choice. `tls`: the client needs a port with TLS; otherwise a port without. NULL if
+ * no node fits. */
 const struct view_node *master_choose(const struct view *view, struct bytes host, bool tls);
 
 /* The client port of that kind; 0 if the node has none. */

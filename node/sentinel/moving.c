@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Without an address a client reconnects after half of it. By then its load balancer should have
- * seen that the node is not ready. */
+/* A client that is given no address reconnects after half of this time. By then its load balancer
+ * should have seen that the node is not ready. */
 #define GRACE_SECONDS 6
 
 void client_maint_notifications_command(struct call *call)
@@ -45,9 +45,9 @@ void client_maint_notifications_command(struct call *call)
     reply_ok(call->reply);
 }
 
-/* The address of a connection tells little: behind a proxy, a Service or a mapped port it may be
- * the announced one too. Only on loopback is that good evidence; elsewhere the operator has to say.
- */
+/* True if the client can reach the addresses that nodes announce. The address of its connection
+ * proves that only on loopback: behind a proxy, a Service or a mapped port it may look like the
+ * announced address too. Elsewhere the operator has to say so. */
 static bool reaches_nodes(const struct worker *worker, const struct view_node *self,
                           const struct session *session)
 {
@@ -58,7 +58,8 @@ static bool reaches_nodes(const struct worker *worker, const struct view_node *s
             strcmp(announced, session->local_address) == 0);
 }
 
-/* NULL if no node can be named. Clients disagree on how an IPv6 address is written here. */
+/* The node to which the client should move; NULL if none can be named. An IPv6 address cannot,
+ * because clients disagree on how it is written here. */
 static const struct view_node *find_target(struct worker *worker, const struct view_node *self,
                                            const struct session *session)
 {
@@ -69,8 +70,8 @@ static const struct view_node *find_target(struct worker *worker, const struct v
     return target == NULL || target->leaving || strchr(target->host, ':') != NULL ? NULL : target;
 }
 
-/* node-redis moves with its first handshake alone. It would silently lose subscriptions, tracked
- * keys, and a later SELECT. After a broken connection it restores them. */
+/* When node-redis moves, it repeats only its first handshake, and would silently lose
+ * subscriptions, tracked keys and a later SELECT. After a broken connection it restores them. */
 static bool can_move(const struct session *session)
 {
     const unsigned state = SESSION_SUBSCRIBED | SESSION_TRACKING | SESSION_MULTI | SESSION_MONITOR;
@@ -83,7 +84,7 @@ static void notify(struct connection *connection, const struct view_node *self, 
 {
     struct session *session = &connection->session;
     const struct view_node *target = find_target(connection->worker, self, session);
-    /* A null in place of the address that it has asked for ends a process of node-redis. */
+    /* node-redis crashes if it has asked for an address and gets a null. */
     if (target == NULL && session->moving == MOVING_TO_ADDRESS) {
         session->moving = MOVING_OFF;
         return;
@@ -92,7 +93,8 @@ static void notify(struct connection *connection, const struct view_node *self, 
     struct reply_writer writer = {.out = &push, .protocol = session->protocol};
     reply_push(&writer, 4);
     reply_bulk_text(&writer, "MOVING");
-    /* A pool acts once on equal notifications, and must not take the next stop for this one. */
+    /* A connection pool acts only once on equal notifications, so each stop needs a number of its
+     * own. */
     reply_integer(&writer, (int64_t)connection->worker->view->epoch);
     reply_integer(&writer, seconds);
     if (target == NULL) {
@@ -107,7 +109,8 @@ static void notify(struct connection *connection, const struct view_node *self, 
     buf_deinit(&push);
 }
 
-/* Only once: a client that comes back to this node would be sent away again and again. */
+/* Clients are notified only once. Otherwise a client that comes back to this node would be sent
+ * away again and again. */
 static void notify_all(struct worker *worker, const struct view_node *self, unsigned seconds)
 {
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {

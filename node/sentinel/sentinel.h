@@ -15,12 +15,14 @@
 #define SENTINEL_NAMES_MAX 16 /* of masters, for which +switch-master is sent */
 
 struct sentinel {
-    /* lock. Clients ignore a message about another name than theirs, and do not say theirs when
-     * they subscribe. These were asked for last, the most recent first. */
+    /* lock. The master names that clients have asked for, the most recent first. +switch-master is
+     * sent for each of them, because a subscriber does not say which name it uses, and ignores
+     * other names. */
     pthread_mutex_t lock;
     char names[SENTINEL_NAMES_MAX][CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
 
-    /* each worker its own. Since when the node lacks its lease; monotonic clock; 0 = it has it */
+    /* Each worker has its own item: since when the node has had no lease, by the monotonic clock; 0
+     * = it has one. */
     uint64_t lapsed_ms[WORKERS_MAX];
 };
 

@@ -1,4 +1,5 @@
-/* SENTINEL: what clients ask of a sentinel. What operators tell one has no meaning here. */
+/* SENTINEL: the subcommands that clients use. The subcommands with which operators configure a
+ * sentinel have no meaning here. */
 #include "node/sentinel/sentinel_commands.h"
 
 #include "base/error.h"
@@ -9,7 +10,8 @@
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
 
-/* False: it has replied as a server that is no sentinel, by which some clients tell. */
+/* False if the client is not at the Sentinel port. The reply is then that of a server that is no
+ * sentinel, which some clients test for. */
 static bool is_at_sentinel(struct call *call)
 {
     const bool is_sentinel = call->session != NULL && call->session->is_sentinel;
@@ -19,7 +21,8 @@ static bool is_at_sentinel(struct call *call)
     return is_sentinel;
 }
 
-/* The same for a subcommand with a master's name. Any name will do that fits into a message. */
+/* Like is_at_sentinel, for a subcommand with a master's name. Accepts any name that fits into a
+ * message. */
 static bool accept_name(struct call *call)
 {
     if (!is_at_sentinel(call)) {
@@ -34,8 +37,8 @@ static bool accept_name(struct call *call)
     return true;
 }
 
-/* NULL also without a lease: the view may be outdated, and the client had better ask another node.
- */
+/* NULL also if this node has no lease: its view may be outdated, and the client should ask another
+ * node. */
 static const struct view_node *find_master(const struct call *call)
 {
     return call->worker->has_lease ? sentinel_master_of(call->worker, call->session) : NULL;
@@ -72,7 +75,7 @@ static void reply_number_field(struct reply_writer *writer, const char *name, ui
     reply_bulk_integer(writer, (int64_t)value);
 }
 
-/* Writes a map for each of them, unless `writer` is NULL. Returns how many there are. */
+/* Writes a map for each other sentinel, unless `writer` is NULL. Returns how many there are. */
 static size_t list_others(const struct call *call, struct reply_writer *writer)
 {
     const struct view *view = worker_view(call->worker);
@@ -114,8 +117,8 @@ void sentinel_sentinels_command(struct call *call)
 
 /* ---- the master ---- */
 
-/* Without a master it names this node, as down. An error would keep redis-py from asking the next
- * sentinel. */
+/* If there is no master, the reply names this node, as down. An error would keep redis-py from
+ * asking the next sentinel. */
 static void reply_master(struct call *call, struct bytes name)
 {
     const struct node *node = call->worker->node;

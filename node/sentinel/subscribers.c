@@ -47,7 +47,7 @@ static bool format_master(struct connection *connection, char out[ADDRESS_SIZE])
 
 /* ---- commands ---- */
 
-/* Its index; the number of topics if there is none. */
+/* The index of the topic; the number of topics if it is not there. */
 static size_t find(const struct sentinel_subscriber *self, bool is_pattern, struct bytes name)
 {
     size_t at = 0;

@@ -26,8 +26,7 @@ static enum cluster_health health_of_status(enum gossip_status status)
     return CLUSTER_ALIVE;
 }
 
-/* A node that gossip does not know yet counts as alive: it is in the view, and nothing but silence
- * would speak against it. */
+/* A node of the view that gossip does not know yet counts as alive. */
 static void read_gossip(struct node *node, const struct view *view, struct cluster_member *members)
 {
     uint64_t now_ms = clock_monotonic_ms();
@@ -162,7 +161,8 @@ static void write_unsettled(struct buf *out, const struct view *view)
                       syncing, down, view != NULL && view->changing, moving);
 }
 
-/* The view that a node remembers has all nodes up, although all may have restarted. */
+/* True if this node has restarted, and has yet to load its files. Its remembered view still has all
+ * nodes up, although all may have restarted. */
 static bool is_about_to_load(const struct node *node, const struct view *view)
 {
     const int self = view_find(view, &node->id);

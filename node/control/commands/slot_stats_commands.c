@@ -1,5 +1,5 @@
-/* CLUSTER SLOT-STATS: size and use of the slots that this node leads. The format is Valkey's. Of
- * Valkey's metrics only the number of keys is there, and two are Torc's own. */
+/* CLUSTER SLOT-STATS: size and use of the slots that this node leads, in Valkey's format. The reply
+ * has Valkey's count of keys, and two metrics of Torc's own. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/commands/cluster_commands.h"

@@ -11,9 +11,9 @@
 #include "node/os/clock.h"
 #include "ring/feature_level.h"
 
-/* TORC.VIEW [LEVEL reader's]: replies with the view's bytes. Without a level, clients get the form
- * that every client can read, and nodes get the view itself. A node that cannot read that takes no
- * part in it. TORC.VIEW EPOCH: replies with its number alone. */
+/* TORC.VIEW [LEVEL level]: replies with the encoded view, in a form that a reader of that feature
+ * level can decode. Without a level, clients get the form that every client can read, and nodes get
+ * the full view. TORC.VIEW EPOCH: replies with the view's epoch alone. */
 void torc_view_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
@@ -75,7 +75,7 @@ void torc_quorum_command(struct call *call)
     }
 }
 
-/* torc.settings MESSAGE: the same, of the agreement on the cluster's settings. */
+/* torc.settings MESSAGE: passes a message of the agreement on settings to the control thread. */
 void torc_settings_command(struct call *call)
 {
     if (call->argc != 2) {

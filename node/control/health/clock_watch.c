@@ -49,7 +49,7 @@ static void judge(struct clock_watch *watch)
     }
 }
 
-/* INFO is what nodes of every release answer with their time. */
+/* Takes a reply to INFO, the command with which every release tells its time. */
 static void on_time(void *context, struct bytes info)
 {
     struct clock_watch *watch = context;
@@ -74,7 +74,7 @@ static void on_time(void *context, struct bytes info)
     }
 }
 
-/* Some nodes that are not down, from a random one on. */
+/* Picks peers that are not down, beginning at a random node of the view. */
 static size_t choose(struct clock_watch *watch, const struct view *view,
                      struct peer *out[CLOCK_WATCH_PEERS])
 {

@@ -17,21 +17,19 @@ struct control_thread;
 
 struct clock_watch {
     struct control_thread *thread;
-    uint64_t ask_at_ms; /* when the next round begins; monotonic clock */
-    uint64_t asked_ms;  /* when this one began, by the wall clock */
-    size_t waiting;     /* answers that are still to come */
-    int64_t
-        ahead_ms[CLOCK_WATCH_PEERS]; /* by how much the others' clocks are ahead of this node's */
+    uint64_t ask_at_ms;                  /* when the next round begins; monotonic clock */
+    uint64_t asked_ms;                   /* when the present round began; wall clock */
+    size_t waiting;                      /* answers that are still to come */
+    int64_t ahead_ms[CLOCK_WATCH_PEERS]; /* of the other clocks, compared with ours */
     size_t count;
-    bool off; /* and it was logged */
+    bool off; /* the clock is off, and a warning was logged */
 };
 
 /* Call it about once a second. */
 void clock_watch_tick(struct clock_watch *watch, uint64_t now_ms);
 
-/* Returns by how much this node's clock is ahead of the middle one of all, itself included. If the
- * number of clocks is even, it is the earlier one of the two in the middle: so of two nodes only
- * one complains. */
+/* Returns by how much this node's clock is ahead of the median of all clocks, its own included. Of
+ * an even number of clocks the earlier median counts, so that only one of two nodes complains. */
 int64_t clock_watch_ahead_ms(const struct clock_watch *watch);
 
 #endif

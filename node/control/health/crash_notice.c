@@ -152,9 +152,8 @@ bool crash_notice_send(struct crash_notice *notice)
         return stage != CRASH_NONE;
     }
     atomic_store(&notice->stage, CRASH_SENDING);
-    atomic_store(&notice->thread->node->lease_until_ms,
-                 0);   /* it may have been renewed since the crash */
-    notice->awaited++; /* until all are sent */
+    atomic_store(&notice->thread->node->lease_until_ms, 0); /* in case it was renewed since */
+    notice->awaited++; /* so that an early reply does not count as the last */
     name_request(notice, &notice->origin);
     on_reply(notice, (struct bytes){NULL, 0});
     return true;

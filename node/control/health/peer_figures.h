@@ -1,7 +1,7 @@
 /*
- * The last figures that each other node has sent, for the dashboard. The control thread asks for
- * them over its links, and only while a page is open. Readers never wait for a node, so one that
- * hangs cannot delay the probes of the HTTP port.
+ * Caches the statistics of the other nodes for the dashboard. The control thread asks for them only
+ * while a dashboard page is open. Readers never wait for a node, so a node that hangs cannot delay
+ * the health probes on the HTTP port.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H
 #define TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H
@@ -32,7 +32,8 @@ enum figures_state {
 void peer_figures_init(struct peer_figures *figures, struct control_thread *thread);
 void peer_figures_deinit(struct peer_figures *figures);
 
-/* How often a page should ask. It grows with the cluster, which keeps the cost per second flat. */
+/* How often a page should poll. The period grows with the cluster, which keeps the cost per second
+ * flat. */
 uint64_t peer_figures_period_ms(const struct view *view);
 /* Any thread. Makes the control thread ask every node that is not down. */
 void peer_figures_refresh(struct peer_figures *figures);

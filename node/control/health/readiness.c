@@ -10,8 +10,9 @@
 
 #include <assert.h>
 
-/* A node that joins, or was replaced while it was away, gets its share in the next change of the
- * ring. One to which somebody gave weight 0 has all that it is to have. */
+/* True if the node has its slots, or is meant to have none because an operator gave it weight 0. A
+ * node that joins, or was replaced while it was away, gets its slots only in the next ring
+ * change. */
 static bool has_share(const struct node *node, const struct view *view,
                       const struct view_node *self)
 {

@@ -1,7 +1,8 @@
 /*
- * What /readyz and /safe-to-stop answer. Clients should be sent to a node that is ready. It becomes
- * ready once it has its share of the slots with all their data, and the voters are complete. It
- * stays ready while it serves, whatever else changes in the cluster.
+ * Decides what /readyz and /safe-to-stop answer. A load balancer should send clients to a node that
+ * is ready. A node becomes ready once it has its share of the slots with all their data, and the
+ * cluster has all its voters. The node then stays ready while it serves, whatever else changes in
+ * the cluster.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_READINESS_H
 #define TORC_NODE_CONTROL_HEALTH_READINESS_H
@@ -20,11 +21,11 @@ struct readiness {
     _Atomic bool ready; /* any thread may read it */
 };
 
-/* Control thread, regularly. `complete`: the node has carried out its present view. */
+/* Control thread, regularly. `complete`: the node has applied its present view. */
 void readiness_update(struct readiness *readiness, bool complete);
-/* Any thread. */
+/* Any thread. True if /readyz answers 200. */
 bool readiness_look(const struct readiness *readiness);
-/* Any thread. Appends a line on how far the recovery from files has come, if there is one. */
+/* Any thread. During a recovery from files, appends a line on its progress. */
 void readiness_explain(struct node *node, struct buf *out);
 /* Any thread. Appends a line for each reason why no node of the cluster should be stopped now. */
 void readiness_of_stop(struct node *node, struct buf *reasons);

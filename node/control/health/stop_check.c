@@ -30,7 +30,7 @@ static void check_node(const struct view *view, size_t index, const struct waits
                         : node->status == NODE_SYNCING ? "is being refilled"
                         : node->leaving                ? "is leaving"
                                                        : NULL;
-    /* Others have replaced a node that is down, no voter, and missed by no slot. */
+    /* A node that is down does not matter once it is no voter and no slot waits for it. */
     bool replaced =
         node->status == NODE_DOWN && !is_waited_for(waits) && !view_is_voter(view, &node->id);
     if (state != NULL && !replaced) {

@@ -10,11 +10,11 @@
 
 #include <stdbool.h>
 
-/* True if no change of the view is called for to have the voters that the cluster should have. */
+/* True if the view has the voters that the cluster should have. */
 bool stop_check_voters(const struct view *view);
-/* Appends a line for each reason not to stop a node now. None: any node may be stopped, and its
- * data stays. Lines are in the order of the view's nodes; out of memory shows in reasons->failed.
- */
+/* Appends a line for each reason not to stop a node now, in the order of the view's nodes. If there
+ * is no line, any one node can be stopped without loss of data. Out of memory shows in
+ * reasons->failed. */
 void stop_check(const struct view *view, struct buf *reasons);
 
 #endif

@@ -17,8 +17,8 @@
 
 struct waited {
     int index;       /* of the node in the view; -1: none */
-    uint32_t slots;  /* that wait for it */
-    const char *why; /* what lacks */
+    uint32_t slots;  /* that wait for the node */
+    const char *why; /* the end of the log line */
 };
 
 static bool all_are_up(const struct view *view)
@@ -30,7 +30,7 @@ static bool all_are_up(const struct view *view)
     return all;
 }
 
-/* Nodes that are up are waited for only while this node takes slots over. */
+/* Finds a node that is up, but has not answered a request of a takeover. */
 static struct waited find_silent(const struct wait_log *log, const struct view *view)
 {
     for (size_t i = 0; i < view->node_count; i++) {
@@ -69,7 +69,8 @@ static struct waited find_waited(const struct wait_log *log, const struct view *
 
 static void note_shortage(struct wait_log *log, uint64_t now_ms)
 {
-    /* Refills also wait for a moment while keys are evicted for them. Then slots keep coming. */
+    /* A shortage is normal for a moment, while keys are evicted to make room for refills. So this
+     * node's own shortage counts only if it has hardly shrunk since the last check. */
     const uint64_t own = memory_shortage(log->thread->node);
     const struct shortage shortage =
         own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16

@@ -1,6 +1,6 @@
 /*
- * Logs which node the cluster waits for, if that lasts: why slots are not served, or why a ring
- * change does not begin or proceed. One owner: the control thread.
+ * Tells the operator why slots stay unserved or a ring change is stalled: logs the node that the
+ * cluster waits for, if the wait lasts. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 #define TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
@@ -16,13 +16,14 @@ struct takeover_driver;
 struct wait_log {
     struct control_thread *thread;
     const struct takeover_driver *takeover;
-    struct node_id node; /* that is waited for; zero: none */
-    uint64_t say_at_ms;  /* when to log it next */
+    struct node_id node; /* the node that is waited for; zero = none */
+    uint64_t say_at_ms;  /* when to log that node next */
     uint64_t shortage_say_at_ms;
-    uint64_t shortage; /* of this node, at the last look */
-    /* any thread; see quorum_shortage and memory_shortage */
+    uint64_t shortage; /* bytes that this node lacked at the last check */
+    /* Any thread; for INFO. The memory that some node lacks to take its slots: see quorum_shortage
+     * and memory_shortage. */
     _Atomic uint64_t lacking_bytes;
-    _Atomic uint32_t lacking_node; /* the first four bytes of its id */
+    _Atomic uint32_t lacking_node; /* the first four bytes of that node's id */
 };
 
 /* Call it about once a second. */

@@ -43,7 +43,7 @@ static void look_at_thread(struct watchdog *watchdog, const struct worker *threa
                                         thread->is_helper ? helper_limit_ms(node) : limit_ms(node)};
     const enum stall_change change = stall_judge(stall, &look);
     if (change == STALL_BEGAN) {
-        /* First, because the log may block. */
+        /* Set the flag first, because the log may block. */
         atomic_store(thread->is_helper ? &watchdog->helper_stuck : &watchdog->worker_stuck, true);
         atomic_fetch_add(&watchdog->times_stuck, 1);
         const struct command *command = atomic_load(&thread->activity.command);
@@ -81,8 +81,7 @@ void watchdog_watch_workers(struct watchdog *watchdog)
     bool stuck = look_at_threads(watchdog);
     if (stuck && watchdog->crash_notice->awaited > 0 &&
         clock_monotonic_ms() < watchdog->stand_still_ms) {
-        node_wake_control(
-            watchdog->thread->node); /* ends its rest, so that the next tick comes soon */
+        node_wake_control(watchdog->thread->node); /* so that the next tick comes soon */
         return;
     }
     while (stuck) {

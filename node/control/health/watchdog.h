@@ -1,11 +1,12 @@
 /*
- * Notices threads that are stuck, by the rule of core/stall.h, and logs where they stand.
+ * Notices threads that are stuck, by the rule of core/stall.h, and logs their backtraces.
  *
  *      signal thread ── watches ──► control thread ── watches ──► workers and helpers
  *
- * While a worker or helper is stuck, the control thread stands still too. To the other nodes that
- * is a stopped process: its lease ends, they take over, and it returns as after any pause. One
- * command may rightly keep a helper for seconds, so helpers have a limit of their own.
+ * While a worker or helper is stuck, the control thread stands still too. The other nodes then see
+ * a stopped process: its lease ends, they take its slots over, and it rejoins as after any pause.
+ * One command may rightly keep a helper busy for seconds, so helpers have a time limit of their
+ * own.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_WATCHDOG_H
 #define TORC_NODE_CONTROL_HEALTH_WATCHDOG_H
@@ -33,12 +34,12 @@ struct watchdog {
     _Atomic uint64_t times_stuck;
 
     struct stall threads[WORKERS_MAX + HELPERS]; /* control thread */
-    uint64_t stand_still_ms; /* control thread; when it stops waiting for crash_notice_send_stuck */
+    uint64_t stand_still_ms; /* control thread; the crash notice may be sent until then */
     struct stall control;    /* signal thread */
 };
 
-/* Control thread, in each tick. While a worker or helper is stuck, it returns only until the peers
- * know of the request in which that is. */
+/* Control thread, in each tick. Blocks while a worker or helper is stuck, except for the first
+ * moment, in which the thread must send the crash notice. */
 void watchdog_watch_workers(struct watchdog *watchdog);
 /* Signal thread, every WATCHDOG_CONTROL_PERIOD_MS. It takes no lock. */
 void watchdog_watch_control(struct watchdog *watchdog);

@@ -1,7 +1,8 @@
 /*
- * --bootstrap: nodes that start with equal options found one cluster, never two. Only the first
- * node of --join may found it, and only after every node of --join has answered that it is new.
- * Silence does not count: the silent node may have the cluster. Control thread.
+ * --bootstrap: nodes that start with equal options create one cluster, never two. Only the first
+ * node of --join may found the cluster, and only after every node of --join has answered that it is
+ * new. Silence does not count, because the silent node may belong to a cluster already. Control
+ * thread.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_BOOTSTRAP_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_BOOTSTRAP_H

@@ -17,9 +17,9 @@
 #define LOOK_PERIOD_MS 1000     /* how often to count who is missing */
 #define REFRESH_PERIOD_MS 10000 /* gossip forgets dead members: add those of the view again */
 #define ALONE_PERIOD_MS 1000    /* between questions to a seed, while this node has no lease */
-#define MISSING_PERIOD_MS 10000 /* the same while it has one, and misses some member */
-#define ALONE_SAY_MS 5000       /* after so long without a lease it is logged, */
-#define SAY_PERIOD_MS 60000     /* and again */
+#define MISSING_PERIOD_MS 10000 /* between questions while it has a lease, but misses a member */
+#define ALONE_SAY_MS 5000       /* a node without a lease logs a warning after this time */
+#define SAY_PERIOD_MS 60000     /* between such warnings */
 
 /* Reads the field of a reply to INFO; "" if it is not there. */
 static void read_field(const redisReply *reply, const char *name, char *out, size_t size)
@@ -39,7 +39,7 @@ static uint64_t read_number(const redisReply *reply, const char *name)
     return parse_uint64(bytes_of(text), &number) ? number : 0;
 }
 
-/* Releases without announced ports have only their own. */
+/* Older releases report only the port on which they listen, not an announced port. */
 static uint16_t read_port(const redisReply *reply, const char *announced, const char *own)
 {
     uint64_t port = read_number(reply, announced);
@@ -47,7 +47,7 @@ static uint16_t read_port(const redisReply *reply, const char *announced, const 
 }
 
 /* What a node says about itself in INFO. */
-struct acquaintance {
+struct seed_info {
     struct node_id id;
     uint64_t incarnation;
     char host[HOST_SIZE_MAX + 1];
@@ -55,10 +55,10 @@ struct acquaintance {
     uint16_t bus_port;
 };
 
-/* False: it is no Torc node, or one of another cluster or of none. A clone that waits for its seeds
- * has the id of a member, and would take its place in gossip. */
-static bool read_acquaintance(const struct member_search *search, const redisReply *reply,
-                              struct acquaintance *out)
+/* False if the seed is not a Torc node, or not a member of this cluster. A cloned machine that is
+ * still joining has the id of a member, and must not take its place in gossip. */
+static bool read_seed_info(const struct member_search *search, const redisReply *reply,
+                           struct seed_info *out)
 {
     char id[NODE_ID_TEXT_SIZE];
     char cluster[NODE_ID_TEXT_SIZE];
@@ -72,7 +72,8 @@ static bool read_acquaintance(const struct member_search *search, const redisRep
     out->incarnation = read_number(reply, "incarnation");
     out->client_port = read_port(reply, "announce_port", "port");
     out->bus_port = read_port(reply, "announce_bus_port", "bus_port");
-    /* Older releases do not name their cluster; gossip refuses those of another one. */
+    /* Older releases do not name their cluster. Gossip refuses them if they belong to another
+     * cluster. */
     bool ours = node_id_parse(&cluster_id, bytes_of(cluster)) != TORC_OK ||
                 node_id_equal(&cluster_id, &quorum_view(search->thread->quorum)->cluster_id);
     return ours && node_id_parse(&out->id, bytes_of(id)) == TORC_OK && out->bus_port != 0 &&
@@ -83,8 +84,8 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
                              const char *why)
 {
     struct member_search *search = context;
-    struct acquaintance seen;
-    if (reply == NULL || !read_acquaintance(search, reply, &seen)) {
+    struct seed_info seen;
+    if (reply == NULL || !read_seed_info(search, reply, &seen)) {
         if (search->alone_since_ms != 0 ||
             (reply != NULL && quorum_view(search->thread->quorum)->node_count == 1)) {
             seed_complain(seed, reply == NULL ? why : "it belongs to another cluster, or to none");
@@ -99,15 +100,15 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     uint64_t now_ms = clock_monotonic_ms();
     if ((resolver_find(search->thread->resolver, seen.host, seen.bus_port, now_ms, &address) ==
              TORC_OK ||
-         /* Until its name is known, try where it has just answered. */
+         /* Until the announced name is resolved, use the seed's own address. */
          resolver_find(search->thread->resolver, seed->host, seen.bus_port, now_ms, &address) ==
              TORC_OK)) {
         member_addresses_introduce(search->thread, &seen.id, seen.incarnation, &address);
-        search->refresh_at_ms = 0; /* so that requests go there as well */
+        search->refresh_at_ms = 0; /* gives the peer that address too */
     }
 }
 
-/* The view's nodes but this one, which is not among them while it joins. */
+/* Counts the other nodes of the view. A node that joins is not in the view yet. */
 static size_t count_others(const struct member_search *search)
 {
     const struct view *view = quorum_view(search->thread->quorum);
@@ -132,7 +133,8 @@ bool find_members_is_alone(struct member_search *search)
     return !node_has_lease(search->thread->node) && count_missing(search) == count_others(search);
 }
 
-/* True if the voters have taken this run of the node into a view, so it has reached them. */
+/* True if the view has this run of the node as syncing, which proves that the node has reached the
+ * voters. */
 static bool is_syncing(const struct member_search *search)
 {
     const struct view *view = quorum_view(search->thread->quorum);
@@ -156,8 +158,9 @@ static void look(struct member_search *search, uint64_t now_ms)
         search->alone_say_ms = now_ms + ALONE_SAY_MS;
     }
     search->period_ms = ALONE_PERIOD_MS;
-    search->refresh_at_ms = 0; /* their names may lead somewhere else by now */
-    /* Until it is up a node has no lease, however many it hears. To load files may take long. */
+    search->refresh_at_ms = 0; /* the members' names may have new addresses by now */
+    /* A node that is syncing has no lease even if it hears a majority, and loading files may take
+     * long. That is no reason for a warning. */
     if (is_syncing(search) && 2 * missing <= count_others(search)) {
         search->alone_say_ms = now_ms + ALONE_SAY_MS;
     }
@@ -208,7 +211,7 @@ int find_members_start(struct member_search *search)
                                         .question = "INFO torc",
                                         .answered = on_seed_answered,
                                         .context = search};
-    /* Each seed is asked once in any case: one may have this node's identity. */
+    /* Ask each seed at least once, because a seed may be a clone with this node's identity. */
     search->period_ms = ALONE_PERIOD_MS;
     search->look_at_ms = clock_monotonic_ms() + LOOK_PERIOD_MS;
     int result = seed_calls_init(&search->seeds);

@@ -1,6 +1,6 @@
 /*
- * Finds the members of the view again that are not at their last addresses: by the names that they
- * announce, and by asking the nodes of --join who they are. Control thread.
+ * Finds members of the view whose addresses have changed: resolves the host names that they
+ * announce, and asks the seeds (the nodes of --join) who they are. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_FIND_MEMBERS_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_FIND_MEMBERS_H

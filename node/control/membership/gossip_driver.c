@@ -49,16 +49,16 @@ static int encode_meta(struct gossip_driver *driver, struct buf *out)
     return member_meta_encode(&meta, out);
 }
 
-/* Where other nodes reach this one: what its announced name means. Until that is known, it is an
- * address of this machine, and the result an error. Also if the name means loopback here: many
- * systems have that in /etc/hosts for their own name, and it is of no use to others. */
+/* Finds the address at which other nodes reach this node, by resolving its announced name. Falls
+ * back to an address of this machine, and returns an error, while the name is not resolved. Also
+ * falls back if the name resolves to loopback, as a machine's own name often does in /etc/hosts. */
 static int find_own_address(struct gossip_driver *driver, struct gossip_address *out)
 {
     const struct node *node = driver->thread->node;
     struct gossip_address own;
     uint16_t port = node->config.announce_bus_port;
     if (net_parse_address(node->announce, port, out) == TORC_OK) {
-        return TORC_OK; /* whoever gives an address means it */
+        return TORC_OK; /* a literal address is used as it is */
     }
     int result =
         resolver_find(driver->thread->resolver, node->announce, port, clock_monotonic_ms(), out);

@@ -30,8 +30,8 @@ void gossip_driver_receive(struct gossip_driver *driver);
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms);
 /* Exchanges full states with a random node. */
 void gossip_driver_exchange(struct gossip_driver *driver);
-/* Tells the others where this node's announced name leads, once that is known. Call it from time to
- * time. */
+/* Resolves this node's announced name, and gives gossip the address once there is one. Call it from
+ * time to time. */
 void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms);
 void gossip_driver_leave(struct gossip_driver *driver);
 

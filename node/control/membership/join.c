@@ -23,7 +23,7 @@ enum seed_outcome {
     SEED_NEWER,   /* its cluster uses features that this release does not have */
 };
 
-/* Joining, until there is a view or no hope for one. */
+/* The state of join_cluster. The seeds are asked until `ended` is set. */
 struct joining {
     struct control_thread *thread;
     struct lone_node *lone;
@@ -110,8 +110,8 @@ static enum seed_outcome read_view(const redisReply *reply, struct view **out, c
     return outcome;
 }
 
-/* What a seed has replied to the request for its view. If that is none, `why` gets the reason, for
- * the operator. */
+/* Classifies a seed's reply to TORC.VIEW. Unless the reply is a usable view, `why` gets the reason
+ * for the operator. */
 static enum seed_outcome judge_reply(const redisReply *reply, struct view **view, char *why,
                                      size_t why_size)
 {
@@ -127,6 +127,8 @@ static enum seed_outcome judge_reply(const redisReply *reply, struct view **view
     return SEED_FOREIGN;
 }
 
+/* True if this node may be a member of the cluster of `view`; if not, logs why. Also logs the
+ * options that have no effect, because the cluster has other values. */
 static bool fits(const struct joining *joining, const struct view *view,
                  const struct view *remembered)
 {
@@ -179,7 +181,8 @@ static bool fits(const struct joining *joining, const struct view *view,
     return true;
 }
 
-/* The view has the members. Gossip and find_members.h find out what has changed since. */
+/* Goes on with the view of the state file. Gossip and find_members.h find out what has changed
+ * since. */
 static struct view *resume(struct joining *joining)
 {
     assert(joining->remembered != NULL);
@@ -210,13 +213,13 @@ static void keep_own_cluster(struct joining *joining)
     end(joining, resume(joining));
 }
 
-/* A seed has given its view to a node that is alone. */
+/* Decides what a lone node (lone_node.h) does with the view of a seed. */
 static void judge_as_lone_node(struct joining *joining, struct seed *seed, const struct view *view)
 {
     assert(joining->lone->state != LONE_NO);
     if (node_id_equal(&view->cluster_id, &joining->remembered->cluster_id) &&
         view->node_count == 1) {
-        seed_ask(seed, "INFO torc"); /* it waits to be admitted here, or is a clone */
+        seed_ask(seed, "INFO torc"); /* the seed waits to join this node, or is its clone */
     } else if (strcmp(view->cluster_name, joining->thread->node->config.cluster_name) == 0) {
         end(joining, NULL);
         lone_node_give_up(joining->lone);
@@ -229,7 +232,7 @@ static void judge_as_lone_node(struct joining *joining, struct seed *seed, const
     }
 }
 
-/* True if the reply is that to INFO, see above. */
+/* Handles the reply to the INFO that judge_as_lone_node sends. False for any other reply. */
 static bool take_info(struct joining *joining, struct seed *seed, const redisReply *reply)
 {
     char own[32 + NODE_ID_TEXT_SIZE] = "\nnode_id:";
@@ -261,7 +264,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     snprintf(reason, sizeof(reason), "%s", why);
     if (reply != NULL) {
         if (reply->type == REDIS_REPLY_ERROR && strcmp(reply->str, "ERR syntax error") == 0) {
-            seed_ask(seed, "TORC.VIEW"); /* it has level 0, and knows only the plain form */
+            seed_ask(seed, "TORC.VIEW"); /* a seed of level 0 knows only the plain form */
             return;
         }
         if (take_info(joining, seed, reply)) {
@@ -293,7 +296,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
     seed_complain(seed, reason);
     if (joining->lone->state == LONE_ASKS_ONCE) {
-        return; /* whatever the seeds are, it can go on alone */
+        return; /* this node can go on alone, whatever the seeds answer */
     }
     if (outcome == SEED_NEWER) {
         log_error(log, "this release is too old for the cluster to join");
@@ -308,7 +311,7 @@ static void on_time(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     (void)loop;
     (void)watcher;
-    (void)events; /* it only ends ev_run */
+    (void)events; /* the timer only makes ev_run return */
 }
 
 static struct view *ask_seeds(struct joining *joining)

@@ -18,7 +18,8 @@
 #define GOODBYE_LIMIT_MS 1500 /* to wait for the view that counts this node as down */
 #define SAY_PERIOD_MS 5000    /* between lines about what is not handed over */
 
-/* True if the node has said goodbye. There may be no view yet that tells. Gossip lock held. */
+/* True if that node has said goodbye, which the view may not show yet. The caller holds the gossip
+ * lock. */
 static bool has_left(const struct node *node, const struct node_id *id)
 {
     const struct gossip_member *member = gossip_find(node->gossip, id);
@@ -40,7 +41,8 @@ static bool somebody_takes(struct node *node, const struct view *view, int self)
     return found;
 }
 
-/* With persistence a slot that has no other owner stays here, in the files. */
+/* With persistence, a slot that has no other owner is not handed over: it stays in the files of
+ * this node. */
 static bool stays_in_files(const struct view *view, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
@@ -63,14 +65,14 @@ static size_t count_led(struct node *node, const struct view *view)
     return led;
 }
 
-/* Of the slots that this node leads. */
+/* Counts the keys of the slots that this node leads. */
 static size_t count_keys(struct node *node)
 {
     size_t keys = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
-            keys++; /* at least the one that a long command is about */
+            keys++; /* a long command holds the slot: assume one key */
             continue;
         }
         keys += slot->copy.role == COPY_PRIMARY ? databases_count(slot_keys(slot)) : 0;
@@ -79,7 +81,8 @@ static size_t count_keys(struct node *node)
     return keys;
 }
 
-/* Replies that wait for acknowledgements. They could not be sent after the goodbye. */
+/* Counts the replies that wait for acknowledgements of replicas. They could not be sent after the
+ * goodbye. */
 static size_t count_waiting(const struct node *node)
 {
     size_t waiting = 0;
@@ -122,7 +125,8 @@ static bool is_done(struct leave *leave, const struct view *view, int self, size
     struct node *node = leave->thread->node;
     bool up = view->nodes[self].status == NODE_UP;
     struct view_progress state = view_progress_look(node);
-    /* The files keep what no other node has. So for that it waits no longer than a lease. */
+    /* With persistence the files keep what no other node has, so the node waits for replies and for
+     * other owners only as long as a lease lasts. */
     const bool has_had_time =
         persistence_is_on(&view->persistence) && now_ms >= leave->began_ms + view->lease_ms;
     if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
@@ -137,7 +141,7 @@ static bool is_done(struct leave *leave, const struct view *view, int self, size
     return safe || has_had_time;
 }
 
-/* For whoever wonders why the node does not end. */
+/* Tells the operator why the node has not stopped yet. */
 static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
 {
     if (led == 0 || now_ms < leave->say_at_ms) {
@@ -151,7 +155,7 @@ static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
              led, (unsigned long long)(left_ms + 999) / 1000);
 }
 
-/* No other node could take anything, however long this one waited. */
+/* Stops at once, because no other node could take the slots. */
 static void stop_alone(struct node *node, const struct view *view)
 {
     size_t keys = persistence_is_on(&view->persistence) ? 0 : count_keys(node);

@@ -1,10 +1,11 @@
 /*
- * The node asks its seeds before it installs its view. If one has another cluster of the same name,
- * or this one with more members, it restarts as a new node. Otherwise it keeps its cluster:
+ * A lone node asks its seeds before it installs its own view. It restarts as a new node if a seed
+ * has another cluster of the same name, or has this cluster with more members. Otherwise the node
+ * keeps its cluster:
  *
- * - if it answers "is starting": once each seed has answered or failed;
- * - if it answers "is alone": once it was asked for its view, and each seed is new, waits with that
- *   view, or has no lower rank, compared as text.
+ * - LONE_ASKS_ONCE: as soon as each seed has answered or failed.
+ * - LONE_WAITS: as soon as another node has asked for its view, and each seed is new, already has
+ *   that view, or is a lone node whose rank is not lower. Ranks are compared as text.
  */
 #include "node/control/membership/lone_node.h"
 
@@ -91,7 +92,8 @@ void lone_node_examine(struct lone_node *lone, const struct node_state *remember
         return;
     }
     lone->state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;
-    /* Not by its id: machines that were cloned after the installation share that. */
+    /* The rank does not use the node id, which machines share that were cloned after the
+     * installation. */
     snprintf(lone->reply, sizeof(lone->reply), ALONE "%d %s:%u", is_first_seed(node) ? 0 : 1,
              node->announce, node->config.announce_bus_port);
 }
@@ -113,9 +115,10 @@ bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redi
     const char *error = reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply->str : "";
     const bool has_own_view = reply != NULL && reply->type == REDIS_REPLY_STRING;
     if (has_own_view) {
-        atomic_store(&lone->was_asked, true); /* in an earlier run */
+        atomic_store(&lone->was_asked, true); /* the seed got the view from an earlier run */
     }
-    /* Of nodes that are alone, the lowest rank keeps its cluster. An equal one is this node. */
+    /* Among lone nodes, the one with the lowest rank keeps its cluster. A seed with an equal rank
+     * is this node itself. */
     seed->yields = lone->state == LONE_ASKS_ONCE || has_own_view ||
                    strcmp(error, CALL_NOT_JOINED) == 0 ||
                    (strncmp(error, ALONE, strlen(ALONE)) == 0 && strcmp(error, lone->reply) >= 0);
@@ -124,7 +127,7 @@ bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redi
             return false;
         }
     }
-    /* New seeds that do not ask this node wait for another one. */
+    /* If no node has asked for this view, the new seeds are waiting for some other node. */
     return lone->state == LONE_ASKS_ONCE || atomic_load(&lone->was_asked);
 }
 
@@ -139,7 +142,8 @@ static bool put_aside(const struct node *node, const char *path)
     return true;
 }
 
-/* The first rename decides: after a crash the node is either the old one or a new one. */
+/* The rename of the state file is the commit point: after a crash the node has either its old
+ * identity or none. */
 void lone_node_give_up(struct lone_node *lone)
 {
     assert(control_thread_is_current(lone->thread));

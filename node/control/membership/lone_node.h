@@ -1,8 +1,8 @@
 /*
- * A node that has only ever been alone in its cluster, as after a package's first start, joins the
- * cluster of --join. It decides that at its start, when it has no keys. It keeps its own cluster if
- * the nodes of --join wait for that. Control thread, unless said.
- * lone_node.c has the rules.
+ * A lone node has never had another member in its cluster, as after the first start of an installed
+ * package. If such a node has no keys and is restarted with --join, it gives up its own cluster and
+ * joins the other one. It keeps its own cluster if the seeds (the nodes of --join) are waiting to
+ * join that. lone_node.c has the rules. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LONE_NODE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LONE_NODE_H
@@ -13,9 +13,9 @@
 struct settings_driver;
 
 enum lone_state {
-    LONE_NO,        /* it is new, has no --join, or has had other members */
-    LONE_ASKS_ONCE, /* it has served with --join before, so silent seeds do not hold it up */
-    LONE_WAITS,     /* --join is newly set: it waits as a new node does */
+    LONE_NO,        /* the node is new, has no --join, or has had other members */
+    LONE_ASKS_ONCE, /* it has served with --join before, so it does not wait for seeds */
+    LONE_WAITS,     /* --join is newly set: it waits for the seeds as a new node does */
 };
 
 struct lone_node {
@@ -23,22 +23,23 @@ struct lone_node {
     struct control_thread *thread;
     const struct settings_driver *settings;
     enum lone_state state;
-    char reply[HOST_SIZE_MAX + 64]; /* LONE_WAITS: its error for TORC.VIEW */
+    char reply[HOST_SIZE_MAX + 64]; /* LONE_WAITS: the error with which it answers TORC.VIEW */
 
-    _Atomic bool was_asked; /* any thread: for its view */
+    _Atomic bool was_asked; /* any thread; another node has sent TORC.VIEW */
     bool gave_up;           /* the process must start again, as a new node */
 };
 
-/* Before other threads start. */
+/* Sets the state from the options and the state file. Call it before other threads start. */
 void lone_node_examine(struct lone_node *lone, const struct node_state *remembered);
 /* True if --bootstrap asks for a cluster with other fixed options than the remembered one has. */
 bool lone_node_is_outdated(const struct lone_node *lone, const struct view *remembered);
-/* Notes a seed's answer: an error; a string if it waits with this node's view; else NULL. Returns
- * true if this node must go on with its own cluster now. */
+/* Notes a seed's answer. `reply` is the seed's error, or a string if the seed already has this
+ * node's view, or else NULL. Returns true if this node must go on with its own cluster now. */
 bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redisReply *reply);
-/* Puts the node's identity and settings aside, and sets gave_up. A failure is logged. */
+/* Renames the state file and the settings file to *.former, and sets gave_up. A failure is
+ * logged. */
 void lone_node_give_up(struct lone_node *lone);
-/* Call it before a node serves alone: records whether it has --join. */
+/* Records the value of --join in the state directory. Call it before a node serves alone. */
 void lone_node_record(struct lone_node *lone);
 
 #endif

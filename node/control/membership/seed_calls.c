@@ -22,12 +22,14 @@
 #define READ_SIZE 16384
 #define REPLY_SIZE_MAX ((size_t)4 * 1024 * 1024) /* twice the largest view */
 
-/* In the order in which they are tried; the lower numbers are indexes of secrets. */
+/* The ways to protect a connection, in the order in which they are tried. The numbers below
+ * SECRETS_MAX are indexes of cluster secrets. */
 enum { WAY_CERTIFICATE = SECRETS_MAX, WAY_PLAIN, WAY_COUNT };
 
 static const struct transport_owner seed_owner;
 
-/* Reads HOST:PORT, where an IPv6 address is in brackets. The option's check has passed. */
+/* Reads HOST:PORT, where an IPv6 address is in brackets. The option parser has checked the
+ * syntax. */
 static void read_seed(struct seed *seed, const char *text, size_t size)
 {
     const char *colon = memrchr(text, ':', size);
@@ -115,7 +117,8 @@ static void cannot_connect(struct seed *seed, int error)
     give_up(seed, why);
 }
 
-/* A node that requires the secret trusts no other seed: it would pass a forged view on. */
+/* A node that requires the cluster secret trusts only seeds that know the secret. Any other seed
+ * could give it a forged view. */
 static bool is_allowed(const struct node *node, const struct secrets *secrets, unsigned way)
 {
     if (way < SECRETS_MAX) {
@@ -264,7 +267,8 @@ static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
     }
     seed->due_ms = now_ms + period_ms;
     if (calls->count > CALLS_PER_PERIOD) {
-        /* Each node may name all others, and calls most while the cluster is in trouble. */
+        /* Spread the calls out: every node may name all others as seeds, and calls them most often
+         * while the cluster is in trouble. */
         const uint64_t spread_ms =
             2 * (calls->count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
         seed->due_ms += prng_below(&calls->thread->prng, spread_ms + 1);

@@ -1,8 +1,8 @@
 /*
- * Questions to the nodes that --join names. All of them are asked at the same time, again and
- * again, and nothing waits for a name server or for a node that is silent. A call tries each
- * cluster secret, then TLS with certificates, then plain text, as far as the options allow. Control
- * thread.
+ * Sends a command to the seeds, the nodes that --join names, on their client ports. All seeds are
+ * asked at the same time, and repeatedly. Nothing blocks on a name server or on a silent seed. A
+ * call tries each cluster secret, then TLS with certificates, then plain text, as far as the
+ * options allow. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
@@ -20,8 +20,8 @@
 struct control_thread;
 struct seed;
 
-/* `reply` is the answer, borrowed for the call; or it is NULL, and `why` says why there is none. To
- * ask more on the same connection, call seed_ask. */
+/* `reply` is borrowed for the call. If the seed gave no answer, `reply` is NULL and `why` has the
+ * reason. To send another command on the same connection, call seed_ask. */
 typedef void seed_answered(void *context, struct seed *seed, const redisReply *reply,
                            const char *why);
 
@@ -32,9 +32,9 @@ struct seed {
     char host[HOST_SIZE_MAX + 1];
     uint16_t port;
     enum seed_proof proof;
-    bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
-    bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
-    bool yields;  /* for lone_node.h: its last answer lets this node keep its cluster */
+    bool foreign; /* for join.c: the last answer was not that of a Torc node */
+    bool is_new;  /* for bootstrap.h: the last answer was that the seed has no cluster */
+    bool yields;  /* for lone_node.h: the last answer lets this node keep its cluster */
     struct gossip_address address;
     struct transport transport; /* open while a question is under way, or is being answered */
     redisReader *reader;
@@ -64,11 +64,11 @@ void seed_calls_deinit(struct seed_calls *calls);
 /* Asks each seed that was not asked for `period_ms`, or for longer if there are many. Gives up
  * questions that take too long. */
 void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms);
-/* Only ends questions that take too long. */
+/* Gives up questions that take too long, and asks no new ones. */
 void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms);
-/* Asks this seed something else; only within `answered`, after a reply. */
+/* Sends another command to the seed. Call it only from `answered`, after a reply. */
 void seed_ask(struct seed *seed, const char *question);
-/* Logs what is wrong with a seed, now and then. */
+/* Logs what is wrong with a seed, at a limited rate. */
 void seed_complain(struct seed *seed, const char *why);
 
 #endif

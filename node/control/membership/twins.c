@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define TELL_PERIOD_MS 10000
-#define TELL_NODES 8 /* so many of them each time */
+#define TELL_NODES 8 /* nodes that are told in each period */
 #define KNOWN_MS 60000
 
 static void write_address(char out[TWIN_ADDRESS_SIZE], const char *host, uint16_t port)
@@ -26,7 +26,7 @@ static void write_own_address(const struct node *node, char out[TWIN_ADDRESS_SIZ
     write_address(out, node->announce, node->config.announce_port);
 }
 
-/* Remembers the two, and logs them if they are news. */
+/* Remembers the twins, and logs them unless they were known already. */
 static void note(struct twins *twins, const struct node_id *id, const char *a, const char *b)
 {
     const char *first = strcmp(a, b) < 0 ? a : b;
@@ -107,7 +107,8 @@ void twins_met(struct twins *twins, const char *host, uint16_t port)
     }
 }
 
-/* It is printed. */
+/* Accepts only printable text without commas, because the address goes into the log and into
+ * INFO. */
 static bool read_address(struct bytes text, char out[TWIN_ADDRESS_SIZE])
 {
     for (size_t i = 0; i < text.size; i++) {

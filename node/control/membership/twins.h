@@ -1,7 +1,8 @@
 /*
- * Two processes with one identity: somebody has copied a state directory, or restored an old one.
- * The one with the higher incarnation is the node; the other serves nothing, and tells other nodes
- * where both are, so that every log and `torc-ring status` can name them.
+ * Detects twins: two processes with the same node id, because somebody has copied a state directory
+ * or restored an old one. The process with the higher incarnation counts as the node. The other
+ * process serves nothing, and sends both addresses to other nodes, so that their logs and
+ * `torc-ring status` can show them.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_TWINS_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_TWINS_H
@@ -19,7 +20,7 @@ struct control_thread;
 
 #define TWIN_ADDRESS_SIZE (HOST_SIZE_MAX + 9) /* "[host]:65535" and a zero */
 
-/* The client addresses of the two. */
+/* The last twins that this node has heard of, by their client addresses. */
 struct twins {
     struct control_thread *thread;
 
@@ -27,7 +28,7 @@ struct twins {
     struct node_id id;
     char first[TWIN_ADDRESS_SIZE]; /* in alphabetical order */
     char second[TWIN_ADDRESS_SIZE];
-    uint64_t until_ms; /* known so long; monotonic clock */
+    uint64_t until_ms; /* when they are forgotten; monotonic clock */
 
     /* control thread */
     uint64_t tell_at_ms;
@@ -37,7 +38,7 @@ struct twins {
 bool twins_is_replaced(const struct twins *twins);
 /* Control thread, regularly: looks at the present view, and tells other nodes. */
 void twins_tick(struct twins *twins, uint64_t now_ms);
-/* Control thread. A node with this one's identity has answered at a client address. */
+/* Control thread. A process with this node's id has answered at that client address. */
 void twins_met(struct twins *twins, const char *host, uint16_t port);
 /* Any thread. Another node reports twins with that id, at those client addresses. False if an
  * argument is malformed. */

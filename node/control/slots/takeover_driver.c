@@ -25,7 +25,7 @@ struct ask {
     bool active;    /* in flight */
     uint64_t epoch; /* of the view for which it was sent */
     uint64_t answers;
-    struct buf command; /* what was sent last: a large one leaves in parts, from here */
+    struct buf command; /* kept here, because a large command is sent in parts */
 };
 
 struct takeover_driver {
@@ -103,7 +103,7 @@ static void on_answer(struct link_request *request, int result, const struct fra
     }
     ask->active = false;
     takeover_answered(ask->driver->takeover, ask->peer, ask->epoch, answer, clock_monotonic_ms());
-    node_wake_control(ask->driver->thread->node); /* clients wait for this */
+    node_wake_control(ask->driver->thread->node); /* clients wait for the takeover */
 }
 
 static void send_request(struct takeover_driver *driver, struct ask *ask, struct bytes body,
@@ -138,7 +138,7 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
     }
     const size_t unresolved = takeover_tick(driver->takeover, now_ms);
     if (unresolved < driver->unresolved) {
-        workers_look_again(node); /* members must be attached */
+        workers_look_again(node); /* they must attach the replicas of those slots */
     }
     driver->unresolved = unresolved;
     const size_t peers = atomic_load(&node->peers->count);

@@ -60,7 +60,7 @@ static void note_movable(struct handover_stats *moves, const struct copy *copy)
     *word = copy->movable ? *word | bit : *word & ~bit;
 }
 
-/* Slot lock held. */
+/* Gives the slot its role in the view. The caller holds the slot lock. */
 static void assign_slot(struct node *node, const struct copy_adapter *adapter,
                         const struct copy_view *installed, struct slot *slot,
                         struct assigned *assigned)
@@ -137,8 +137,8 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
     memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->copies);
 }
 
-/* True if replies must no longer wait for the peer: it is down or gone, it was restarted, or the
- * view no longer counts it among the nodes that hold everything. */
+/* True if replies must no longer wait for the peer: the peer is down, removed or restarted, or was
+ * up and now has to sync. */
 static bool must_end(const struct node *node, const struct peer *peer, const struct view *view)
 {
     int index = view_find(view, &peer->id);
@@ -185,7 +185,7 @@ static void renew_streams(struct node *node, const struct view *view)
     }
 }
 
-/* This node in the view; -1 = it is not there. */
+/* This node's index in the view; -1 = none. */
 static int find_self(const struct node *node, const struct view *view)
 {
     int self = view_find(view, &node->id);
@@ -223,7 +223,8 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     assign_slots(node, adapter, &installed);
     peers_note_owned(node->peers, view, self);
     renew_streams(node, view);
-    /* After the slots have the epoch, so that a moved lock's next token is higher. */
+    /* The groups come after the slots, so that a lock that has moved to another slot gets a higher
+     * fencing token there. */
     if (!node_set_groups(node, view->groups)) {
         log_error(&node->log, "out of memory for the key groups: stopping");
         abort();

@@ -21,23 +21,24 @@ struct node;
 bool view_install(struct node *node, const struct copy_adapter *adapter, const struct view *view,
                   uint16_t *peers);
 
-/* A slot that a long command holds does not get the view with the others: see struct late_slots.
- * Gives it the view if the command has ended. `peers` is what view_install has filled. */
+/* A slot that a long command holds gets the view later than the others (struct late_slots). Gives
+ * the view to each such slot whose command has ended. `peers` is what view_install has filled. */
 void view_install_late(struct node *node, const struct copy_adapter *adapter,
                        const uint16_t *peers);
-/* Does so until no slot is left. For a node that stops: a helper may wait for such a slot. */
+/* Calls view_install_late until no slot is left. A node that stops must do so, because a helper may
+ * be waiting for a late slot. */
 void view_install_finish(struct node *node, const struct copy_adapter *adapter,
                          const uint16_t *peers);
 
-/* What this node still has to do to carry out its view. */
+/* What this node still has to do to apply its view. */
 struct view_progress {
-    size_t unready;  /* slots that it leads but does not serve, or copies but does not follow */
-    size_t unserved; /* the first kind alone */
-    size_t busy;     /* slots that a long command holds: nothing is known of them */
+    size_t unready;  /* slots that it does not yet serve as primary or follow as replica */
+    size_t unserved; /* slots that it does not yet serve as primary */
+    size_t busy;     /* slots that a long command holds, whose state is unknown */
 };
 struct view_progress view_progress_look(struct node *node);
-/* The same for the slots of a bitmap. It takes those out in which this node has no role, and will
- * have none before the next view: in a large cluster nearly all. */
+/* Like view_progress_look, for the slots of a bitmap. Clears the bits of the slots in which this
+ * node has no role in the present view, so that later calls are cheap in a large cluster. */
 struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLOT_COUNT / 64]);
 
 #endif

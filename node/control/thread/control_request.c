@@ -16,7 +16,7 @@ struct control_request {
     struct link_request request;
     control_request_done *done;
     void *context;
-    struct buf command; /* a large one leaves in parts, from here */
+    struct buf command; /* kept here, because a large command is sent in parts */
 };
 
 static void destroy(struct control_request *control_request)

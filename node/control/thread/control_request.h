@@ -1,5 +1,6 @@
 /*
- * Small requests from the control thread to other nodes. The reply is a bulk, or none comes.
+ * Sends a small command from the control thread to another node, and passes its reply, a bulk
+ * string, to a callback. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_THREAD_CONTROL_REQUEST_H
 #define TORC_NODE_CONTROL_THREAD_CONTROL_REQUEST_H

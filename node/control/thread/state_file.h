@@ -28,9 +28,9 @@ struct node_state {
     struct buf quorum;       /* owned; its promises and accepted views, see quorum_encode */
 };
 
-/* Creates the folder if need be, locks it, and reads the file. TORC_ENOTFOUND: there is no file
- * yet. TORC_EIO, TORC_EEXIST (another process uses the folder), TORC_ECORRUPT: logged, with the
- * path. */
+/* Creates the folder if need be, locks the folder, and reads the file. TORC_ENOTFOUND: there is no
+ * file yet. TORC_EIO, TORC_EEXIST (another process uses the folder), TORC_ECORRUPT: logged, with
+ * the path. */
 int state_file_open(struct state_file *file, const char *folder, const struct log *log,
                     struct node_state *state) TORC_MUST_USE;
 /* When this returns 0, the state is on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged. Only

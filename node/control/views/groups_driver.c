@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PROPOSAL_PERIOD_MS 200
+#define PROPOSE_PERIOD_MS 200
 #define BEGIN_LIMIT_MS 10000
 #define RECENT_MS (3 * REQUEST_REPEAT_LIMIT_MS) /* see group_prefix.recent */
 
@@ -26,10 +26,10 @@ struct group_request {
     struct mail mail;
     struct group_request *next;
     struct async_reply *reply; /* NULL for a line of the config file */
-    uint64_t version;          /* with which it has asked to begin; 0 = none yet */
-    uint64_t until_ms;         /* unless a change is under way */
+    uint64_t version;          /* that was proposed to begin the change; 0 = none yet */
+    uint64_t until_ms;         /* deadline; extended while any change is under way */
     struct group_proposal proposal;
-    struct bytes prefixes[]; /* their texts and the name follow */
+    struct bytes prefixes[]; /* the name and the texts of the prefixes follow */
 };
 
 static struct bytes copy_to(char **at, struct bytes text)
@@ -75,7 +75,8 @@ void groups_driver_post(struct groups_driver *driver, struct call *call,
     node_wake_control(driver->thread->node);
 }
 
-/* Asks for the next group of the config file, once the cluster can have it. */
+/* Queues the next group of the config file, once the node is ready and the cluster supports
+ * groups. */
 static void take_config_line(struct groups_driver *driver)
 {
     assert(driver->first == NULL);
@@ -87,8 +88,8 @@ static void take_config_line(struct groups_driver *driver)
     const struct bytes rest = {text, strcspn(text, "\n")};
     struct group_line line;
     char why[GROUPS_WHY_SIZE];
-    const bool is_lawful = group_line_read(&line, rest, why);
-    assert(is_lawful); /* the node would not have started */
+    const bool is_valid = group_line_read(&line, rest, why);
+    assert(is_valid); /* the node would not have started */
     driver->first = create(&line.proposal);
     driver->lines_read += driver->first != NULL ? rest.size + 1 : 0;
 }
@@ -120,16 +121,16 @@ static void answer(struct groups_driver *driver, const char *error, const char *
                     (int)request->proposal.name.size, request->proposal.name.data, cause);
     }
     driver->first = request->next;
-    driver->proposal_at_ms = 0;
+    driver->propose_at_ms = 0;
     free(request);
 }
 
-/* Takes the reference over; `next` may be NULL. */
-static void propose_for(struct groups_driver *driver, const struct key_groups *next,
-                        uint64_t now_ms)
+/* Proposes `next` to the voters, at a limited rate. Takes over the reference; `next` may be
+ * NULL. */
+static void propose(struct groups_driver *driver, const struct key_groups *next, uint64_t now_ms)
 {
-    if (next != NULL && now_ms >= driver->proposal_at_ms) {
-        driver->proposal_at_ms = now_ms + PROPOSAL_PERIOD_MS;
+    if (next != NULL && now_ms >= driver->propose_at_ms) {
+        driver->propose_at_ms = now_ms + PROPOSE_PERIOD_MS;
         quorum_propose_groups(driver->thread->quorum, next, clock_lease_ms());
     }
     key_groups_release(next);
@@ -146,7 +147,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
     if (request->until_ms == 0 || (result == TORC_EAGAIN && has_lease)) {
         request->until_ms = now_ms + BEGIN_LIMIT_MS;
     }
-    if (result == TORC_EEXIST && has_lease) { /* else its view may be old */
+    if (result == TORC_EEXIST && has_lease) { /* without a lease the view may be outdated */
         answer(driver, NULL, NULL);
     } else if (result == TORC_EINVAL) {
         answer(driver, "ERR ", why);
@@ -156,7 +157,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
         answer(driver, "ERR the change was undone, and no key has moved: ",
                key_groups_failure_text(groups->failure));
     } else if (now_ms > request->until_ms && request->reply == NULL) {
-        driver->lines_read = 0; /* nobody waits, so it asks again, after any client that does */
+        driver->lines_read = 0; /* start the config file again, after the waiting clients */
         driver->first = request->next;
         free(request);
     } else if (now_ms > request->until_ms) {
@@ -166,7 +167,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
     } else if (result == TORC_OK) {
         assert(next->version == key_groups_version(groups) + 1);
         request->version = next->version;
-        propose_for(driver, key_groups_retain(next), now_ms);
+        propose(driver, key_groups_retain(next), now_ms);
     }
     key_groups_release(next);
 }
@@ -178,7 +179,7 @@ static void note_version(struct groups_driver *driver, const struct key_groups *
     driver->seen_version = groups->version;
     driver->seen_ms = now_ms;
     driver->ended_count = 0;
-    driver->proposal_at_ms = 0;
+    driver->propose_at_ms = 0;
     if (moving != NULL && groups->step == GROUPS_SWITCH && groups->failure != GROUPS_NO_FAILURE) {
         log_warning(&driver->thread->node->log, "key group '%s': the change is undone: %s",
                     moving->name, key_groups_failure_text(groups->failure));
@@ -188,9 +189,10 @@ static void note_version(struct groups_driver *driver, const struct key_groups *
     }
 }
 
-/* True if this node is to ask that the groups forget where keys were before. */
-static bool past_is_due(const struct groups_driver *driver, const struct key_groups *groups,
-                        uint64_t now_ms)
+/* True if this node must propose to clear group_prefix.recent, because no write from before the
+ * move can be repeated any more. */
+static bool must_forget_moves(const struct groups_driver *driver, const struct key_groups *groups,
+                              uint64_t now_ms)
 {
     if (groups->step != GROUPS_STEADY || now_ms < driver->seen_ms + RECENT_MS) {
         return false;
@@ -204,7 +206,8 @@ static bool past_is_due(const struct groups_driver *driver, const struct key_gro
     return false;
 }
 
-/* Views are not under the cut. So the files must have a step before a view says that it is done. */
+/* True once a worker has finished the step, and the step's writes are on disk. A recovery from
+ * files rolls keys back but not views, so a view must not get ahead of the files. */
 static bool has_ended_step(struct groups_driver *driver, const struct key_groups *groups,
                            enum key_groups_failure *failure)
 {
@@ -216,7 +219,8 @@ static bool has_ended_step(struct groups_driver *driver, const struct key_groups
     return persistence_has_saved(driver->thread->node->persistence, &driver->ended_count);
 }
 
-/* A helper may have read any version since its task began. */
+/* Frees the versions that no worker uses. Helpers do not say which version they use, so all of them
+ * must be idle. */
 static void free_old_versions(struct groups_driver *driver, uint64_t oldest)
 {
     struct node *node = driver->thread->node;
@@ -249,8 +253,8 @@ void groups_driver_tick(struct groups_driver *driver)
     free_old_versions(driver, key_groups_version(groups));
     enum key_groups_failure failure = GROUPS_NO_FAILURE;
     if (groups != NULL && (has_ended_step(driver, groups, &failure) ||
-                           (driver->first == NULL && past_is_due(driver, groups, now_ms)))) {
-        propose_for(driver, key_groups_next(groups, failure), now_ms);
+                           (driver->first == NULL && must_forget_moves(driver, groups, now_ms)))) {
+        propose(driver, key_groups_next(groups, failure), now_ms);
     }
     if (driver->first != NULL) {
         serve_first(driver, groups, now_ms);

@@ -1,7 +1,7 @@
 /*
- * Asks the voters for the next version of the key groups (ring/key_groups.h): to begin what an
- * operator or the config file wants, and to end a step that a worker has done. Control thread,
- * unless a function says otherwise.
+ * Drives a change of the key groups (ring/key_groups.h) from step to step. It proposes the first
+ * step to the voters when an operator or the config file asks for a change, and the next step when
+ * a worker has finished the present one. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
@@ -21,15 +21,15 @@ struct groups_driver {
     struct control_thread *thread;
     const struct readiness *readiness;
     struct mailbox posted;
-    struct group_request *first; /* they are carried out one after the other */
+    struct group_request *first; /* a queue; only the first request is worked on */
     uint64_t seen_version, seen_ms;
-    uint64_t kept_version; /* the oldest that is not freed */
-    uint64_t proposal_at_ms;
+    uint64_t kept_version; /* the oldest version that is not freed yet */
+    uint64_t propose_at_ms;
     uint64_t ended_count; /* see persistence_has_saved */
     size_t lines_read;    /* bytes of config.group_lines */
 };
 
-/* On a worker. The client gets its reply when the change has ended. */
+/* On a worker. Queues a change. The client gets its reply when the change has ended. */
 void groups_driver_post(struct groups_driver *driver, struct call *call,
                         const struct group_proposal *proposal);
 void groups_driver_tick(struct groups_driver *driver);

@@ -15,7 +15,7 @@ bool member_addresses_find(struct node *node, const struct node_id *id, struct g
     pthread_mutex_lock(&node->gossip_lock);
     const struct gossip_member *member =
         node->gossip == NULL ? NULL : gossip_find(node->gossip, id);
-    /* What was only introduced has no meta yet. */
+    /* A member that was introduced, but never heard, has no meta yet. */
     bool known = member != NULL && member->meta.size > 0;
     if (member != NULL) {
         *out = member->address;
@@ -40,8 +40,8 @@ void member_addresses_introduce(struct control_thread *thread, const struct node
     }
 }
 
-/* Where to look for a member that gossip does not know: at what its name means now; else where it
- * was last. */
+/* Finds an address for a member that gossip does not know. Prefers the present address of the
+ * member's host name to the last address that was used. */
 static bool guess_address(struct control_thread *thread, const struct view_node *other,
                           struct peer *peer, struct gossip_address *out)
 {
@@ -73,7 +73,7 @@ void member_addresses_update(struct control_thread *thread, const struct view *v
             guess_address(thread, other, peer, &address)) {
             member_addresses_introduce(thread, &other->id, other->incarnation, &address);
             (void)member_addresses_find(node, &other->id,
-                                        &address); /* a seed may have told a newer one */
+                                        &address); /* a seed may have given a newer address */
         }
         if (peer != NULL && address.port != 0) {
             peer_set_address(peer, &address);

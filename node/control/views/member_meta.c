@@ -20,7 +20,7 @@ static_assert(1 + 4 * 2 + 4 + 1 + 3 * 2 + HOST_SIZE_MAX + ZONE_SIZE_MAX +
                   GOSSIP_META_SIZE_MAX,
               "the longest meta fits gossip's datagrams");
 
-static bool is_lawful(const struct member_meta *meta)
+static bool is_valid(const struct member_meta *meta)
 {
     return meta->host[0] != '\0' && meta->client_port != 0 && meta->direct_port != 0 &&
            meta->http_port != 0 && meta->bus_port != 0 && meta->weight <= WEIGHT_MAX &&
@@ -38,7 +38,7 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
         !has_end(meta->software, sizeof(meta->software))) {
         return TORC_ETOOBIG;
     }
-    if (!is_lawful(meta)) {
+    if (!is_valid(meta)) {
         return TORC_EINVAL;
     }
     char sentinel[sizeof(SENTINEL_MARK) + SENTINEL_DIGITS];
@@ -65,8 +65,8 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     return out->failed ? TORC_ENOMEM : TORC_OK;
 }
 
-/* Takes a mark and so many hex digits from the end of the software text. 0 if they are not there.
- */
+/* Removes a mark and `digit_count` hex digits from the end of the software text, and returns their
+ * value. 0 if they are not there. */
 static unsigned long take_ports(char *software, const char *mark, size_t digit_count)
 {
     char *end = strrchr(software, mark[0]);
@@ -108,7 +108,7 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
     out->tls_direct_port = (uint16_t)tls_ports;
     out->sentinel_port = (uint16_t)take_ports(out->software, SENTINEL_MARK, SENTINEL_DIGITS);
     int status = reader_finish(&reader);
-    if (status == TORC_OK && !is_lawful(out)) {
+    if (status == TORC_OK && !is_valid(out)) {
         status = TORC_ECORRUPT;
     }
     return status;

@@ -33,7 +33,7 @@ struct member_meta {
     uint16_t sentinel_port;       /* 0 = none */
     char zone[ZONE_SIZE_MAX + 1]; /* "" = none */
     uint32_t weight;              /* thousandths; as its operator has asked */
-    bool waits;                   /* --auto-rebalance no: it gets slots only when told to */
+    bool waits;                   /* --auto-rebalance no: the node gets slots only on request */
     char software[MEMBER_SOFTWARE_SIZE_MAX + 1]; /* see feature_level_write */
 };
 

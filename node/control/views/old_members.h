@@ -1,6 +1,7 @@
 /*
- * Tells the operator about members whose software is too old for the cluster's feature level, so
- * that they are not admitted. Each is logged once for each run of its process. Control thread.
+ * Warns the operator about nodes that the voters do not admit, because their release is too old for
+ * the cluster's feature level. Logs each such node once for each run of its process. Control
+ * thread.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_OLD_MEMBERS_H
 #define TORC_NODE_CONTROL_VIEWS_OLD_MEMBERS_H

@@ -24,7 +24,7 @@
 #define CONSIDER_PERIOD_MS 40
 #define REPORT_PERIOD_MS 10
 #define WRITE_AGAIN_MS 500     /* after a failed write */
-#define VOTE_WAIT_MS 500       /* two lease requests by default, should one be lost */
+#define VOTE_WAIT_MS 500       /* as long as two lease requests take, in case one is lost */
 #define PROPOSAL_LIMIT_MS 5000 /* a proposal that no view has accepted by then is dropped */
 #define INBOX_MAX 4096         /* messages; further ones are dropped, as if lost on the way */
 
@@ -141,6 +141,8 @@ static void log_view(struct node *node, const struct view *before, const struct 
     }
 }
 
+/* Installs the view if it is newer than the installed one, and tells the modules that depend on it.
+ */
 static void adopt_view(struct quorum_driver *driver, const struct view *view)
 {
     struct node *node = driver->thread->node;
@@ -157,7 +159,7 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
     log_view(node, before, view);
     view_release(before);
     pthread_mutex_lock(&node->gossip_lock);
-    if (node->gossip != NULL && !driver->has_left) { /* see farewell.h */
+    if (node->gossip != NULL && !driver->has_left) { /* see ring/farewell.h */
         gossip_set_epoch(node->gossip, view->epoch);
     }
     pthread_mutex_unlock(&node->gossip_lock);
@@ -251,7 +253,8 @@ static void settle(struct quorum_driver *driver)
     assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     if (quorum_view(driver->thread->quorum)->epoch > atomic_load(&node->epoch)) {
-        /* The view is decided, whether or not it is on disk here, and slots wait for it. */
+        /* Install the view before it is written to disk: the voters have decided it, and slots wait
+         * for it. */
         send_messages(driver); /* so that others can install it meanwhile */
         adopt_view(driver, quorum_view(driver->thread->quorum));
     }
@@ -339,6 +342,7 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
     return true;
 }
 
+/* Gives the quorum what gossip knows of the members, so that it can propose a new view. */
 static void consider(struct quorum_driver *driver)
 {
     struct node *node = driver->thread->node;
@@ -402,7 +406,7 @@ void quorum_driver_tick(struct quorum_driver *driver)
     }
     quorum_tick(driver->thread->quorum, clock_lease_ms());
     if (now_ms >= driver->consider_at_ms &&
-        /* It would have to accept its own proposal, and could not write that to disk. */
+        /* A voter that cannot write its state file could not accept its own proposal. */
         !driver->thread->state_file.failing &&
         view_is_voter(quorum_view(driver->thread->quorum), &driver->thread->node->id)) {
         driver->consider_at_ms = now_ms + CONSIDER_PERIOD_MS;
@@ -416,7 +420,7 @@ void quorum_driver_leave(struct quorum_driver *driver)
 {
     assert(control_thread_is_current(driver->thread));
     assert(atomic_load(&driver->thread->node->leaving));
-    atomic_store(&driver->thread->node->lease_until_ms, 0); /* before others hear of it */
+    atomic_store(&driver->thread->node->lease_until_ms, 0); /* before others hear the goodbye */
     driver->has_left = true;
     quorum_leave(driver->thread->quorum, clock_lease_ms());
     send_messages(driver);

@@ -1,6 +1,7 @@
 /*
- * Runs the quorum: passes its messages in and out, writes to disk what must be there, installs the
- * views that it decides, and reports this node's state. Control thread, unless it says otherwise.
+ * Runs the consensus on views (ring/quorum.h): passes its messages in and out, writes its promises
+ * to the state file, installs the views that it decides, and publishes this node's lease. Control
+ * thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_QUORUM_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_QUORUM_DRIVER_H
@@ -58,14 +59,15 @@ void quorum_driver_init(struct quorum_driver *driver);
 /* Also frees the quorum. */
 void quorum_driver_deinit(struct quorum_driver *driver);
 
-/* Starts with that view, and with the promises made before a restart. TORC_E..., logged. */
+/* Starts with that view. `durable` has the promises made before a restart. TORC_E..., logged. */
 int quorum_driver_start(struct quorum_driver *driver, const struct view *view,
                         struct bytes durable) TORC_MUST_USE;
 /* Handles a message that came as a datagram. */
 void quorum_driver_receive(struct quorum_driver *driver, struct bytes message);
 /* Requests a node's view, and installs the view if it is newer. */
 void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id *from);
-/* Gossip has news of a member: the next tick checks whether the view must change. */
+/* Makes the next tick check whether the view must change, because gossip has reported a change of a
+ * member. */
 void quorum_driver_consider_soon(struct quorum_driver *driver);
 /* Does what is due. Call it at every tick. */
 void quorum_driver_tick(struct quorum_driver *driver);

@@ -36,16 +36,16 @@ struct settings_driver {
 
     /* control thread */
     struct settings_file file;
-    struct node_id cluster_id;   /* whose settings are in the file, */
-    struct settings *remembered; /* and they; owned; NULL = none */
+    struct node_id cluster_id;   /* the cluster whose settings are in the file */
+    struct settings *remembered; /* the content of the file; owned; NULL = none */
     struct config_shared options;
     struct settings_agreement *agreement; /* NULL until the cluster is known */
     struct shared_change *pending;        /* posted, and not answered yet */
-    uint64_t write_at_ms;                 /* the file failed: not before */
-    uint16_t level;                       /* of the installed view, */
-    bool syncing;                         /* and this node's status in it */
-    bool has_view, was_member;            /* the second: before this run, or before level 1 */
-    int refused_last;                     /* what a message was last refused for */
+    uint64_t write_at_ms;                 /* after a failed write: when to try again */
+    uint16_t level;                       /* of the installed view */
+    bool syncing;                         /* this node's status in that view */
+    bool has_view, was_member;            /* was_member: in an earlier run, or at level 0 */
+    int refused_last;                     /* the last error for which a message was refused */
 };
 
 struct letter {
@@ -161,7 +161,7 @@ static void end_changes(struct settings_driver *driver)
     }
 }
 
-/* ---- a new set ---- */
+/* ---- new settings ---- */
 
 static void apply_options(struct settings_driver *driver, const struct settings *settings)
 {
@@ -226,12 +226,12 @@ static enum forwarding choose_forwarding(const struct settings_driver *driver)
 {
     const struct node *node = driver->node;
     if (!level_has(driver->level, FEATURE_SHARED_SETTINGS) || atomic_load(&node->leaving)) {
-        return FORWARD_ALWAYS; /* one that leaves is gone in a moment */
+        return FORWARD_ALWAYS; /* a node that leaves is gone in a moment */
     }
     if (!settings_agreement_is_current(driver->agreement)) {
         return FORWARD_LATER;
     }
-    /* One that is syncing gets no lease; changes wait for it all the same. */
+    /* A node that is syncing has no lease, but cannot miss a change: changes wait for it. */
     return driver->syncing ? FORWARD_ALWAYS : FORWARD_WITH_LEASE;
 }
 
@@ -258,12 +258,12 @@ static void tell_workers(struct settings_driver *driver)
     }
 }
 
-/* Everything that follows from what the agreement has just been told. */
+/* Does everything that follows from new input of the agreement. */
 static void settle(struct settings_driver *driver)
 {
     send_messages(driver); /* others can write while this node does */
     apply(driver);
-    tell_access(driver); /* before this node confirms that it has the set */
+    tell_access(driver); /* before this node confirms that it has the settings */
     write_down(driver);
     send_messages(driver);
     tell_workers(driver);
@@ -306,7 +306,8 @@ static void take_changes(struct settings_driver *driver)
     }
 }
 
-/* A node that is syncing gets no lease, but it reaches the voters, or it would be down. */
+/* A node that is syncing has no lease. It does reach the voters, or they would have marked it as
+ * down. */
 static bool is_connected(const struct settings_driver *driver)
 {
     return driver->syncing || node_has_lease(driver->node);
@@ -316,8 +317,8 @@ void settings_driver_tick(struct settings_driver *driver)
 {
     assert(control_thread_is_current(driver->thread));
     if (driver->agreement != NULL) {
-        /* First, as changes are made only while the node is connected: its lease may have ended
-         * while this process stood still. */
+        /* Tick first, because changes are made only while the node is connected. Its lease may have
+         * ended while this process stood still. */
         settings_agreement_tick(driver->agreement, is_connected(driver), clock_monotonic_ms());
     }
     take_messages(driver);
@@ -327,8 +328,8 @@ void settings_driver_tick(struct settings_driver *driver)
     }
 }
 
-/* What CONFIG SET has changed at this node alone, before the cluster had settings in common. If no
- * node has any, and this one leads, they become the cluster's. */
+/* Offers the options that CONFIG SET changed at this node before the cluster had shared settings.
+ * They become the cluster's settings if no node has any, and this node leads the agreement. */
 static void offer_own_options(struct settings_driver *driver, bool founds)
 {
     struct setting_edit edits[CONFIG_SHARED_MAX + 1];
@@ -369,10 +370,10 @@ void settings_driver_install(struct settings_driver *driver, const struct view *
     driver->was_member |= !shared;
     settings_agreement_install(driver->agreement, view, shared, clock_monotonic_ms());
     tell_access(driver);
-    tell_workers(driver); /* before they go by this view */
+    tell_workers(driver); /* before the workers use this view */
 }
 
-/* ---- life ---- */
+/* ---- start and stop ---- */
 
 struct settings_driver *settings_driver_create(struct control_thread *thread,
                                                const struct takeover_driver *takeover)
@@ -394,7 +395,8 @@ int settings_driver_open(struct settings_driver *driver, struct settings_start s
     const int result = settings_file_open(&driver->file, node->config.state_dir, &node->log,
                                           &driver->cluster_id, &driver->remembered);
     driver->was_member = start.was_member;
-    /* A node that waits to join another cluster logs in there as its options say. */
+    /* A node that waits to join another cluster logs in there with the users of its options, not
+     * with those of its file. */
     const bool own_users =
         driver->was_member && !(start.may_give_up && node->access->options.given);
     const struct access_news news = {.settings = own_users ? driver->remembered : NULL,

@@ -1,6 +1,7 @@
 /*
- * Moves the agreement on the cluster-wide settings (ring/settings_agreement.h): its messages in and
- * out, the set on disk, and what follows from a new set at this node. Control thread, unless said.
+ * Runs the agreement on the cluster-wide settings, such as users, functions and shared options
+ * (ring/settings_agreement.h). Passes its messages in and out, writes the settings to disk, and
+ * applies new settings at this node. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
@@ -28,19 +29,19 @@ int settings_post_message(struct settings_driver *driver, struct bytes message) 
 /* NULL without memory. */
 struct settings_driver *settings_driver_create(struct control_thread *thread,
                                                const struct takeover_driver *takeover);
-/* Once no thread runs any more, and no worker is left. */
+/* Call it after all workers have been destroyed. */
 void settings_driver_destroy(struct settings_driver *driver);
 /* Before the threads start: reads the file. TORC_E..., logged. */
 int settings_driver_open(struct settings_driver *driver, struct settings_start start) TORC_MUST_USE;
-/* Of that file. */
+/* The path of the settings file. */
 const char *settings_driver_path(const struct settings_driver *driver);
-/* Begins, once the cluster is known. TORC_ENOMEM, logged. */
+/* Starts the agreement, once the cluster is known. TORC_ENOMEM, logged. */
 int settings_driver_start(struct settings_driver *driver, const struct view *view) TORC_MUST_USE;
 /* The node is about to install that view. */
 void settings_driver_install(struct settings_driver *driver, const struct view *view);
-/* Does what is due: call every tick, and when it was woken. */
+/* Does what is due. Call it at every tick, and whenever the thread is woken. */
 void settings_driver_tick(struct settings_driver *driver);
-/* At the end, while the workers are there: gives an error to everybody who still waits. */
+/* Gives an error to every client that still waits. Call it before the workers are destroyed. */
 void settings_driver_stop(struct settings_driver *driver);
 
 #endif

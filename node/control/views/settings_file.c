@@ -11,7 +11,7 @@
 static const struct checked_format settings_format = {
     .magic = 0x45534354u, /* "TCSE" */
     .version = 1,
-    .size_max = SETTINGS_BYTES_MAX + 64, /* with what is around the set */
+    .size_max = SETTINGS_BYTES_MAX + 64, /* with room for the cluster id and the framing */
 };
 
 static int read_file(const struct settings_file *file, struct node_id *cluster_id,

@@ -17,12 +17,13 @@ struct settings_file {
     bool failing; /* the last write failed, and that was logged */
 };
 
-/* Reads the file, and whose settings they are. *settings has one reference; it is NULL when there
- * is no file yet. TORC_EIO, TORC_ENOMEM, TORC_ECORRUPT, TORC_EVERSION: logged, with the path. */
+/* Reads the settings, and the id of the cluster to which they belong. *settings has one reference,
+ * or is NULL if there is no file yet. TORC_EIO, TORC_ENOMEM, TORC_ECORRUPT, TORC_EVERSION: logged,
+ * with the path. */
 int settings_file_open(struct settings_file *file, const char *folder, const struct log *log,
                        struct node_id *cluster_id, struct settings **settings) TORC_MUST_USE;
-/* Durable when it returns 0. TORC_EIO, TORC_ENOMEM: logged, the first time until it works again;
- * the old file is as it was. */
+/* When this returns 0, the settings are on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged.
+ * Only the first failure in a row is logged. */
 int settings_file_write(struct settings_file *file, const struct log *log,
                         const struct node_id *cluster_id,
                         const struct settings *settings) TORC_MUST_USE;

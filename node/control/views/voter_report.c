@@ -18,14 +18,14 @@
 #include <assert.h>
 #include <string.h>
 
-#define WELL_PERIOD_MS 1000 /* once the view is carried out */
-#define LOOK_PERIOD_MS 10   /* before that; longer if a check takes long, */
+#define WELL_PERIOD_MS 1000 /* between checks, once the view is applied */
+#define LOOK_PERIOD_MS 10   /* between checks until then, at least */
 #define LOOK_PERIOD_MS_MAX 100
-#define LOOK_TIME_PART 50     /* so that checks take at most 1/LOOK_TIME_PART of the time */
+#define LOOK_TIME_PART 50     /* checks take at most 1/LOOK_TIME_PART of the time */
 #define REFILLING_REST_MS 200 /* longer pause between checks while data is still being sent */
 #define BATCH_WAIT_MS 4000    /* how long slots that may move wait for others */
 #define SLOW_PERIOD_MS 100
-#define SLOW_LEASES 2 /* unacknowledged; TCP may need more than one under heavy loss */
+#define SLOW_LEASES 2 /* leases without an acknowledgement; under loss TCP may need over one */
 
 /* How long to wait after a check of all slots. */
 static uint64_t rest_after(uint64_t began_us)
@@ -35,7 +35,7 @@ static uint64_t rest_after(uint64_t began_us)
     return rest_ms < LOOK_PERIOD_MS_MAX ? rest_ms : LOOK_PERIOD_MS_MAX;
 }
 
-/* ---- has the view been carried out? ---- */
+/* ---- has the view been applied? ---- */
 
 /* True once all workers route by the key groups of the view, and have drained what they must. */
 static bool follow_groups(const struct node *node)
@@ -83,7 +83,7 @@ static void look(struct voter_report *report, uint64_t now_ms)
 
 struct move_count {
     uint32_t waiting; /* slots that still have to move */
-    uint32_t ready;   /* those whose new owners have caught up */
+    uint32_t ready;   /* slots whose new owners have caught up */
 };
 
 static struct move_count look_at_moves(struct voter_report *report)
@@ -109,7 +109,7 @@ static struct move_count look_at_moves(struct voter_report *report)
     return count;
 }
 
-/* True while workers have slots for which they must send something, or wait for something. */
+/* True while some worker has refills that are not finished. */
 static bool is_refilling(const struct node *node)
 {
     uint32_t left = 0;
@@ -119,7 +119,8 @@ static bool is_refilling(const struct node *node)
     return left > 0;
 }
 
-/* True if further slots may have to wait until those that are ready have moved, and left room. */
+/* True if a peer has no memory for more refills. Then the slots that are ready should move now,
+ * which frees memory. */
 static bool lacks_credit(struct node *node, uint64_t now_ms)
 {
     bool lacks = false;
@@ -129,7 +130,7 @@ static bool lacks_credit(struct node *node, uint64_t now_ms)
     return lacks;
 }
 
-/* Keeps those of the ready slots that the disks of their new owners have. True if there are any. */
+/* Reduces `ready` to the slots that are on their new owners' disks. True if any slot is left. */
 static bool keep_those_on_disk(struct voter_report *report)
 {
     uint8_t any = 0;
@@ -180,8 +181,8 @@ static void update_moves(struct voter_report *report, uint64_t now_ms)
 
 /* ---- who holds up writes? ---- */
 
-/* True if writes wait for the peer, and nothing has been heard of it in that matter for the length
- * of some leases. */
+/* True if writes or a takeover wait for the peer, and the peer has acknowledged nothing for
+ * SLOW_LEASES leases. */
 static bool is_slow(struct voter_report *report, struct peer *peer, uint64_t now_ms)
 {
     struct node *node = report->thread->node;
@@ -205,8 +206,9 @@ static bool is_slow(struct voter_report *report, struct peer *peer, uint64_t now
                          SLOW_LEASES * (uint64_t)quorum_view(report->thread->quorum)->lease_ms;
 }
 
-/* True if a slot has not been served for a lease, because the peer has no memory for its refill.
- * Once the peer is taken out, its old copy no longer counts, and it can use that memory. */
+/* True if the peer has refused refills for lack of memory for a whole lease, so that a slot is not
+ * served. Once the voters mark the peer as down, it may drop its old copies and use their
+ * memory. */
 static bool keeps_refusing(struct voter_report *report, const struct peer *peer, uint64_t now_ms)
 {
     struct peer_progress *progress = &report->progress[peer->index];
@@ -220,8 +222,8 @@ static bool keeps_refusing(struct voter_report *report, const struct peer *peer,
     return progress->refuses_since_ms != 0 && refused_ms >= progress->refuses_since_ms + lease_ms;
 }
 
-/* True if writes wait for the peer. For a peer that is up they may at any time; for one that is
- * syncing, once it has caught up in some slot. */
+/* True if writes can wait for the peer: always if the peer is up, and once it has caught up in some
+ * slot if it is syncing. */
 static bool is_waited_for(struct node *node, enum node_status status, uint16_t peer)
 {
     bool waited_for = status == NODE_UP;
@@ -265,7 +267,7 @@ static void find_slow(struct voter_report *report, uint64_t now_ms)
     }
 }
 
-/* ---- all of it ---- */
+/* ---- the report ---- */
 
 void voter_report_update(struct voter_report *report, uint64_t now_ms)
 {

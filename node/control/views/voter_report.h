@@ -1,6 +1,6 @@
 /*
- * What this node reports to the voters: whether it has carried out the present view, which slots
- * may move, which replicas delay writes, and whether it wants to leave. Control thread.
+ * What this node reports to the voters: whether it has applied the present view, which slots may
+ * move, which replicas delay writes, and whether it wants to leave. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_VOTER_REPORT_H
 #define TORC_NODE_CONTROL_VIEWS_VOTER_REPORT_H
@@ -21,7 +21,8 @@ struct takeover_driver;
 struct peer_progress {
     uint64_t heard;
     uint64_t since_ms;
-    uint64_t refuses_since_ms; /* refills, for lack of memory; 0 = it does not */
+    uint64_t
+        refuses_since_ms; /* since when it refuses refills for lack of memory; 0 = it does not */
 };
 
 struct voter_report {
@@ -29,15 +30,15 @@ struct voter_report {
     const struct takeover_driver *takeover;
     struct readiness *readiness;
 
-    _Atomic uint64_t complete_epoch; /* of the view that is carried out; any thread may read it */
-    uint64_t look_at_ms;             /* when to check next: the view */
-    uint64_t moves_at_ms;            /* when to check next: the moves */
-    uint64_t slow_at_ms;             /* when to check next: slow replicas */
+    _Atomic uint64_t complete_epoch; /* of the view that is applied; any thread may read it */
+    uint64_t look_at_ms;             /* when to check next whether the view is applied */
+    uint64_t moves_at_ms;            /* when to check next which slots may move */
+    uint64_t slow_at_ms;             /* when to check next for slow replicas */
     uint64_t ready_since_ms; /* since when some slots have been ready to move; 0 = none are */
     bool any_ready;          /* `ready` is reported */
     uint8_t ready[SLOT_COUNT / 8];
-    uint8_t on_disk[SLOT_COUNT / 8]; /* ready slots that the disks of their new owners have */
-    uint8_t syncing[SLOT_COUNT / 8]; /* the next such set, if `is_syncing` */
+    uint8_t on_disk[SLOT_COUNT / 8]; /* ready slots that are on their new owners' disks */
+    uint8_t syncing[SLOT_COUNT / 8]; /* becomes `on_disk` after a sync; if `is_syncing` */
     bool is_syncing;
     uint64_t sync_count;               /* see persistence_lets_move */
     uint64_t watched[SLOT_COUNT / 64]; /* see view_progress_look_at */
@@ -48,7 +49,7 @@ struct voter_report {
 
 /* Does the checks that are due, and passes the result to the quorum. */
 void voter_report_update(struct voter_report *report, uint64_t now_ms);
-/* A view was installed: forgets the results that belong to the old one. */
+/* Forgets the results that belong to the view before the one just installed. */
 void voter_report_view_changed(struct voter_report *report);
 
 #endif
