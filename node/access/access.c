@@ -176,24 +176,25 @@ static void warn_if_open(struct node *node)
     }
 }
 
-void access_follow(struct node *node, const struct access_news *news)
+void access_follow(struct node *node, const struct access_cluster_state *cluster)
 {
     struct access *access = node->access;
     const struct settings *settings =
-        news->shared && news->settings != NULL && news->settings->number.reign != 0 ? news->settings
-                                                                                    : NULL;
+        cluster->shared && cluster->settings != NULL && cluster->settings->number.reign != 0
+            ? cluster->settings
+            : NULL;
     const bool awaits_import =
-        news->shared && user_options_follow(&access->options, node, settings, news);
-    if (!news->shared) {
+        cluster->shared && user_options_follow(&access->options, node, settings, cluster);
+    if (!cluster->shared) {
         atomic_store(&access->founded_unprotected, true);
     } else if (settings != NULL && settings != access->followed) {
         follow_settings(node, settings);
     }
     /* The secret has let this node join without a password, so the cluster may well have one. */
-    const bool joined_by_secret = news->shared && news->settings != NULL && settings == NULL &&
-                                  node->config.secret_file[0] != '\0';
+    const bool joined_by_secret = cluster->shared && cluster->settings != NULL &&
+                                  settings == NULL && node->config.secret_file[0] != '\0';
     atomic_store(&access->expects_users, awaits_import || joined_by_secret);
-    atomic_store(&access->behind, !news->current || awaits_import ||
+    atomic_store(&access->behind, !cluster->current || awaits_import ||
                                       (settings != NULL && settings != access->followed));
     if (access_is_current(node)) {
         atomic_store(&access->behind_since_ms, 0);

@@ -52,7 +52,7 @@ int access_create(struct node *node) TORC_MUST_USE;
 void access_destroy(struct node *node);
 
 /* What the control thread knows of the cluster. */
-struct access_news {
+struct access_cluster_state {
     const struct settings *settings; /* the newest here; NULL = none */
     uint16_t level;                  /* feature level of the view; set if `current` is */
     bool shared;     /* the feature level has cluster-wide settings, or is unknown */
@@ -60,7 +60,7 @@ struct access_news {
     bool was_member; /* before this run */
 };
 /* Control thread: call it before the threads start, and whenever any of this may have changed. */
-void access_follow(struct node *node, const struct access_news *news);
+void access_follow(struct node *node, const struct access_cluster_state *cluster);
 
 /* Retained: the caller releases it. */
 struct policy *access_policy(struct access *access);

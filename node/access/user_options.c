@@ -341,7 +341,8 @@ static bool must_postpone(struct user_options *options, const struct node *node,
 }
 
 bool user_options_follow(struct user_options *options, struct node *node,
-                         const struct settings *settings, const struct access_news *news)
+                         const struct settings *settings,
+                         const struct access_cluster_state *cluster)
 {
     if (!options->given || options->settled || settings == NULL) {
         return options->given && !options->settled;
@@ -349,20 +350,21 @@ bool user_options_follow(struct user_options *options, struct node *node,
     char own[sizeof(SETTING_OPTIONS) + NODE_ID_TEXT_SIZE] = SETTING_OPTIONS;
     node_id_format(&node->id, own + strlen(SETTING_OPTIONS));
     if (has_digest(options, settings, own)) {
-        if (news->current) {
+        if (cluster->current) {
             settle(options, node, settings);
         }
         return false;
     }
     /* A new node may come from an old template: it must not replace the cluster's users. */
-    const bool imports = !has_digest(options, settings, SETTING_IMPORTED) &&
-                         (news->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
-    if (imports && news->current && must_postpone(options, node, news->level)) {
+    const bool imports =
+        !has_digest(options, settings, SETTING_IMPORTED) &&
+        (cluster->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
+    if (imports && cluster->current && must_postpone(options, node, cluster->level)) {
         return false;
     }
     const uint64_t now_ms = clock_monotonic_ms();
-    if (news->current && (now_ms >= options->retry_at_ms ||
-                          settings_number_compare(settings->number, options->tried) != 0)) {
+    if (cluster->current && (now_ms >= options->retry_at_ms ||
+                             settings_number_compare(settings->number, options->tried) != 0)) {
         options->tried = settings->number;
         options->retry_at_ms = now_ms + RETRY_MS;
         post(options, node, settings, imports);

@@ -9,7 +9,7 @@
 
 #include "node/access/draft.h"
 
-struct access_news;
+struct access_cluster_state;
 struct node;
 
 struct user_options {
@@ -35,7 +35,8 @@ void user_options_deinit(struct user_options *options);
 /* Asks the cluster to import or record the options if that is due. `settings` may be NULL. True
  * while an import is outstanding. */
 bool user_options_follow(struct user_options *options, struct node *node,
-                         const struct settings *settings, const struct access_news *news);
+                         const struct settings *settings,
+                         const struct access_cluster_state *cluster);
 
 /* ACL LOAD and ACL SAVE. Any thread that may wait for the disk. */
 void user_options_load(struct draft *draft, const struct node *node);

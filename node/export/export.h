@@ -4,8 +4,7 @@
  * the client's worker.
  *
  *      begin at all nodes ──► header ──► read from all nodes ... ──► checksum
- *          └─ a node refuses: retry          └─ a node fails: an error line, and the connection
- * ends
+ *          └─ a node refuses: retry          └─ a node fails: an error line, then a close
  */
 #ifndef TORC_NODE_EXPORT_EXPORT_H
 #define TORC_NODE_EXPORT_EXPORT_H

@@ -4,10 +4,10 @@
  *      LEAVE_NOT_BEGUN ──► LEAVE_HANDING_OVER ──► LEAVE_SAID_GOODBYE ──► node_stop
  *
  * The node reports that it is leaving. The voters then give its slots to their other owners, or
- * move the slots if they have none. The node says goodbye, so that nobody waits for its lease to
- * end, once it leads no slot, its replicas are up to date, its clients have moved
- * (sentinel/moving.h), and the nodes that replace it have answered (ring/farewell.h). It stops
- * earlier if no node can take its slots.
+ * move the slots if they have none. The node waits until it leads no slot, its copies are up to
+ * date, its clients have moved (sentinel/moving.h), and the other owners have answered
+ * (ring/farewell.h). Then it says goodbye, so that nobody waits for its lease to end. It stops at
+ * once if no other node can take its slots.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H

@@ -238,13 +238,13 @@ static enum forwarding choose_forwarding(const struct settings_driver *driver)
 static void tell_access(struct settings_driver *driver)
 {
     if (driver->has_view) {
-        const struct access_news news = {
+        const struct access_cluster_state cluster = {
             .settings = settings_agreement_settings(driver->agreement),
             .level = driver->level,
             .shared = level_has(driver->level, FEATURE_SHARED_SETTINGS),
             .current = settings_agreement_is_current(driver->agreement),
             .was_member = driver->was_member};
-        access_follow(driver->node, &news);
+        access_follow(driver->node, &cluster);
     }
 }
 
@@ -399,10 +399,10 @@ int settings_driver_open(struct settings_driver *driver, struct settings_start s
      * with those of its file. */
     const bool own_users =
         driver->was_member && !(start.may_give_up && node->access->options.given);
-    const struct access_news news = {.settings = own_users ? driver->remembered : NULL,
-                                     .shared = true,
-                                     .was_member = driver->was_member};
-    access_follow(node, &news);
+    const struct access_cluster_state cluster = {.settings = own_users ? driver->remembered : NULL,
+                                                 .shared = true,
+                                                 .was_member = driver->was_member};
+    access_follow(node, &cluster);
     return result;
 }
 

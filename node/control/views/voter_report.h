@@ -21,8 +21,7 @@ struct takeover_driver;
 struct peer_progress {
     uint64_t heard;
     uint64_t since_ms;
-    uint64_t
-        refuses_since_ms; /* since when it refuses refills for lack of memory; 0 = it does not */
+    uint64_t refuses_since_ms; /* it refuses refills for lack of memory; 0 = it does not */
 };
 
 struct voter_report {
