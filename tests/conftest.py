@@ -13,6 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster"))
 
 import torc_cluster  # noqa: E402 (found by the line above)
 from comparison import NODE_ARGUMENTS, Comparison  # noqa: E402
+from seeds import SEED  # noqa: E402
 
 
 def pytest_configure(config):
@@ -31,7 +32,8 @@ class EarlyFailures:
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         if report.failed and terminal is not None:
             errors = [line for line in report.longreprtext.splitlines() if line.startswith("E ")]
-            terminal.write("\n".join(["", f"FAILED {report.nodeid}", *errors[:3], ""]), flush=True)
+            title = f"FAILED {report.nodeid} (TORC_SEED={SEED})"
+            terminal.write("\n".join(["", title, *errors[:3], ""]), flush=True)
 
 
 def gate_patterns():
@@ -169,5 +171,6 @@ def pytest_runtest_makereport(item, call):
     outcome = yield
     report = outcome.get_result()
     if report.failed:
+        report.sections.append(("seed", f"TORC_SEED={SEED}"))
         for cluster in torc_cluster.Cluster.live:
             report.sections.append(("logs of the nodes", cluster.log_tails()))

@@ -1,9 +1,9 @@
 """redis-cli: plain, following redirections, and its own check of a cluster."""
 
-import random
 import re
 import subprocess
 
+from seeds import generator
 from torc_cluster import PATIENCE, key_for, wait_until
 
 LIMIT = 30 * PATIENCE
@@ -57,7 +57,7 @@ def test_scan_option(cluster):
 
 
 def test_following_redirections(cluster):
-    rng = random.Random(5)
+    rng = generator(5)
     for _ in range(20):
         name = f"redirect:{rng.randrange(10**6)}"
         port = rng.choice(cluster.nodes).direct_port

@@ -5,13 +5,13 @@ Each member is added once and removed at most once, so that the order of two wri
 After a failed write, its member may be there or not.
 """
 
-import random
 import threading
 import time
 
 import redis
 from redis.exceptions import RedisClusterException
 
+from seeds import generator
 from torc_cluster import PATIENCE, wait_until
 
 KEEP_MS = 3_600_000  # lifetime of keys that must be there at the end
@@ -107,7 +107,7 @@ class CollectionsClient(threading.Thread):
         self.collections = [Collection(kind, name) for kind in (Hash, Set, SortedSet)]
         self.expiries = {KEEP_MS: {}, EXPIRE_MS: {}}  # lifetime -> {key: Unix time in ms}
         self.written = 0
-        self.rng = random.Random(name)
+        self.rng = generator(name)
         self.stopping = threading.Event()
         self.failure = None
 

@@ -2,9 +2,7 @@
 commands are; comparison.py sends them to Torc and to redis-server.
 """
 
-import os
-import random
-
+from seeds import SEED, generator
 from torc_cluster import Raw
 
 NUMBERS = [b"0", b"1", b"-1", b"2", b"-2", b"3", b"5", b"-7", b"20", b"-30", b"100", b"1000"]
@@ -151,7 +149,5 @@ def shown(words):
 
 
 def seeded(make):
-    """Commands of a random seed, and what to say where one fails. TORC_SEED=n repeats a run."""
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
-    print(f"seed {seed}")
-    return make(random.Random(seed)), f"seed {seed}"
+    """Random commands, and what to say where one fails."""
+    return make(generator()), f"seed {SEED}"

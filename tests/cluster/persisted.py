@@ -7,6 +7,7 @@ import threading
 import urllib.error
 
 from http_port import fetch
+from seeds import generator
 from torc_cluster import PATIENCE, encode, pairs, parse_info, wait_until
 
 MODES = ["snapshot", "everysec", "always"]
@@ -149,7 +150,7 @@ class Teller:
         self.node = None
 
     def transfer(self, number):
-        choice = random.Random(f"{self.name}/{number}")
+        choice = generator(f"{self.name}/{number}")
         return *choice.sample(range(self.ACCOUNTS), 2), choice.randrange(1, 1000)
 
     def work(self):

@@ -1,11 +1,11 @@
 """The client port: every node answers for every key, whoever owns it."""
 
-import random
 import socket
 
 import pytest
 import redis
 
+from seeds import generator
 from torc_cluster import encode, key_for, random_keys, slot_of, wait_until
 
 ROUNDS = 12  # of what a slow reader asks for: more than the kernel's buffers take
@@ -21,7 +21,7 @@ def test_set_on_one_node_get_on_every_other(cluster):
 
 
 def test_values_of_many_sizes_and_every_byte(cluster):
-    rng = random.Random(2)
+    rng = generator(2)
     for size in (0, 1, 15, 16, 17, 255, 4096, 16383, 16384, 65536, 1 << 20, 5_000_000):
         value = rng.randbytes(size)
         key = f"size:{size}"
@@ -119,7 +119,7 @@ def test_scans_of_clients_that_keep_the_cursor_in_a_double(cluster):
 
 
 def test_pipelines_keep_their_order(cluster):
-    rng = random.Random(3)
+    rng = generator(3)
     for node in cluster.nodes:
         model, expected = {}, []
         pipe = node.client().pipeline(transaction=False)

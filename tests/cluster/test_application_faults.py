@@ -10,7 +10,6 @@ TORC_ROUNDS=50 has so many faults one after the other. TORC_SEED=n repeats their
 import collections
 import dataclasses
 import os
-import random
 import threading
 import time
 
@@ -19,6 +18,7 @@ import redis
 
 from netns import NetCluster, Network
 from recovery import fast_arguments, lease_seconds, wait_recovered
+from seeds import SEED, generator
 from torc_cluster import encode, wait_until
 
 ROUNDS = int(os.environ.get("TORC_ROUNDS", "3"))
@@ -48,11 +48,11 @@ class Action:
 class Worker(threading.Thread):
     """Does one thing after the other at one node."""
 
-    def __init__(self, node, number, seed):
+    def __init__(self, node, number):
         super().__init__()
         self.node = node
         self.number = number
-        self.rng = random.Random(f"{seed} {number}")
+        self.rng = generator(number)
         self.actions = []
         self.stopped = []  # names of transactions that WATCH has stopped
         self.taken = []  # jobs
@@ -264,14 +264,12 @@ def wait_progress(workers):
 
 @pytest.mark.failover
 def test_nothing_is_lost_or_doubled():
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
-    print(f"seed {seed}")
-    rng = random.Random(seed)
-    with Network(3, seed) as network, NetCluster(network, fast_arguments(500)) as cluster:
+    rng = generator()
+    with Network(3, SEED) as network, NetCluster(network, fast_arguments(500)) as cluster:
         wait_recovered(cluster)
         assert cluster[0].ask("MSET", COUNTERS[0], 0, COUNTERS[1], 0) == b"OK"
         assert cluster[0].ask("CONFIG", "SET", "notify-keyspace-events", "E$") == b"OK"
-        workers = [Worker(cluster[number % 3], number, seed) for number in range(CLIENTS)]
+        workers = [Worker(cluster[number % 3], number) for number in range(CLIENTS)]
         listeners = [Listener(worker.node) for worker in workers]
         for thread in listeners + workers:
             thread.start()

@@ -1,12 +1,12 @@
 """Hostile and broken peers on every port: they get an error or nothing, the node goes on."""
 
-import random
 import socket
 
 import pytest
 import redis
 
 from bus import REQUESTS, STREAM, bus_hello, bus_request
+from seeds import generator
 from torc_cluster import Raw, encode, slot_of, wait_until
 
 MALFORMED = {
@@ -145,7 +145,7 @@ def test_a_late_greeting_leaves_a_stream_alone(cluster):
 
 @pytest.mark.parametrize("seed", range(3))
 def test_random_bytes_on_client_ports(cluster, seed):
-    rng = random.Random(seed)
+    rng = generator(seed)
     alphabet = b"*$-+:0123456789\r\n\r\n \"'GETSxyz\x00\xff"
     for _ in range(100):
         node = rng.choice(cluster.nodes)
@@ -171,7 +171,7 @@ def still_well(cluster):
 
 
 def test_random_bytes_on_the_bus(cluster):
-    rng = random.Random(7)
+    rng = generator(7)
     for round_number in range(60):
         node = cluster[round_number % 3]
         with socket.create_connection(("127.0.0.1", node.bus_port), timeout=5) as peer:
@@ -194,7 +194,7 @@ def test_silent_connections_to_the_bus_do_not_disturb(cluster):
 
 
 def test_random_datagrams_on_gossip(cluster):
-    rng = random.Random(8)
+    rng = generator(8)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
         for _ in range(3000):
             node = rng.choice(cluster.nodes)

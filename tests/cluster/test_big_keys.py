@@ -1,14 +1,13 @@
 """Values of megabytes, and a slot of many keys, move to another node while they are changed."""
 
-import random
 import threading
 
 import pytest
 
 from recovery import fast_arguments
+from seeds import generator
 from torc_cluster import PATIENCE, Cluster, wait_until
 
-SEED = 5
 FIELDS = 20_000
 TAGGED = 20_000  # keys of one slot
 
@@ -19,7 +18,7 @@ class Change(threading.Thread):
     def __init__(self, node):
         super().__init__(daemon=True)
         self.client = node.client(decode_responses=True)
-        self.rng = random.Random(SEED)
+        self.rng = generator()
         self.stopping = threading.Event()
         self.rounds = 0
         self.error = None

@@ -1,9 +1,8 @@
 """Bitmaps, HyperLogLogs, geo and SORT in a cluster: other slots, scripts, large values and limits."""
 
-import random
-
 import pytest
 from differential import Wire
+from seeds import generator
 from test_check import Checked
 from test_client import Shell, seeds_of
 from torc_cluster import Raw, wait_until
@@ -138,7 +137,7 @@ def test_edits_in_place_are_undone_when_a_script_restarts(cluster):
 
 
 def test_helpers_give_the_same_replies_on_large_values(cluster, redis_server):
-    rng = random.Random(1)
+    rng = generator(1)
     points = [word for n in range(9000) for word in (rng.random(), rng.random(), n)]
     requests = [["GEOADD", "{t}g", *points],
                 ["MSET", "{t}x", rng.randbytes(4000), "{t}y", rng.randbytes(4000)]]

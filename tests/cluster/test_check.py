@@ -2,7 +2,6 @@
 damaged."""
 
 import json
-import random
 import subprocess
 import threading
 
@@ -10,6 +9,7 @@ import pytest
 import redis
 
 from ring_tool import RING
+from seeds import generator
 from torc_cluster import PATIENCE, SLOT_COUNT, slot_of, wait_until
 
 
@@ -89,7 +89,7 @@ class Writer(threading.Thread):
         self.error = None
 
     def run(self):
-        numbers = random.Random(7)
+        numbers = generator(7)
         try:
             while not self.stopped.is_set():
                 pipe = self.client.pipeline(transaction=False)

@@ -1,7 +1,6 @@
 """The near cache of libtorc: what it serves is what the servers have, or was a moment ago, whatever happens to
 its connections."""
 
-import random
 import signal
 import subprocess
 import threading
@@ -10,6 +9,7 @@ import time
 import pytest
 import redis
 
+from seeds import generator
 from test_client import ENOTFOUND, ETIMEOUT, EXAMPLES, Shell, error_code
 from test_client_shared import redis_cluster, redis_servers
 from torc_cluster import PATIENCE, key_for, suspend, wait_until
@@ -211,7 +211,7 @@ def test_values_never_go_back(tmp_path):
 
         def write():
             cluster = redis.RedisCluster(host="127.0.0.1", port=ports[0])
-            draw = random.Random(7)
+            draw = generator(7)
             while not stop.wait(0.002):
                 key = draw.choice(keys)
                 written[key] = cluster.incr(key)
@@ -251,7 +251,7 @@ def test_nothing_stale_is_served_through_failover_and_moves(new_cluster):
 
     def write():
         clients = [cluster[i].client() for i in alive]
-        draw = random.Random(11)
+        draw = generator(11)
         while not stop.wait(0.001):
             key = draw.choice(keys)
             try:

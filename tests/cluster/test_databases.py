@@ -1,7 +1,6 @@
 """Numbered databases: beside redis-server through all nodes at once, through failures, moves and restarts,
 and for libraries that begin in database 1."""
 
-import random
 import threading
 
 import pytest
@@ -10,6 +9,7 @@ import redis
 from differential import Commands, Wire, in_any_order, is_error, seeded, shown
 from recovery import fast_arguments
 from released import NEW
+from seeds import generator
 from torc_cluster import encode, key_for, random_keys, wait_until
 
 DATABASES = 4
@@ -219,7 +219,7 @@ class Writer(threading.Thread):
 
     def __init__(self, cluster, number):
         super().__init__()
-        self.rng = random.Random(number)
+        self.rng = generator(number)
         self.cluster = cluster
         self.keys = random_keys(60, number, f"writer{number}")
         self.known = {}  # (database, key) -> value
@@ -278,7 +278,7 @@ class Writer(threading.Thread):
 
 def expect_known(cluster, writers):
     """What has been written is there, at any node, and all copies are equal."""
-    node = random.Random(1).choice(cluster.running())
+    node = generator(1).choice(cluster.running())
     for database in range(DATABASES):
         with node.client(db=database) as client:
             for writer in writers:

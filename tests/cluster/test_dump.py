@@ -1,9 +1,8 @@
 """DUMP and RESTORE speak Redis's format, so that values travel between Redis and Torc both ways."""
 
-import random
-
 import redis
 
+from seeds import generator
 from server_dumps import recorded, stream_of, value_of
 from torc_cluster import Raw, encode
 
@@ -47,7 +46,7 @@ def copy_all(source, target, made):
 
 
 def test_values_travel_between_redis_and_torc(cluster, redis_server):
-    rng = random.Random(7)
+    rng = generator(7)
     server = redis.Redis(port=redis_server)
     torc = cluster[0].client()
     for packed in (True, False):

@@ -1,7 +1,6 @@
 """torc-ring export and redis-cli --rdb: the whole cluster at one moment, as Redis loads it."""
 
 import contextlib
-import random
 import resource
 import signal
 import socket
@@ -11,6 +10,7 @@ import threading
 import pytest
 
 from ring_tool import REFUSED, UNFINISHED, USAGE, WELL, begin, end, run, well
+from seeds import generator
 from server_dumps import LATER_MS, value_of
 from torc_cluster import PATIENCE, Raw, encode, key_for, running_server, slot_of, wait_until
 
@@ -140,10 +140,11 @@ def test_the_sum_of_a_bank_holds(cluster, control_program, tmp_path):
     stop, failures, rounds = threading.Event(), [], [0, 0, 0]
 
     def transfer(index):
+        rng = generator(index)
         try:
             with cluster[index].raw() as raw:
                 while not stop.is_set():
-                    pairs = (random.sample(accounts, 2) for _ in range(20))
+                    pairs = (rng.sample(accounts, 2) for _ in range(20))
                     ask(raw, *(one for a, b in pairs for one in ("MULTI", f"DECR {a}", f"INCR {b}", "EXEC")))
                     rounds[index] += 1
         except Exception as error:

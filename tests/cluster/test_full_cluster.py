@@ -1,10 +1,10 @@
 """A cluster whose memory is full loses no more keys than it must, and plans no copies that do not fit."""
 
-import os
 import subprocess
 
 import pytest
 
+from seeds import random_bytes
 from test_memory import wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
@@ -192,7 +192,7 @@ def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):
     wait_until(lambda: figure(follower, "slots_primary") == 0)
     fill(cluster)
     key = key_for(lambda slot: True)
-    value = os.urandom(6 * MEGABYTE)
+    value = random_bytes(6 * MEGABYTE)
     with watched(cluster.nodes, MEMORY) as peaks, follower.raw(limit=60) as raw:
         assert raw.command("SET", key, value) == b"OK"
         is_whole = raw.command("GET", key) == value

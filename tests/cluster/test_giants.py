@@ -1,10 +1,10 @@
 """Values and commands so large that they take longer than a lease. They take no node down."""
 
-import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from seeds import random_bytes
 from test_blocking import replied
 from torc_cluster import encode, key_for, slot_of, wait_until
 
@@ -26,7 +26,7 @@ def hasty_cluster(new_cluster):
 def test_a_large_value_takes_no_node_down(hasty):
     table = hasty.primaries()
     key = key_for(lambda slot: table[slot] is hasty[0])
-    value = os.urandom(MEGABYTE) * 160
+    value = random_bytes(MEGABYTE) * 160
     client = hasty[0].client(direct=True, socket_timeout=100)
     before = statuses(hasty)
     assert client.set(key, value)
@@ -39,7 +39,7 @@ def test_large_values_through_another_node(new_cluster):
     cluster = new_cluster(2, ["--threads", "1", "--copies", "1"])
     table = cluster.primaries()
     keys = [key_for(lambda slot: table[slot] is cluster[1], prefix) for prefix in ("a", "b")]
-    values = [os.urandom(MEGABYTE) * 17 + b"end", os.urandom(MEGABYTE) * 3]
+    values = [random_bytes(MEGABYTE) * 17 + b"end", random_bytes(MEGABYTE) * 3]
     with cluster[0].raw(limit=60) as raw:
         for key, value in zip(keys, values):
             raw.send(encode("SET", key, value) + encode("APPEND", key, "!") + encode("STRLEN", key)
@@ -198,7 +198,7 @@ def test_long_transactions_on_the_same_slots_are_serial(new_cluster):
 def test_large_values_arrive_whole_and_in_order_in_any_command(cluster, forwarded, size):
     key, other = keys_of(cluster, cluster[int(forwarded)], cluster[2])
     near = "{%s}near" % key
-    a, b = os.urandom(size), os.urandom(size + 1)
+    a, b = random_bytes(size), random_bytes(size + 1)
     members = [b"%d" % i for i in range(size // 16)]
     dialogue = [
         (("MULTI",), b"OK"), (("SET", a, b), b"QUEUED"), (("EXEC",), [b"OK"]), (("GETDEL", a), b),

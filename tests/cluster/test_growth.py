@@ -1,7 +1,6 @@
 """A cluster grows from one node to five and shrinks to two, under load: no client sees an error, nothing
 that was written is lost or doubled, and what expires does so when it was told to."""
 
-import random
 import threading
 import time
 
@@ -12,9 +11,9 @@ import pytest
 from history import History, endpoints
 from recovery import fast_arguments, wait_recovered
 from ring_tool import address, well
+from seeds import SEED, generator
 from torc_cluster import PATIENCE, Cluster, wait_until
 
-SEED = 20
 STILL = {f"still:{number}": b"%d:" % number + b"x" * (number * 7 % 900) for number in range(3000)}
 AWARE_KEYS = 200
 FAR_MS = 3_600_000  # when every third key of STILL expires, from the start, and later
@@ -27,7 +26,7 @@ class AwareClient(threading.Thread):
         super().__init__(name="aware client", daemon=True)
         self.client = RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", node.direct_port)],
                                    socket_timeout=10 * PATIENCE)
-        self.rng = random.Random(SEED)
+        self.rng = generator()
         self.stopping = threading.Event()
         self.kept = {}
         self.failure = None

@@ -1,7 +1,6 @@
 """The checker of histories finds what it is there for: each planted fault is named, and a lawful history
 passes."""
 
-import random
 import types
 
 import pytest
@@ -9,6 +8,7 @@ import redis
 
 import history
 from history import ACKNOWLEDGED, BATCH_MAX, NOT_DONE, UNKNOWN, Deck, History, Operation, Record
+from seeds import generator
 
 
 @pytest.fixture(autouse=True)
@@ -166,7 +166,7 @@ def test_an_unexpected_error_is_a_violation():
 @pytest.mark.parametrize("count", [BATCH_MAX, 10])
 def test_a_deck_leaves_none_out_and_deals_none_twice_in_a_batch(count):
     """Waiting until every key has been written waits for the cluster, not for chance."""
-    deck = Deck([f"key {place}" for place in range(count)], random.Random(1))
+    deck = Deck([f"key {place}" for place in range(count)], generator(1))
     dealt = [deck.deal() for _ in range(1000)]
     for start in range(len(dealt) - 2 * count):
         assert len(set(dealt[start : start + 2 * count])) == count

@@ -5,7 +5,6 @@ import gzip
 import itertools
 import lzma
 import pathlib
-import random
 import shlex
 import struct
 import threading
@@ -16,6 +15,7 @@ import pytest
 import server_dumps
 from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, UNREACHABLE, USAGE, WELL, begin, end, run,
                        well)
+from seeds import generator
 from server_dumps import LATER_MS, value_of
 from torc_cluster import ROOT, Raw, encode, listening_socket, running_server, slot_of, wait_until
 
@@ -313,7 +313,7 @@ def test_fields_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path
 
 
 def test_commands_that_share_a_key_keep_their_order_over_all_nodes(source, target, tmp_path):
-    rng, commands = random.Random(1), []
+    rng, commands = generator(1), []
     for number in range(400):
         one, other, third = (f"list{i}" for i in rng.sample(range(24), 3))
         push, move = f"RPUSH {one} {number}", f"LMOVE {one} {other} RIGHT LEFT"

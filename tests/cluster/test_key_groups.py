@@ -2,12 +2,12 @@
 
 import contextlib
 import itertools
-import os
 
 import pytest
 
 import tracking_client
 from ring_tool import REFUSED, run
+from seeds import random_bytes
 from test_client import Shell, seeds_of
 from torc_cluster import PATIENCE, encode, key_for, parse_info, run_node, slot_of, wait_until
 
@@ -55,7 +55,7 @@ def test_keys_of_all_types_and_databases_move_in_and_out(new_cluster):
     clients = [cluster[1].client(), cluster[2].client(db=7)]
     for client in clients:
         client.mset({f"{prefix}{i}": i for prefix in ("q:", "rq:{tag}", "other:") for i in range(40)})
-        client.set("q:large", os.urandom(3 << 20), ex=1000)
+        client.set("q:large", random_bytes(3 << 20), ex=1000)
         client.rpush("q:list", *range(20000))
         client.hset("q:hash", mapping={"a": 1, "b": 2})
         client.execute_command("HPEXPIREAT", "q:hash", 1 << 44, "FIELDS", 1, "a")

@@ -1,7 +1,6 @@
 """Many clients, slow clients, big values: the node's memory stays bounded and others are served."""
 
 import contextlib
-import os
 import selectors
 import socket
 import subprocess
@@ -11,6 +10,7 @@ import urllib.request
 import pytest
 import redis
 
+from seeds import random_bytes
 from torc_cluster import BENCH, PATIENCE, encode, key_for, raise_file_limit, wait_until
 
 MEGABYTE = 1 << 20
@@ -22,7 +22,7 @@ def test_a_client_that_never_reads_costs_little(new_cluster, local):
     table = cluster.primaries()
     node = cluster[0]
     key = key_for(lambda slot: (table[slot] is node) == local)
-    node.client().set(key, os.urandom(MEGABYTE))
+    node.client().set(key, random_bytes(MEGABYTE))
     before = {other.index: other.resident_bytes() for other in cluster.nodes}
     with node.raw() as raw:
         # 3 000 answers of a megabyte each, none of which is read.
@@ -54,7 +54,7 @@ def test_a_client_that_reads_late_gets_everything_in_order(cluster):
 
 def test_a_big_value_does_not_hold_up_others(cluster):
     client = cluster[0].client(socket_timeout=60)
-    value = os.urandom(64 * MEGABYTE)
+    value = random_bytes(64 * MEGABYTE)
     assert client.set("big", value)
     for node in cluster.nodes:
         assert node.client(socket_timeout=60).get("big") == value

@@ -1,9 +1,8 @@
 """Lists over three nodes: any node serves them, replicas hold them, and slots take them along."""
 
-import random
-
 import pytest
 
+from seeds import generator
 from torc_cluster import encode, slot_of, wait_until
 
 
@@ -30,7 +29,7 @@ def check_all(cluster, lists):
 
 
 def test_any_node_serves_lists(cluster):
-    lists = made_lists(random.Random(1), 60)
+    lists = made_lists(generator(1), 60)
     push_all(cluster, lists)
     check_all(cluster, lists)
     for node in cluster.nodes:
@@ -62,7 +61,7 @@ def test_lists_of_one_slot(cluster):
 @pytest.mark.failover
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same lists."""
-    rng = random.Random(3)
+    rng = generator(3)
     cluster = new_cluster(3)
     lists = made_lists(rng, 90)
     push_all(cluster, lists)
@@ -91,7 +90,7 @@ def test_replicas_hold_what_was_done(new_cluster):
 
 def test_a_node_that_comes_takes_lists_along(new_cluster):
     cluster = new_cluster(2, room=3)
-    lists = made_lists(random.Random(4), 90)
+    lists = made_lists(generator(4), 90)
     push_all(cluster, lists)
     cluster.add()
     cluster.wait_formed(30)

@@ -1,6 +1,5 @@
 """MGET, MSET, DEL and their kind, whose keys are in many slots at all nodes."""
 
-import random
 import struct
 import threading
 
@@ -8,6 +7,7 @@ import pytest
 
 from bus import REQUESTS, bus_hello
 from recovery import fast_arguments
+from seeds import generator
 from test_debug_requests import requests_at
 from test_locked_slots import WRITER, is_silent, running, tags_of, waiting
 from torc_cluster import Raw, encode, slot_of, wait_until
@@ -19,7 +19,7 @@ def flat(pairs):
 
 @pytest.mark.parametrize("count", [2, 10, 33, 700])
 def test_replies_are_in_the_order_of_the_keys(cluster, count):
-    chooser = random.Random(count)
+    chooser = generator(count)
     keys = [f"{{{chooser.randrange(count)}}}{n}" for n in range(count)]  # some share a slot
     values = {key: key.encode() * chooser.randrange(3) for key in keys[::2] + keys[1::6]}
     asked = keys + chooser.choices(keys, k=2)

@@ -1,9 +1,8 @@
 """Hashes and sets over three nodes: any node serves them, replicas hold them, and slots take them along."""
 
-import random
-
 import pytest
 
+from seeds import generator
 from torc_cluster import slot_of, wait_until
 
 
@@ -58,7 +57,7 @@ def change_set(client, name, members):
 
 
 def test_any_node_serves_them(cluster):
-    values = made_values(random.Random(1), 20)
+    values = made_values(generator(1), 20)
     write_all(cluster, values)
     check_all(cluster, values)
     hashes = [name.encode() for name in values if name.startswith("hash")]
@@ -88,7 +87,7 @@ def test_sets_of_one_slot(cluster):
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same."""
     cluster = new_cluster(3)
-    values = made_values(random.Random(3), 40)
+    values = made_values(generator(3), 40)
     write_all(cluster, values)
     cluster.wait_copied(list(values))
     client = cluster[0].client()
@@ -100,7 +99,7 @@ def test_replicas_hold_what_was_done(new_cluster):
 
 def test_a_node_that_comes_takes_them_along(new_cluster):
     cluster = new_cluster(2, room=3)
-    values = made_values(random.Random(4), 40)
+    values = made_values(generator(4), 40)
     write_all(cluster, values)
     cluster.add()
     cluster.wait_formed(30)

@@ -2,18 +2,18 @@
 
 import concurrent.futures
 import contextlib
-import os
 import threading
 
 import pytest
 
 import ring_tool
+from seeds import random_bytes
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
 MEMORY = 96 * MEGABYTE
-LARGE = os.urandom(MEGABYTE) * 24  # a quarter
-SMALL = os.urandom(1000)
+LARGE = random_bytes(MEGABYTE) * 24  # a quarter
+SMALL = random_bytes(1000)
 
 
 def fill(node, count, wanted=lambda slot: True):

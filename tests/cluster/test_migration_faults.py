@@ -2,10 +2,9 @@
 a voter, the tool that asked for it; and nothing that was acknowledged is lost.
 
 Each round begins a change under load, kills one of these at a random moment of it, starts it again soon or
-late, and waits for the change to end by itself. TORC_TEST_SEED repeats the choices, not their timing.
+late, and waits for the change to end by itself. TORC_SEED repeats the choices, not their timing.
 """
 
-import os
 import random
 import threading
 import time
@@ -15,9 +14,9 @@ import pytest
 from history import History, endpoints
 from recovery import epoch, fast_arguments, lease_seconds, status, wait_recovered
 from ring_tool import WELL, address, begin, end, run
+from seeds import SEED
 from torc_cluster import wait_until
 
-SEED = int(os.environ.get("TORC_TEST_SEED", random.SystemRandom().randrange(10**6)))
 SERVED_SECONDS = 15
 CHANGE_SECONDS = 2.0  # for which a change goes on, about
 FILLER = {f"filler:{number}": "x" * 1000 for number in range(4000)}
@@ -97,7 +96,7 @@ class Changes:
                 self.round(kind)
             except AssertionError as error:
                 raise AssertionError(f"round {number + 1}, the {kind} was killed, "
-                                     f"TORC_TEST_SEED={SEED}: {error}") from error
+                                     f"TORC_SEED={SEED}: {error}") from error
             print(f"round {number + 1}: {kind}, {time.monotonic() - started:.1f} s, seed {SEED}")
 
 

@@ -1,7 +1,7 @@
 """No acknowledged write is lost while one in-sync copy of it lives, whatever happens to processes.
 
 Random rounds of faults under load: kill -9 with and without the state directory, pauses shorter and
-longer than a lease, two faults near each other. The seed is printed with a failure; TORC_TEST_SEED
+longer than a lease, two faults near each other. The seed is printed with a failure; TORC_SEED
 repeats it (the choice of faults, not their timing). TORC_SOAK_SECONDS=N makes each of the three clusters
 go on with rounds for N seconds:
 
@@ -17,11 +17,11 @@ import pytest
 
 from history import History, endpoints
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
+from seeds import SEED
 from torc_cluster import wait_until
 
 pytestmark = pytest.mark.failover
 
-SEED = int(os.environ.get("TORC_TEST_SEED", random.SystemRandom().randrange(10**6)))
 SOAK_SECONDS = float(os.environ.get("TORC_SOAK_SECONDS", "0"))
 SERVED_SECONDS = 15  # after a round, for every key to take writes again
 # With a lease of 500 ms a killed node's slots are promised to be served within 1 s. The machine of a test
@@ -150,7 +150,7 @@ class Rounds:
                                after=after)
                 self.history.wait_progress(SERVED_SECONDS)
             except AssertionError as error:
-                raise AssertionError(f"round {done + 1}, {name}, TORC_TEST_SEED={SEED}: {error}") \
+                raise AssertionError(f"round {done + 1}, {name}, TORC_SEED={SEED}: {error}") \
                     from error
             done += 1
             print(f"round {done}: {name}, {time.monotonic() - started:.1f} s, seed {SEED}")

@@ -5,7 +5,6 @@ cut. A history (history.py) runs through each scenario: no acknowledged write is
 either side reads anything older than what was acknowledged anywhere before it asked.
 """
 
-import random
 import socket
 import threading
 import time
@@ -15,9 +14,9 @@ import pytest
 from history import History, endpoints
 from netns import NetCluster, Network
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
+from seeds import SEED, generator
 from torc_cluster import PATIENCE, encode, parse_nodes, slot_of, wait_until
 
-SEED = 7
 CLIENT_SECONDS = 0.7     # patience of a client: a node that is cut off may let it wait
 SERVED_SECONDS = 15
 FAILOVER_SECONDS = 8     # some clients come by the node that is cut off, and wait CLIENT_SECONDS there
@@ -263,7 +262,7 @@ def test_a_flapping_link(scene):
     """A node comes and goes, for less and for more than a lease, at any moment of its own return. When it
     stays, all agree and nothing is lost."""
     made = scene()
-    rng = random.Random(SEED)
+    rng = generator()
     end = time.monotonic() + 6
     while time.monotonic() < end:
         made.network.isolate(2)

@@ -1,12 +1,11 @@
 """Power cuts: each node has an ext4 of its own, whose image is copied while all nodes are frozen.
 
-TORC_POWER_CUTS=N sets the rounds for each mode (2); TORC_TEST_SEED=N repeats their choices:
+TORC_POWER_CUTS=N sets the rounds for each mode (2); TORC_SEED=N repeats their choices:
 
     TORC_POWER_CUTS=50 /usr/bin/python3 -m pytest -q tests/cluster/test_persistence_power.py
 """
 
 import os
-import random
 import shutil
 import signal
 import time
@@ -15,7 +14,7 @@ import pytest
 
 from disks import LoopDisk, run
 from persisted import MODES, Bank, kill_all, ok, persisting, start, start_all, stop_all
-from test_no_loss import SEED
+from seeds import generator
 
 ROUNDS = int(os.environ.get("TORC_POWER_CUTS", "2"))
 
@@ -55,7 +54,7 @@ def cut_power(cluster, disks):
 @pytest.mark.parametrize("mode", MODES)
 def test_the_cluster_comes_back_to_one_moment(move_to_disks, new_cluster, mode):
     """The pauses only choose where the cut falls: in a round of syncs, a checkpoint or a recovery."""
-    choice = random.Random(f"{SEED}/{mode}")
+    choice = generator(mode)
     cluster = persisting(new_cluster, 3, mode, "--snapshot-every", 1)
     disks = move_to_disks(cluster)
     bank = Bank(cluster)

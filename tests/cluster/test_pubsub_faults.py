@@ -5,12 +5,12 @@ TORC_ROUNDS=N makes more rounds, TORC_SEED=n repeats a run.
 """
 
 import os
-import random
 import threading
 import time
 
 import pytest
 import redis
+from seeds import generator
 from torc_cluster import PATIENCE, wait_until
 
 CHANNELS = ["news", "a:1", "a:2"]
@@ -89,10 +89,8 @@ def check(session, publisher):
 
 @pytest.mark.failover
 def test_who_stays_connected_misses_nothing(new_cluster):
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
     rounds = int(os.environ.get("TORC_ROUNDS", 4))
-    print(f"seed {seed}")
-    rng = random.Random(seed)
+    rng = generator()
     cluster = new_cluster(4, ["--copies", 2])
     publishers = [Publisher(f"p{i}", cluster.nodes[i:] + cluster.nodes[:i]) for i in range(3)]
     subscribers = [Subscriber(node) for node in cluster.nodes for _ in range(2)]

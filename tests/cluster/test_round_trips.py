@@ -1,10 +1,9 @@
 """What saves packets in a transaction over slots, and that it changes no result: votes that are asked for
 with the last steps, and pops that a script foresees."""
 
-import random
-
 import pytest
 
+from seeds import generator
 from test_blocking import led_by
 from torc_cluster import Cluster, encode, parse_info, wait_until
 
@@ -98,7 +97,7 @@ def test_a_transaction_that_has_voted_gives_way_to_a_slot_that_is_taken(new_clus
 
 def test_a_pop_at_the_coordinator_needs_no_round_of_its_own(nodes):
     queue, tag = tag_at(nodes, nodes[0]) + "queue", tag_at(nodes, nodes[1])
-    rng = random.Random(1)
+    rng = generator(1)
     counts = []
     with nodes[0].raw() as raw:
         for number in range(60):

@@ -9,9 +9,9 @@ import pytest
 
 from netns import NetCluster, Network
 from recovery import fast_arguments, lease_seconds, wait_recovered
+from seeds import SEED
 from torc_cluster import PATIENCE, Cluster, parse_info, run_node, wait_until
 
-SEED = 5
 SOON_SECONDS = 1.5  # beside a lease: for the next view, and a new leader
 
 

@@ -3,7 +3,6 @@ redis-server, among many clients, and through failures."""
 
 import itertools
 import json
-import random
 import re
 import threading
 import time
@@ -13,6 +12,7 @@ import redis
 
 from differential import Wire, seeded
 from recovery import fast_arguments
+from seeds import generator
 from test_blocking import all_waiting, await_turn, led_by, play_in_turn, replied
 from test_transactions import TransactionCommands, compare_transactions
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
@@ -92,7 +92,7 @@ class Bank:
             self.wrong.append(total)
 
     def work(self, number):
-        rng = random.Random(number)
+        rng = generator(number)
         count = 0
         while not self.ends.is_set():
             node = rng.choice(self.cluster.running())

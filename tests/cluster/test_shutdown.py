@@ -7,12 +7,12 @@ import pytest
 
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
+from seeds import SEED
 from torc_cluster import parse_nodes, wait_until
 
 pytestmark = pytest.mark.failover
 
 EXIT_SECONDS = 8
-SEED = 11
 
 
 @pytest.fixture

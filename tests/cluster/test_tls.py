@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import os
-import random
 import shutil
 import signal
 import ssl
@@ -11,6 +10,7 @@ import subprocess
 
 import pytest
 from secure_cluster import Keys, TlsCluster, TlsNode, connect, http_get, security
+from seeds import generator
 from torc_cluster import (PATIENCE, encode, free_port_base, pairs, parse_nodes, raise_file_limit, run_node,
                           wait_until)
 
@@ -122,7 +122,7 @@ def test_clients_are_sent_to_ports_of_their_kind(both, tls):
 
 
 def test_large_values_and_a_client_that_reads_late(both):
-    rng = random.Random(1)
+    rng = generator(1)
     values = {f"size:{size}": rng.randbytes(size) for size in (1, 16384, 16385, 65536, 300000, 5 << 20)}
     for node in both.nodes:
         with node.raw() as raw:

@@ -1,7 +1,5 @@
 """CLIENT TRACKING: whoever keeps what it has read is told when that changes, by whatever and wherever."""
 
-import os
-import random
 import re
 import socket
 import threading
@@ -9,6 +7,7 @@ import threading
 import pytest
 
 from recovery import epoch, fast_arguments, wait_recovered
+from seeds import generator
 from test_client import pause
 from test_client_near import Near
 from torc_cluster import PATIENCE, Cluster, Raw, encode, key_for, parse_info, slot_of, wait_until
@@ -437,7 +436,7 @@ class Writers:
             thread.join()
 
     def run(self, seed):
-        rng = random.Random(seed)
+        rng = generator(seed)
         raw = None
         while not self.ends.is_set():
             try:
@@ -483,12 +482,6 @@ def check_nothing_stale(cluster, caches, keys):
     return sum(len(cache.kept) for cache in caches)
 
 
-def seeded():
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
-    print(f"seed {seed}")
-    return seed
-
-
 def read_for(rng, caches, table, keys, count):
     for _ in range(count):
         key = rng.choice(keys)
@@ -501,14 +494,13 @@ def read_for(rng, caches, table, keys, count):
 
 def test_what_is_kept_is_never_stale(quick):
     """Through writes, expiry, and a hand-over of all slots of a node in the middle."""
-    seed = seeded()
-    rng = random.Random(seed)
+    rng = generator()
     keys = [f"near:{number}" for number in range(40)]
     caches = [NearCache(quick, protocol, direct) for protocol in (2, 3) for direct in (True, False)]
     kept = 0
     for turn in range(2):
         table = quick.primaries()
-        with Writers(quick, keys, seed + turn):
+        with Writers(quick, keys, 2 * turn):
             read_for(rng, caches, table, keys, 150)
             if turn == 1:
                 assert quick[1].ask("CLUSTER", "FAILOVER") == b"OK"

@@ -6,7 +6,6 @@ TORC_ROUNDS=30 has so many faults one after the other.
 """
 
 import os
-import random
 import threading
 import time
 
@@ -15,6 +14,7 @@ import redis
 
 from netns import NetCluster, Network
 from recovery import fast_arguments, wait_recovered
+from seeds import SEED, generator
 from test_several_slots import ACCOUNTS
 from torc_cluster import encode, wait_until
 
@@ -29,7 +29,7 @@ class Client:
     def __init__(self, node, number):
         self.node = node
         self.number = number
-        self.rng = random.Random(number)
+        self.rng = generator(number)
         self.transfers = []  # (name, from, to)
         self.jobs = []
         self.looks = 0
@@ -124,10 +124,8 @@ def check(cluster, clients):
 
 @pytest.mark.failover
 def test_transactions_while_nodes_and_network_fail():
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
-    print(f"seed {seed}")
-    rng = random.Random(seed)
-    with Network(3, seed) as network, NetCluster(network, fast_arguments(500)) as cluster:
+    rng = generator()
+    with Network(3, SEED) as network, NetCluster(network, fast_arguments(500)) as cluster:
         wait_recovered(cluster, ACCOUNTS)
         assert cluster[0].ask("MSET", *[word for account in ACCOUNTS for word in (account, BALANCE)]) == b"OK"
         clients = [Client(cluster[number % 3], number) for number in range(6)]

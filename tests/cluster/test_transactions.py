@@ -1,13 +1,13 @@
 """MULTI, EXEC, DISCARD, WATCH and UNWATCH, for keys of one slot: beside redis-server, through another
 node, among other clients, and through failures. test_several_slots.py has the others."""
 
-import random
 import threading
 
 import pytest
 import redis
 
 from differential import Wire, is_error, seeded, shown
+from seeds import generator
 from test_differential_hash import HashCommands
 from test_differential_list import ListCommands
 from test_differential_set import SetCommands
@@ -250,7 +250,7 @@ def test_transfers_among_many_clients(cluster):
     sums = []
 
     def transfer(node, seed):
-        rng = random.Random(seed)
+        rng = generator(seed)
         client = node.client()
         for _ in range(60):
             one, two = rng.sample(accounts, 2)

@@ -5,13 +5,13 @@ import ctypes
 import errno
 import os
 import pathlib
-import random
 import socket
 import struct
 import time
 
 import pytest
 
+from seeds import generator
 from torc_cluster import BUILD, encode, parse_info, wait_until
 
 WITHOUT_URING = BUILD / "tests" / "programs" / "without-uring"
@@ -50,7 +50,7 @@ def clients_of(node, count):
 
 def count_in_one_batch(node):
     with clients_of(node, 100) as clients:
-        random.Random(1).shuffle(clients)
+        generator(1).shuffle(clients)
         with one_batch(node):
             for client in clients:
                 client.send(encode("INCR", "turn"))
@@ -144,7 +144,7 @@ def test_every_client_gets_its_own_replies_in_any_interleaving(new_cluster, io):
     node = new_cluster(2, ["--threads", 1, "--io", io])[0]
     before = int(info(node, "connected_clients"))
     for seed in range(SEEDS):
-        chance = random.Random(seed)
+        chance = generator(seed)
         talkers = [Talker(node, chance) for _ in range(80)]
         while talkers:
             chance.shuffle(talkers)

@@ -2,14 +2,13 @@
 so that a cluster can be upgraded one node at a time. tools/released_commits.txt lists the commits.
 test_upgrade_features.py has what the first release lacks.
 
-TORC_SOAK_SECONDS=N makes the random faults go on for N seconds; TORC_TEST_SEED=N repeats the choice:
+TORC_SOAK_SECONDS=N makes the random faults go on for N seconds; TORC_SEED=N repeats the choice:
 
     TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/test_upgrade.py -k random
 """
 
 import functools
 import json
-import random
 import shutil
 import subprocess
 
@@ -19,12 +18,13 @@ from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS, FIRST, LATER, NEW, each_of, released
 from ring_tool import address
+from seeds import SEED, generator
 from test_blocking import Waiters, all_waiting
 from test_differential_hash import HashCommands
 from test_differential_list import ListCommands
 from test_differential_set import SetCommands
 from test_differential_zset import SortedSetCommands
-from test_no_loss import FAILOVER_SECONDS, SEED, Rounds
+from test_no_loss import FAILOVER_SECONDS, Rounds
 from test_once_client import Writer
 from torc_cluster import PATIENCE, ROOT, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
@@ -119,7 +119,7 @@ def test_every_change_is_copied_to_the_other_version(mixed, old):
     with mixed[0].raw() as connection:
         for tag in tags.values():
             for family in (HashCommands, ListCommands, SetCommands, SortedSetCommands):
-                commands = family(random.Random(f"{SEED}/{tag}"))
+                commands = family(generator(tag))
                 made = [[word.replace(b"{t}", b"{%s}" % tag) for word in commands.next()]
                         for _ in range(COMMANDS)]
                 connection.send(b"".join(encode(*words) for words in made))

@@ -1,9 +1,8 @@
 """Sorted sets over three nodes: any node serves them, and replicas hold them."""
 
-import random
-
 import pytest
 
+from seeds import generator
 from torc_cluster import wait_until
 
 
@@ -36,7 +35,7 @@ def check_all(cluster, sets):
 
 
 def test_sorted_sets_of_one_slot(cluster):
-    sets = made_sets(random.Random(1), 40)
+    sets = made_sets(generator(1), 40)
     add_all(cluster, sets)
     check_all(cluster, sets)
     for node in cluster.nodes:
@@ -81,7 +80,7 @@ def change(client, name, scores):
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same sorted sets."""
     cluster = new_cluster(3)
-    sets = made_sets(random.Random(3), 60)
+    sets = made_sets(generator(3), 60)
     add_all(cluster, sets)
     cluster.wait_copied(list(sets))
     client = cluster[0].client()

@@ -22,6 +22,8 @@ import time
 import redis
 from redis.crc import key_slot
 
+from seeds import generator
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("TORC_BUILD", ROOT / "build"))
 NODE = BUILD / "node" / "torc-node"
@@ -564,7 +566,7 @@ def key_for(condition, prefix="key", limit=100000):
 
 def random_keys(count, seed, prefix="key"):
     """Keys of many shapes, all different: short, long, binary, with tags and with spaces."""
-    rng = random.Random(seed)
+    rng = generator("keys", seed)
     keys = set()
     while len(keys) < count:
         shape = rng.randrange(5)
@@ -578,5 +580,3 @@ def random_keys(count, seed, prefix="key"):
             tail = b"%d" % rng.randrange(10**9)
         keys.add(prefix.encode() + b":" + tail)
     return sorted(keys)
-
-
