@@ -11,6 +11,8 @@
 #include "tests/sim/real/outages.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
+#include "tests/sim/real/time_limits.h"
+#include "tests/sim/real/turns.h"
 #include "tests/sim/real/waits.h"
 
 #include <stdio.h>
@@ -562,6 +564,21 @@ const struct script scripts[] = {
     {"waits-while-slots-move", with_three_nodes, waits_while_slots_move},
     {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
+    {"turns-of-list-waiters", turns_set_up, turns_of_list_waiters},
+    {"turns-of-group-readers", turns_set_up, turns_of_group_readers},
+    {"turns-after-a-hand-over", turns_set_up, turns_after_a_hand_over},
+    {"turns-at-a-busy-node", turns_set_up_one_copy, turns_at_a_busy_node},
+    {"turns-beside-long-commands", turns_set_up, turns_beside_long_commands},
+    {"turns-between-parts", turns_set_up_one_worker, turns_between_the_parts_of_a_command},
+    {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
+    {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},
+    {"time-limit-of-a-cut-off-node", with_three_nodes, time_limit_of_a_cut_off_node},
+    {"time-limit-of-a-stuck-worker", with_three_nodes, time_limit_of_a_stuck_worker},
+    {"time-limit-of-an-orderly-stop", with_three_nodes, time_limit_of_an_orderly_stop},
+    {"time-limit-of-a-short-pause", with_three_nodes_and_no_fault, time_limit_of_a_short_pause},
+    {"time-limit-of-a-setting", with_three_nodes, time_limit_of_a_setting},
+    {"time-limit-behind-a-script", with_three_nodes_and_no_fault, time_limit_behind_a_script},
+    {"time-limit-of-large-replies", turns_set_up_one_worker, time_limit_of_large_replies},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},

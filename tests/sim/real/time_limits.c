@@ -1,0 +1,211 @@
+#include "tests/sim/real/time_limits.h"
+
+#include "tests/sim/real/faults.h"
+#include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NODES 3
+#define KEYS 32                       /* so many that each node leads several */
+#define FAILOVER_TIME (5 * LEASE / 2) /* one lease, and then a view and a takeover */
+
+static void expect_within(uint64_t since, uint64_t limit, const char *what)
+{
+    const uint64_t took = world_now() - since;
+    trace("%s takes %.0f ms", what, (double)took / MS);
+    if (took > limit) {
+        fail("time limits", "%s takes %.0f ms, not %.0f", what, (double)took / MS,
+             (double)limit / MS);
+    }
+}
+
+static void write_all_keys(struct client *client)
+{
+    for (unsigned key = 0; key < KEYS; key++) {
+        client_queue(client, "SET key:%u 1", key);
+    }
+    for (unsigned key = 0; key < KEYS; key++) {
+        must(client, client_read(client));
+    }
+}
+
+/* Chooses the node that will fail, and connects the client to another node. */
+static struct host *choose_victim(struct client *client)
+{
+    const unsigned victim = draw_index(NODES);
+    client_connect_to(client, host_at((victim + 1 + draw_index(NODES - 1)) % NODES));
+    write_all_keys(client);
+    fiber_sleep(LEASE +
+                draw(0, LEASE)); /* after a new view, voters support all nodes for a lease */
+    return host_at(victim);
+}
+
+static void cut_off(const struct host *host, bool outward, bool inward)
+{
+    for (unsigned node = 0; node < NODES; node++) {
+        if (node != host->index) {
+            network_route(host, host_at(node))->cuts = outward;
+            network_route(host_at(node), host)->cuts = inward;
+        }
+    }
+}
+
+/* ---- failover ---- */
+
+void time_limit_of_a_failover(struct client *client)
+{
+    struct host *victim = choose_victim(client);
+    const uint64_t began = world_now();
+    host_kill(victim, chance(0.5));
+    write_all_keys(client);
+    expect_within(began, FAILOVER_TIME, "a failover");
+    scenario_end_load(client);
+}
+
+/* The node answers nothing once its lease is over, and the majority soon serves its slots. */
+void time_limit_of_a_cut_off_node(struct client *client)
+{
+    struct client stranded[KEYS];
+    struct host *victim = choose_victim(client);
+    const bool is_mute = chance(0.7);
+    const uint64_t began = world_now();
+    cut_off(victim, is_mute, !is_mute || chance(0.5));
+    fiber_sleep(LEASE);
+    for (unsigned key = 0; key < KEYS; key++) {
+        stranded[key] = (struct client){.name = "stranded", .is_steady = true};
+        client_connect_to(&stranded[key], victim);
+        client_queue(&stranded[key], "GET key:%u", key);
+        client_send(&stranded[key]);
+    }
+    write_all_keys(client);
+    expect_within(began, FAILOVER_TIME + (is_mute ? 0 : LEASE), "a failover after a cut");
+    for (unsigned key = 0; key < KEYS; key++) {
+        if (outcome_of(&stranded[key], client_read(&stranded[key])) == OUTCOME_DONE) {
+            fail("time limits", "a node that is cut off answers after its lease");
+        }
+        client_close(&stranded[key]);
+    }
+    cut_off(victim, false, false);
+    scenario_end_load(client);
+}
+
+/* The watchdog gives up the lease, so the other nodes take over while the worker still sleeps. */
+void time_limit_of_a_stuck_worker(struct client *client)
+{
+    struct client sleeper = {.name = "sleeper", .is_steady = true};
+    client_connect_to(&sleeper, choose_victim(client));
+    const uint64_t began = world_now();
+    client_queue(&sleeper, "DEBUG SLEEP 2.8");
+    client_listen(&sleeper, STUCK_AFTER);
+    write_all_keys(client);
+    expect_within(began, 3 * STUCK_AFTER / 2 + FAILOVER_TIME, "a failover from a stuck worker");
+    (void)client_read(&sleeper);
+    client_close(&sleeper);
+    scenario_end_load(client);
+}
+
+/* ---- no failover ---- */
+
+/* A node that is told to stop hands its slots over. No client waits for its lease to run out. */
+void time_limit_of_an_orderly_stop(struct client *client)
+{
+    struct host *victim = choose_victim(client);
+    const uint64_t asked = world_now();
+    host_ask_to_stop(victim);
+    for (uint64_t ran = asked; world_now() < ran + LEASE; fiber_sleep(5 * MS)) {
+        const uint64_t began = world_now();
+        write_all_keys(client);
+        expect_within(began, 2 * LEASE / 3, "a write beside an orderly stop");
+        if (host_runs(victim)) {
+            expect_within(asked, 4 * LEASE, "an orderly stop");
+            ran = world_now();
+        }
+    }
+    scenario_end_load(client);
+}
+
+static long epoch_at(struct client *client)
+{
+    static const char field[] = "cluster_current_epoch:";
+    const char *info = must(client, client_call(client, "CLUSTER INFO"))->text;
+    return strtol(strstr(info, field) + strlen(field), NULL, 10);
+}
+
+void time_limit_of_a_short_pause(struct client *client)
+{
+    const struct host *victim = choose_victim(client);
+    const long epoch = epoch_at(client);
+    for (unsigned round = 0; round < 10; round++) {
+        faults_pause(victim, draw(LEASE / 50, LEASE / 4));
+        write_all_keys(client);
+        fiber_sleep(draw(LEASE / 4, LEASE));
+    }
+    if (epoch_at(client) != epoch) {
+        fail("time limits", "a pause of a quarter of a lease has changed the view");
+    }
+    scenario_end_load(client);
+}
+
+/* ---- commands that wait ---- */
+
+/* CONFIG SET waits for all nodes, but for a silent node only until its lease has ended. */
+void time_limit_of_a_setting(struct client *client)
+{
+    const struct host *victim = choose_victim(client);
+    const uint64_t began = world_now();
+    cut_off(victim, true, true);
+    must(client, client_call(client, "CONFIG SET timeout 300"));
+    expect_within(began, FAILOVER_TIME, "CONFIG SET beside a silent node");
+    cut_off(victim, false, false);
+    scenario_end_load(client);
+}
+
+/* Writes do not time out behind a script that still makes calls. KEYS locks no slot, so another
+ * client can create the key that ends the script. */
+void time_limit_behind_a_script(struct client *client)
+{
+    static const char *const writes[] = {"SET {a}x 1", "SET {b}x 1", "MSETNX fresh 1 {b}fresh 1"};
+    struct client script = {.name = "script", .is_steady = true};
+    struct client writers[COUNT_OF(writes)];
+    must(client, client_call(client, "CONFIG SET proxy-timeout-ms 300 busy-reply-threshold 300"));
+    client_connect(&script);
+    client_queue(&script, "EVAL `redis.call('mset', KEYS[1], 1, KEYS[2], 1) "
+                          "while #redis.call('keys', 'go') == 0 do end` 2 {a}own {b}own");
+    client_listen(&script, 100 * MS);
+    for (size_t i = 0; i < COUNT_OF(writes); i++) {
+        writers[i] = (struct client){.name = "writer", .is_steady = true};
+        client_connect(&writers[i]);
+        client_queue(&writers[i], "%s", writes[i]);
+        client_send(&writers[i]);
+    }
+    client_listen(&writers[0], 750 * MS);
+    must(client, client_call(client, "SET go 1"));
+    must(&script, client_read(&script));
+    client_close(&script);
+    for (size_t i = 0; i < COUNT_OF(writes); i++) {
+        must(&writers[i], client_read(&writers[i]));
+        client_close(&writers[i]);
+    }
+    scenario_end_load(client);
+}
+
+/* After 256 KiB of replies other clients have their turn. If there are none, the client goes on at
+ * once, and not at the worker's next tick. */
+void time_limit_of_large_replies(struct client *client)
+{
+    const unsigned count = 10;
+    must(client, client_call(client, "SET large #%d", 260 * 1024));
+    const uint64_t began = world_now();
+    for (unsigned i = 0; i < count; i++) {
+        client_queue(client, "GET large");
+    }
+    for (unsigned i = 0; i < count; i++) {
+        must(client, client_read(client));
+    }
+    expect_within(began, count * 30 * MS, "a pipeline of large replies");
+    scenario_end_load(client);
+}

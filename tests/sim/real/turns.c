@@ -1,0 +1,415 @@
+#include "tests/sim/real/turns.h"
+
+#include "tests/sim/real/faults.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NODES 3
+#define SETTLED (20 * MS) /* after which a blocking command waits at all nodes */
+#define TURN (100 * MS)   /* for which a value is reserved for a waiter */
+#define AT_ONCE (90 * MS)
+#define WAITERS 12
+
+void turns_set_up(void)
+{
+    scenario = (struct scenario){.node_count = NODES, .copies = 3, .threads = 1, .is_calm = true};
+    fibers_init(10);
+}
+
+void turns_set_up_one_copy(void)
+{
+    turns_set_up();
+    scenario.copies = 1; /* so that a broken connection changes no view */
+}
+
+void turns_set_up_one_worker(void)
+{
+    turns_set_up();
+    scenario.node_count = scenario.copies = 1;
+}
+
+static void connect_to(struct client *client, const char *name, unsigned node)
+{
+    *client = (struct client){.is_steady = true};
+    snprintf(client->name, sizeof(client->name), "%s", name);
+    client_connect_to(client, host_at(node));
+}
+
+static const struct reply *read_within(struct client *client, uint64_t since, uint64_t limit)
+{
+    const struct reply *reply = must(client, client_read(client));
+    if (world_now() - since > limit) {
+        fail("turns", "%s is served after %.0f ms", client->name,
+             (double)(world_now() - since) / MS);
+    }
+    return reply;
+}
+
+/* ---- lists ---- */
+
+/* Waiters in the order of their arrival. A waiter without a connection has left the queue. */
+struct queue {
+    unsigned tag; /* of the lists' names, so that their slots vary with the seed */
+    size_t count;
+    struct client clients[WAITERS];
+    const char *lists[WAITERS];
+};
+
+/* `lists` has a letter for each list, in the order of the command's keys: "a", "ba". */
+static void queue_add(struct queue *queue, unsigned node, const char *lists)
+{
+    char keys[64] = "";
+    for (const char *list = lists; *list != '\0'; list++) {
+        APPEND(keys, " %c:%u", *list, queue->tag);
+    }
+    struct client *waiter = &queue->clients[queue->count];
+    queue->lists[queue->count++] = lists;
+    connect_to(waiter, "waiter", node);
+    client_queue(waiter, "BLPOP%s 0", keys);
+    client_listen(waiter, SETTLED);
+}
+
+/* Pushes one value to each list, atomically. The earliest waiters for those lists must get them. */
+static void queue_push(struct queue *queue, struct client *client, const char *lists)
+{
+    const size_t count = strlen(lists);
+    /* A waiter may take its first key's value before it hears of the second value. That value then
+     * stays reserved until the waiter's turn is over. */
+    const uint64_t limit = count == 1 ? AT_ONCE : TURN + AT_ONCE;
+    const uint64_t began = world_now();
+    if (count == 1) {
+        must(client, client_call(client, "RPUSH %s:%u 1", lists, queue->tag));
+    } else {
+        client_queue(client, "MULTI");
+        for (size_t i = 0; i < count; i++) {
+            client_queue(client, "RPUSH %c:%u 1", lists[i], queue->tag);
+        }
+        client_queue(client, "EXEC");
+        must(client, client_read_exec(client, count));
+    }
+    char left[4] = "";
+    APPEND(left, "%s", lists);
+    for (size_t i = 0; i < queue->count; i++) {
+        struct client *waiter = &queue->clients[i];
+        if (waiter->fd != 0 && strpbrk(left, queue->lists[i]) != NULL) {
+            *strchr(left, read_within(waiter, began, limit)->items[0].text[0]) = '-';
+            client_close(waiter);
+        }
+    }
+}
+
+static void serve_in_order_of_arrival(struct client *client)
+{
+    static const char *const choices[] = {"a", "b", "ab", "ba", "ab"};
+    struct queue queue = {.tag = draw_index(1000)};
+    for (unsigned i = 0; i < WAITERS; i++) {
+        queue_add(&queue, i % NODES, choices[draw_index(COUNT_OF(choices))]);
+    }
+    for (unsigned pushed = 0; pushed < WAITERS;) {
+        const unsigned at = draw_index(WAITERS);
+        if (queue.clients[at].fd != 0) {
+            const char *lists = queue.lists[at];
+            queue_push(&queue, client, (char[]){lists[draw_index(strlen(lists))], '\0'});
+            pushed++;
+        }
+    }
+}
+
+/* The first waiter is woken for both values. It takes one, and the next waiter gets the other. */
+static void pass_on_a_second_value(struct client *client, unsigned node)
+{
+    struct queue queue = {.tag = draw_index(1000)};
+    queue_add(&queue, node, "ab");
+    queue_add(&queue, node, "ba");
+    queue_add(&queue, node, "b");
+    queue_push(&queue, client, "ab");
+    queue_push(&queue, client, "b");
+}
+
+static void skip_a_client_that_is_gone(struct client *client, unsigned node)
+{
+    struct queue queue = {.tag = draw_index(1000)};
+    queue_add(&queue, node, "ab");
+    queue_add(&queue, node, "ab");
+    queue_add(&queue, node, "a");
+    client_close(&queue.clients[0]);
+    fiber_sleep(SETTLED);
+    queue_push(&queue, client, "a");
+    queue_push(&queue, client, "a");
+}
+
+void turns_of_list_waiters(struct client *client)
+{
+    serve_in_order_of_arrival(client);
+    for (unsigned node = 0; node < NODES; node++) {
+        pass_on_a_second_value(client, node);
+        skip_a_client_that_is_gone(client, node);
+    }
+    scenario_end_load(client);
+}
+
+/* ---- consumer groups ---- */
+
+void turns_of_group_readers(struct client *client)
+{
+    struct client readers[6];
+    const unsigned tag = draw_index(1000);
+    must(client, client_call(client, "XGROUP CREATE a:%u g $ MKSTREAM", tag));
+    must(client, client_call(client, "XGROUP CREATE b:%u g $ MKSTREAM", tag));
+    for (unsigned i = 0; i < COUNT_OF(readers); i++) {
+        char streams[64];
+        if (chance(0.5)) {
+            snprintf(streams, sizeof(streams), "a:%u >", tag);
+        } else {
+            snprintf(streams, sizeof(streams), "a:%u b:%u > >", tag, tag);
+        }
+        connect_to(&readers[i], "reader", draw_index(NODES));
+        client_queue(&readers[i], "XREADGROUP GROUP g c%u BLOCK 0 STREAMS %s", i, streams);
+        client_listen(&readers[i], SETTLED);
+    }
+    for (unsigned i = 0; i < COUNT_OF(readers); i++) {
+        const uint64_t began = world_now();
+        client_connect_to(client, host_at(i % NODES));
+        must(client, client_call(client, "XADD a:%u * f %u", tag, i));
+        (void)read_within(&readers[i], began, AT_ONCE);
+        client_close(&readers[i]);
+    }
+    scenario_end_load(client);
+}
+
+/* ---- waiters whose slot is disturbed ---- */
+
+/* Waiters keep their order at the new primary, and their timeouts do not begin again. */
+void turns_after_a_hand_over(struct client *client)
+{
+    struct queue queue = {.tag = draw_index(1000)};
+    struct client impatient;
+    for (unsigned i = 0, first = draw_index(NODES); i < NODES; i++) {
+        queue_add(&queue, (first + i) % NODES, "a");
+        fiber_sleep(500 * MS); /* more than the clocks of their nodes drift apart */
+    }
+    connect_to(&impatient, "impatient", draw_index(NODES));
+    const uint64_t due = world_now() + 2 * SECOND;
+    client_queue(&impatient, "BLPOP a:%u 2", queue.tag);
+    client_listen(&impatient, SETTLED);
+    for (unsigned node = 0; node < NODES; node++) {
+        client_connect_to(client, host_at(node));
+        must(client, client_call(client, "CLUSTER FAILOVER"));
+        fiber_sleep(LEASE);
+    }
+    /* Clocks may be off by a twelfth, and a worker looks at timeouts in ticks. */
+    if (must(&impatient, client_read(&impatient))->type != REPLY_NIL || world_now() > due + LEASE) {
+        fail("turns", "a hand-over has restarted a timeout");
+    }
+    client_close(&impatient);
+    for (unsigned i = 0; i < queue.count; i++) {
+        queue_push(&queue, client, "a");
+    }
+    scenario_end_load(client);
+}
+
+static bool is_led_by_first_node(struct client *client, unsigned tag)
+{
+    const int64_t slot = must(client, client_call(client, "CLUSTER KEYSLOT a:%u", tag))->number;
+    const struct reply *rows = must(client, client_call(client, "CLUSTER SLOTS"));
+    for (size_t i = 0; i < rows->count; i++) {
+        const struct reply *row = rows->items[i].items;
+        if (row[0].number <= slot && slot <= row[1].number) {
+            return strcmp(row[2].items[0].text, host_at(0)->address) == 0;
+        }
+    }
+    return false;
+}
+
+static void *pause_first_node(void *argument)
+{
+    faults_pause(host_at(0), 4 * SETTLED);
+    return argument;
+}
+
+/* The primary stands still while two clients begin to wait. The earlier client's node has lost
+ * its connection to the primary and must connect again, so its request arrives last. */
+void turns_at_a_busy_node(struct client *client)
+{
+    struct queue queue = {.tag = draw_index(1000)};
+    client_connect_to(client, host_at(2));
+    while (!is_led_by_first_node(client, queue.tag)) {
+        queue.tag++;
+    }
+    must(client, client_call(client, "DEL a:%u", queue.tag));
+    struct fiber *pause = fiber_start(NULL, "pause", pause_first_node, NULL);
+    for (unsigned i = 0; i < 50; i++) { /* so often that it hits each connection */
+        network_reset_one(host_at(1), host_at(0));
+    }
+    fiber_sleep(MS);
+    queue_add(&queue, 1, "a");
+    queue_add(&queue, 2, "a");
+    fiber_join(pause);
+    fiber_sleep(LEASE); /* for the first request to arrive */
+    queue_push(&queue, client, "a");
+    queue_push(&queue, client, "a");
+    scenario_end_load(client);
+}
+
+/* ---- long commands ---- */
+
+#define LONG_COUNT 200       /* members or entries: so many go to a helper in the simulator */
+#define LONG_TIME (400 * MS) /* for which the helpers stand still */
+
+/* Work takes no simulated time. So the helpers are frozen, which makes their work long. */
+static void freeze_helpers(void)
+{
+    for (unsigned node = 0; node < NODES; node++) {
+        for (struct fiber *at = host_at(node)->process->threads; at != NULL; at = at->next_thread) {
+            if (strcmp(at->name, "torc-helper") == 0) {
+                fiber_freeze(at, LONG_TIME);
+            }
+        }
+    }
+}
+
+static void serve_others_beside(struct client *client, const char *command)
+{
+    struct client busy;
+    struct client counter;
+    connect_to(&busy, "busy", draw_index(NODES));
+    connect_to(&counter, "counter", draw_index(NODES));
+    freeze_helpers();
+    const uint64_t thawed = world_now() + LONG_TIME;
+    client_queue(&busy, "%s", command);
+    client_listen(&busy, SETTLED);
+    client_queue(&counter, "DBSIZE"); /* it may wait for the busy slot, but nobody waits for it */
+    client_send(&counter);
+    for (unsigned i = 0; i < 3 * NODES; i++) {
+        const uint64_t began = world_now();
+        client_connect_to(client, host_at(i % NODES));
+        client_queue(client, "SET other:%u 1", i);
+        (void)read_within(client, began, AT_ONCE);
+    }
+    must(&busy, client_read(&busy));
+    if (world_now() < thawed) {
+        fail("turns", "a worker has executed `%s` itself", command);
+    }
+    must(&counter, client_read(&counter));
+    client_close(&counter);
+    client_close(&busy);
+}
+
+void turns_beside_long_commands(struct client *client)
+{
+    /* No key other:N is in the slot of {a} or of {b}. */
+    static const char *const commands[] = {
+        "ZUNIONSTORE {a}copy 1 {a}set",
+        "XREAD BLOCK 0 STREAMS {a}stream 0",
+        "XREADGROUP GROUP g c BLOCK 0 STREAMS {a}stream >",
+        "ZUNIONSTORE {b}union 1 {a}set",
+        "COPY {a}set {b}copy",
+        "EVAL `return redis.call('ZRANGESTORE', KEYS[2], KEYS[1], 0, -1)` 2 {a}set {b}range",
+        "RENAME {a}set {b}set"};
+    must(client, client_call(client, "XGROUP CREATE {a}stream g 0 MKSTREAM"));
+    for (unsigned i = 0; i < LONG_COUNT; i++) {
+        client_queue(client, "ZADD {a}set %u member:%u", i, i);
+        client_queue(client, "XADD {a}stream * f %u", i);
+    }
+    for (unsigned i = 0; i < 2 * LONG_COUNT; i++) {
+        must(client, client_read(client));
+    }
+    for (size_t i = 0; i < COUNT_OF(commands); i++) {
+        serve_others_beside(client, commands[i]);
+        fiber_sleep(LEASE); /* replicas apply the result */
+    }
+    scenario_end_load(client);
+}
+
+#define MSET_KEYS 250
+
+static void *set_many_keys(void *argument)
+{
+    struct client busy;
+    char pairs[MSET_KEYS * sizeof(" 999 #4000")] = "";
+    for (unsigned key = 0; key < MSET_KEYS; key++) {
+        APPEND(pairs, " %u #4000", key);
+    }
+    connect_to(&busy, "busy", 0);
+    must(&busy, client_call(&busy, "MSET%s", pairs));
+    client_close(&busy);
+    return argument;
+}
+
+/* A command on many keys is executed slot by slot, and gives way after some slots. */
+void turns_between_the_parts_of_a_command(struct client *client)
+{
+    bool has_seen_a_part = false;
+    fibers_init(1); /* work takes no simulated time, but each preemption does */
+    for (unsigned round = 0; round < 20 && !has_seen_a_part; round++) {
+        must(client, client_call(client, "FLUSHALL"));
+        for (const struct fiber *busy = fiber_start(NULL, "busy", set_many_keys, NULL);
+             !busy->finished;) {
+            const int64_t count = must(client, client_call(client, "DBSIZE"))->number;
+            has_seen_a_part = has_seen_a_part || (count > 0 && count < MSET_KEYS);
+        }
+    }
+    if (!has_seen_a_part) {
+        fail("turns", "no client is served between the parts of a large MSET");
+    }
+    scenario_end_load(client);
+}
+
+/* ---- hot keys ---- */
+
+#define HOT_CLIENTS 12
+#define HOT_ROUNDS 10
+
+static void *increment_hot_keys(void *argument)
+{
+    struct client *client = argument;
+    client_connect(client);
+    for (unsigned round = 0; round < HOT_ROUNDS; round++) {
+        const bool is_reversed = chance(0.5);
+        client_queue(client, "MULTI");
+        for (unsigned i = 0; i < NODES; i++) {
+            client_queue(client, "INCR hot:%u", is_reversed ? NODES - 1 - i : i);
+        }
+        client_queue(client, "EXEC");
+        must(client, client_read_exec(client, NODES));
+        must(client, client_call(client, "SET {hot:1}plain 1"));
+    }
+    client_close(client);
+    return NULL;
+}
+
+static long count_restarts(struct client *client)
+{
+    static const char field[] = "transactions_restarted:";
+    long count = 0;
+    for (unsigned node = 0; node < NODES; node++) {
+        client_connect_to(client, host_at(node));
+        const char *info = must(client, client_call(client, "INFO stats"))->text;
+        count += strtol(strstr(info, field) + strlen(field), NULL, 10);
+    }
+    return count;
+}
+
+/* Transactions that want the same slots queue for them, and seldom restart each other. */
+void turns_on_hot_keys(struct client *client)
+{
+    struct client clients[HOT_CLIENTS];
+    struct fiber *fibers[HOT_CLIENTS];
+    for (unsigned i = 0; i < HOT_CLIENTS; i++) {
+        clients[i] = (struct client){.name = "hot", .is_steady = true};
+        fibers[i] = fiber_start(NULL, "hot", increment_hot_keys, &clients[i]);
+    }
+    for (unsigned i = 0; i < HOT_CLIENTS; i++) {
+        fiber_join(fibers[i]);
+    }
+    const long restarts = count_restarts(client);
+    trace("%ld restarts", restarts);
+    if (restarts >= HOT_CLIENTS * HOT_ROUNDS * 2 / 3) {
+        fail("turns", "%d transactions take %ld restarts", HOT_CLIENTS * HOT_ROUNDS, restarts);
+    }
+    scenario_end_load(client);
+}
