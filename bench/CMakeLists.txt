@@ -15,6 +15,10 @@ target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XX
 add_executable(client-speed client_speed.c)
 target_link_libraries(client-speed PRIVATE torc_archive Threads::Threads)
 
+# The placement of slots in a large cluster; `./dev bench failover` runs it.
+add_executable(placement-speed placement_speed.c)
+target_link_libraries(placement-speed PRIVATE torc_ring)
+
 # The floor of a request without pipelines; `./dev bench node` runs it.
 add_executable(echo-server echo_server.c)
 target_link_libraries(echo-server PRIVATE torc_os)

@@ -4,6 +4,8 @@
 The server has core 0, and the client core 1. Blocking calls of several threads
 share one handle of libtorc, but have a connection each with hiredis. Pipelines
 and callbacks have 64 calls under way.
+
+Last comes how long torc_get_or_load waits for a cache that does not answer.
 """
 
 import collections
@@ -14,6 +16,16 @@ import harness
 import servers
 from report import Report
 from servers import torc_cluster
+
+
+def measure_silence(report: Report) -> None:
+    with torc_cluster.listening_socket() as silent:
+        address = f"{servers.LOOPBACK}:{silent.getsockname()[1]}"
+        words = [torc_cluster.BUILD / "bench" / "client-speed", address, "silent"]
+        first_ms, later_ms = map(float, subprocess.check_output(words).split())
+    report.table("a silent cache, with a timeout of 1 s", ["wait"])
+    report.row("the first load", {"wait": first_ms}, "ms")
+    report.row("the next 100 together", {"wait": later_ms}, "ms")
 
 
 def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
@@ -29,6 +41,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     report.table("CPU per call", ["hiredis", "libtorc"])
     for label, rounds in seen.items():
         report.medians(label, rounds, "µs")
+    measure_silence(report)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,10 @@
  *      client-speed HOST:PORT SECONDS
  *
  * Each line has: library, way; threads; calls a second; nanoseconds of CPU for a call.
+ *
+ *      client-speed HOST:PORT silent
+ *
+ * For a server that never answers. Prints the milliseconds of one load, and of the next 100.
  */
 #include "client/engine/clock.h"
 #include "torc/torc.h"
@@ -295,11 +299,54 @@ static void measure_near(struct setting *setting, const char *seeds)
     measure(setting, "libtorc, blocking, beside the near cache", torc_blocking, 4);
 }
 
+static int load_constant(struct torc *torc, struct torc_bytes key, struct torc_value *value,
+                         void *context)
+{
+    (void)torc;
+    (void)key;
+    (void)context;
+    return torc_value_set(value, torc_text("loaded"));
+}
+
+static double time_loads_ms(struct torc *torc, unsigned count)
+{
+    const struct torc_load_options options = {.load = load_constant};
+    struct timespec began;
+    struct timespec ended;
+    (void)clock_gettime(CLOCK_MONOTONIC, &began);
+    for (unsigned i = 0; i < count; i++) {
+        struct torc_value value;
+        if (torc_get_or_load(torc, torc_text("key"), &options, &value) != 0) {
+            fail(torc_error(torc));
+        }
+        torc_value_free(&value);
+    }
+    (void)clock_gettime(CLOCK_MONOTONIC, &ended);
+    return 1e3 * (double)(ended.tv_sec - began.tv_sec) +
+           (double)(ended.tv_nsec - began.tv_nsec) / 1e6;
+}
+
+static void measure_silence(const char *seeds)
+{
+    const struct torc_options options = {.seeds = seeds, .timeout_ms = 1000};
+    struct torc *torc;
+    if (torc_connect(&options, &torc) != TORC_ETIMEOUT) {
+        fail("the server is not silent");
+    }
+    printf("%f\n", time_loads_ms(torc, 1));
+    printf("%f\n", time_loads_ms(torc, 100));
+    torc_close(torc);
+}
+
 int main(int argc, char **argv)
 {
     char *colon = argc < 3 ? NULL : strrchr(argv[1], ':');
     if (colon == NULL) {
-        fail("usage: client-speed HOST:PORT SECONDS");
+        fail("usage: client-speed HOST:PORT SECONDS|silent");
+    }
+    if (strcmp(argv[2], "silent") == 0) {
+        measure_silence(argv[1]);
+        return 0;
     }
     char seeds[128];
     (void)snprintf(seeds, sizeof(seeds), "%s", argv[1]);

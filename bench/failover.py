@@ -5,6 +5,8 @@ The nodes have one worker each and two copies, and are started one after the
 other. In each round a random node gets SIGKILL, while clients write 60 of its
 keys through the others. A key's failover lasts until the first write after that
 is acknowledged. Then the node is started again.
+
+Last comes the CPU that each node of a far larger cluster needs for a ring change.
 """
 
 import contextlib
@@ -12,6 +14,7 @@ import itertools
 import random
 import selectors
 import statistics
+import subprocess
 import time
 
 import harness
@@ -135,6 +138,9 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
         figures = measure_size(options, count)
         report.table(f"nodes, with a lease of {options.lease_ms} ms", figures)
         report.row(str(count), figures)
+    placing_ms = float(subprocess.check_output([torc_cluster.BUILD / "bench" / "placement-speed"]))
+    report.table("placing all slots", ["CPU"])
+    report.row("on 1 000 nodes", {"CPU": placing_ms}, "ms")
 
 
 if __name__ == "__main__":

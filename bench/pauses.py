@@ -3,6 +3,8 @@
 
 One client asks for an unrelated key 2 000 times a second. Its longest wait is
 shown, counted from the schedule. Servers have one worker, and all cores.
+
+Last comes how long a full node stays above its --memory after large writes.
 """
 
 import contextlib
@@ -16,6 +18,7 @@ from report import Report
 from servers import Target, torc_cluster
 
 Event = Callable[[], object]
+MEMORY = 96 << 20
 
 
 def nothing(target: Target, count: int) -> Event:
@@ -47,12 +50,27 @@ def on_sorted_set(command: str, target: Target, count: int) -> Event:
     return event
 
 
+def on_stream(command: str, target: Target, count: int) -> Event:
+    def event() -> None:
+        """The reply is not parsed, which would take longer than the command."""
+        with target.connect() as raw:
+            raw.send(torc_cluster.encode(*command.split()) + torc_cluster.encode("QUIT"))
+            if not raw.rest().startswith(b"*1"):
+                raise servers.Failed(f"{command} has failed")
+
+    target.command("XGROUP", "CREATE", "big", "group", 0, "MKSTREAM")
+    target.repeat("XADD big * field __key__", count)
+    return event
+
+
 EVENTS: dict[str, Callable[[Target, int], Event]] = {  # each prepares its event
     "nothing happens": nothing,
     "{} keys are added": growth,
     "{} keys expire at once": expiry,
     "`DEL` of {} members": functools.partial(on_sorted_set, "DEL {big}a"),
     "`ZUNIONSTORE` of {} members": functools.partial(on_sorted_set, "ZUNIONSTORE {big}b 1 {big}a"),
+    "`XREAD` of {} entries": functools.partial(on_stream, "XREAD BLOCK 0 STREAMS big 0"),
+    "`XREADGROUP` of {} entries": functools.partial(on_stream, "XREADGROUP GROUP group c STREAMS big >"),
 }
 
 
@@ -62,6 +80,17 @@ def longest_ms(start: Callable[[], servers.Server], name: str, count: int) -> fl
         with server.under_load("--ratio", "0:1", "--keys", 1, "--clients", 1, "--rate", 2000) as figures:
             event()
     return float(figures["latency"]["GET"]["max_us"] / 1000)
+
+
+def shrinking_ms() -> float:
+    """After four values of a quarter of --memory each, until the node is at most 2 % above that limit."""
+    with servers.start_torc("--memory", MEMORY, cores=servers.ALL_CORES) as server:
+        server.fill(MEMORY // 1000, 1000)
+        for number in range(4):
+            server.command("SET", f"large:{number}", bytes(MEMORY // 4))
+        began = time.monotonic()
+        torc_cluster.wait_until(lambda: server.resident_bytes() < 1.02 * MEMORY, servers.LIMIT_SECONDS)
+        return 1000 * (time.monotonic() - began)
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
@@ -74,6 +103,9 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
                 for who, start in starts.items()}
         report.medians(name.format(f"{options.keys:,}".replace(",", " ")),
                        harness.take_turns(options.rounds, runs), "ms")
+    if report.wants("large writes"):
+        report.table("time above --memory, after", ["Torc"])
+        report.medians("large writes", harness.take_turns(options.rounds, {"Torc": shrinking_ms}), "ms")
 
 
 if __name__ == "__main__":

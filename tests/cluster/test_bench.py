@@ -26,8 +26,8 @@ def run_bench(cluster, tmp_path, *arguments, limit=60, code=0):
 @pytest.mark.parametrize("mode", ["any", "direct"])
 def test_load_without_errors(cluster, tmp_path, mode):
     report, text = run_bench(cluster, tmp_path, "--mode", mode, "--clients", 8, "--pipeline", 8,
-                             "--keys", 1000, "--size", 64, "--seconds", 1)
-    assert report["operations"] > 1000, text
+                             "--keys", 1000, "--size", 64, "--requests", 10_000)
+    assert report["operations"] == 10_000, text
     assert report["failed"] == 0 and report["errors"] == {}, text
     assert report["hit_ratio"] == 1, text
     assert cluster[0].client().dbsize() == 1000
@@ -118,9 +118,9 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
 @pytest.mark.parametrize("verb, words, expected", [
     ("cluster", [], [5 * [4]]),
     ("latency", [], [7 * [4]]),
-    ("pauses", [], [5 * [2]]),
+    ("pauses", [], [7 * [2], [1]]),
     ("persistence", [], [13 * [2]]),
-    ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1]]),
+    ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
     ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),
 ])
 def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, expected):
@@ -128,7 +128,7 @@ def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, 
 
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
-                                            ("failover", [[4]])])
+                                            ("failover", [[4], [1]])])
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
 
