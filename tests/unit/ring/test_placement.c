@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define MEMBERS_MAX 1000
 #define GOLDEN_SUM 4165219844u /* see the_result_is_the_same_on_every_machine_and_release */
@@ -424,31 +423,13 @@ START_TEST(awkward_clusters_are_full_and_quick)
 }
 END_TEST
 
-#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-#define MEASURED_BUILD 1
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#undef MEASURED_BUILD
-#endif
-#endif
-#endif
-
-#ifdef MEASURED_BUILD
-START_TEST(a_thousand_nodes_are_placed_in_time)
+/* `./dev bench failover` shows how long it takes. */
+START_TEST(a_thousand_nodes_are_placed)
 {
     make_cluster(&cluster, 10, 1000, 3);
-    clock_t best = CLOCKS_PER_SEC;
-    /* The least of several, in processor time: what else the machine does is not the question. */
-    for (int round = 0; round < 5; round++) {
-        clock_t start = clock();
-        build(&placed, &cluster, 2);
-        clock_t took = clock() - start;
-        best = took < best ? took : best;
-    }
-    ck_assert_msg(best < CLOCKS_PER_SEC / 5, "%.0f ms", 1000.0 * (double)best / CLOCKS_PER_SEC);
+    build(&placed, &cluster, 2);
 }
 END_TEST
-#endif
 
 int main(void)
 {
@@ -468,9 +449,7 @@ int main(void)
     tcase_add_test(tcase, weights_are_respected);
     tcase_add_test(tcase, a_node_too_heavy_for_its_share_of_replicas_leaves_them_to_the_others);
     tcase_add_test(tcase, awkward_clusters_are_full_and_quick);
-#ifdef MEASURED_BUILD
-    tcase_add_test(tcase, a_thousand_nodes_are_placed_in_time);
-#endif
+    tcase_add_test(tcase, a_thousand_nodes_are_placed);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

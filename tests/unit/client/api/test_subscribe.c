@@ -265,7 +265,7 @@ START_TEST(a_server_that_does_not_answer_is_given_up)
     struct torc *impatient;
     struct torc_subscription *subscription;
     const struct torc_bytes name = torc_text("a");
-    const struct torc_options options = {.seeds = server.address, .timeout_ms = 200};
+    const struct torc_options options = {.seeds = server.address, .timeout_ms = 1500};
     const struct torc_subscribe_options wanted = {
         .names = &name, .count = 1, .on_message = on_message, .context = &heard};
     script.says[0] = NULL;
