@@ -25,8 +25,8 @@ def test_plain(cluster):
     assert redis_cli(ports[2], "mset", "a", 1, "b", 2, "c", 3) == "OK"
     assert redis_cli(ports[0], "mget", "a", "b", "c").splitlines() == ["1", "2", "3"]
     assert redis_cli(ports[1], "incrby", "a", 41) == "42"
-    assert redis_cli(ports[2], "expire", "a", 100) == "1"
-    assert 90 < int(redis_cli(ports[0], "ttl", "a")) <= 100
+    assert redis_cli(ports[2], "expire", "a", 1000) == "1"
+    assert 900 < int(redis_cli(ports[0], "ttl", "a")) <= 1000
     assert redis_cli(ports[1], "dbsize") == "4"
     assert redis_cli(ports[2], "get", "absent") == ""
 

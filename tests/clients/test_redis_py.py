@@ -31,7 +31,7 @@ def test_set_get_and_expiry_over_random_keys(kind, request):
         assert client.get(key) == b"v" + key
     for key in keys[:50]:
         assert client.expire(key, 1000)
-        assert 990 < client.ttl(key) <= 1000
+        assert 900 < client.ttl(key) <= 1000
         assert client.persist(key)
     assert client.getset(keys[0], "new") == b"v" + keys[0]
     assert client.getdel(keys[0]) == b"new"

@@ -13,7 +13,7 @@ script, or begins to wait. Others look on, and what they see of the step is comp
 Nothing depends on time. A step ends with a write to a fence key in each slot. Whoever has heard of the
 fences has heard of all that came before them, because each node has one worker.
 
-    TORC_SEED=n     repeats a run; each run prints its seed
+    TORC_SEED=n     other commands: see seeds.py
     TORC_ROUNDS=n   runs more rounds than CI does
 """
 

@@ -141,7 +141,7 @@ class History:
         self.stay = stay          # writers too stay with their endpoint
         self.violations = []      # broken promises found while running
         self.errors = []          # (monotonic seconds, endpoint name, text): what a client would notice
-        self.answered = {}        # endpoint name -> monotonic seconds of its last good reply
+        self.answered = {}        # endpoint name -> when the last request was sent that got a good reply
         self.records = []
         self.counters = [self.add("counter", f"counter:{number}") for number in range(keys)]
         self.lists = []
@@ -325,6 +325,7 @@ class Client(threading.Thread):
         self.history = history
         self.number = number
         self.rng = random.Random(f"{seed}/{number}")
+        self.sent_at = 0  # of the last batch
         self.place = number % len(history.where)
         self.connections = {}  # place -> kept connection
 
@@ -384,6 +385,7 @@ class Client(threading.Thread):
             return
         connection = self.connections[self.place]
         answered = 0
+        self.sent_at = time.monotonic()
         try:
             connection.send(b"".join(encode(*operation.words) for operation in batch))
             for _ in batch:
@@ -400,7 +402,8 @@ class Client(threading.Thread):
     def settle(self, operation, outcome, reply, within):
         record = operation.record
         if outcome == ACKNOWLEDGED:
-            self.history.answered[self.endpoint.name] = time.monotonic()
+            name = self.endpoint.name
+            self.history.answered[name] = max(self.sent_at, self.history.answered.get(name, 0))
         where = f"{record.kind} {record.key} at {self.endpoint.name}"
         if outcome is None:
             self.violations(f"{where}: unexpected reply to {operation.words[0]}: {reply}")

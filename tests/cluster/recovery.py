@@ -8,8 +8,6 @@ import subprocess
 from ring_tool import RING
 from torc_cluster import PATIENCE, SLOT_COUNT, run_node, slot_of, wait_until
 
-ASK_SECONDS = 3.0
-
 
 @functools.cache
 def known_option(option):
@@ -48,7 +46,7 @@ def missing(cluster, keys=(), after=0):
     epochs = {}
     ids = {}
     for node in nodes:
-        with node.raw(limit=ASK_SECONDS) as raw:
+        with node.raw() as raw:
             info = raw.command("CLUSTER", "INFO")
             if isinstance(info, Exception):
                 return f"node {node.index}: {info}"

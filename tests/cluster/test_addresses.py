@@ -247,5 +247,5 @@ def test_a_silent_name_server_holds_up_nobody():
         wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1", 20)
         cluster[1].kill()
         cluster[1].start()
-        wait_until(lambda: cluster[1].ask("SET", "key", "value") == b"OK", 5, "it serves")
-        wait_until(lambda: cluster.info(cluster[1])["cluster_nodes_syncing"] == "0", 5, "it is up again")
+        wait_until(lambda: cluster[1].ask("SET", "key", "value") == b"OK", what="it serves")
+        wait_until(lambda: cluster.info(cluster[1])["cluster_nodes_syncing"] == "0", what="it is up again")

@@ -10,10 +10,8 @@ import time
 import pytest
 
 from differential import Wire
-from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
+from recovery import epoch, fast_arguments, wait_recovered
 from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
-
-RESERVED_SECONDS = 0.1  # a value, for a client that waits in several slots
 
 
 def clients_info(node):
@@ -42,7 +40,7 @@ class Waiters:
         raw = node.raw(direct=direct)
         self.raws.append(raw)
         raw.send(encode(*words))
-        wait_until(lambda: all_waiting(self.cluster) == before + slots, 5, f"{words} waits")
+        wait_until(lambda: all_waiting(self.cluster) == before + slots, what=f"{words} waits")
         return raw
 
     def close(self):
@@ -79,35 +77,6 @@ def replied(raw):
     return bool(select.select([raw.socket], [], [], 0)[0])
 
 
-class TurnMissed(Exception):
-    """A node was too slow to fetch a value that was reserved for its client, so the next one got it."""
-
-
-def await_turn(first, others, pushed_at, values=1):
-    """Returns when `first` has a reply. `others` have waited for less long."""
-    # A command asks again after 30 s anyway.
-    wait_until(lambda: replied(first) or sum(map(replied, others)) >= values, 5, "a client gets the value")
-    if not replied(first):
-        assert time.monotonic() - pushed_at >= RESERVED_SECONDS, "a later client got the value at once"
-        raise TurnMissed
-
-
-def play_in_turn(cluster, play):
-    """Calls play(waiters). On a busy machine a turn may be missed; the order of the rest then shows nothing,
-    and the play begins again."""
-    for _ in range(10):
-        crowd = Waiters(cluster)
-        try:
-            return play(crowd)
-        except TurnMissed:
-            pass
-        finally:
-            crowd.close()
-        cluster.wait_nobody_waits()
-        assert cluster[0].ask("FLUSHALL") == b"OK"
-    raise AssertionError("each time a client has missed its turn")
-
-
 def test_any_node_lets_wait(cluster, waiters):
     crowd = waiters(cluster)
     for owner in cluster.nodes:
@@ -122,7 +91,7 @@ def test_any_node_lets_wait(cluster, waiters):
         assert cluster[0].ask("EXISTS", key) == 0
         assert all_waiting(cluster) == 0
         for node in cluster.nodes:
-            wait_until(lambda: clients_info(node)["blocked_clients"] == "0", 5)
+            wait_until(lambda: clients_info(node)["blocked_clients"] == "0")
 
 
 def test_several_at_once_and_each_kind(cluster, waiters):
@@ -174,12 +143,12 @@ def test_nothing_behind_it_is_executed(cluster):
         with node.raw() as raw:
             raw.send(encode("BLPOP", key, 0) + encode("SET", "{%s}x" % key, "early") +
                      b'SET {%s}y "a b"\r\n' % key.encode() + encode("ECHO", "x" * 100)[:40])
-            wait_until(lambda: all_waiting(cluster) == 1, 5)
+            wait_until(lambda: all_waiting(cluster) == 1)
             raw.send(encode("ECHO", "x" * 100)[40:] + encode("BLPOP", key, 0) + encode("PING"))
             assert node.ask("EXISTS", "{%s}x" % key, "{%s}y" % key) == 0
             assert node.ask("RPUSH", key, 1) == 1
             assert [raw.reply() for _ in range(4)] == [[key.encode(), b"1"], b"OK", b"OK", b"x" * 100]
-            wait_until(lambda: all_waiting(cluster) == 1, 5)
+            wait_until(lambda: all_waiting(cluster) == 1)
             assert node.ask("GET", "{%s}y" % key) == b"a b"
             assert node.ask("RPUSH", key, 2) == 1
             assert [raw.reply() for _ in range(2)] == [[key.encode(), b"2"], b"PONG"]
@@ -192,10 +161,10 @@ def test_who_is_gone_takes_nothing(cluster, waiters):
         crowd = waiters(cluster)
         closed, killed = (crowd.add(node, "BLPOP", key, 0) for _ in range(2))
         closed.socket.close()
-        wait_until(lambda: waiting(cluster[1]) == 1, 5, "the owner knows that one is gone")
+        wait_until(lambda: waiting(cluster[1]) == 1, what="the owner knows that one is gone")
         name = "%s:%d" % killed.socket.getsockname()[:2]
         assert node.ask("CLIENT", "KILL", "ADDR", name) == 1
-        wait_until(lambda: waiting(cluster[1]) == 0, 5, "the owner knows that both are gone")
+        wait_until(lambda: waiting(cluster[1]) == 0, what="the owner knows that both are gone")
         assert node.ask("RPUSH", key, "kept") == 1
         assert node.ask("LPOP", key) == b"kept"
 
@@ -209,7 +178,7 @@ def test_client_unblock(cluster, waiters):
             assert node.ask("CLIENT", "UNBLOCK", number) == 0
             for how, expected in ([], "None"), (["TIMEOUT"], "None"), (["ERROR"], "UNBLOCKED client"):
                 raw.send(encode("BLPOP", key, 0))
-                wait_until(lambda: waiting(cluster[1]) == 1, 5)
+                wait_until(lambda: waiting(cluster[1]) == 1)
                 other = crowd.add(node, "BLPOP", key, 0)
                 line = next(line for line in node.ask("CLIENT", "LIST").decode().splitlines()
                             if line.startswith(f"id={number} "))
@@ -325,25 +294,18 @@ def test_slots_move_while_they_wait(new_cluster, waiters):
 
 
 def test_handed_over_while_they_wait(quick, waiters):
-    """Who has waited for longer stays before the others, to within what a request takes; and nobody's time
-    begins anew."""
+    """They go on waiting at the new primary. sim_real checks their order and their timeouts."""
     cluster = quick
     crowd = waiters(cluster)
     key = led_by(cluster, cluster[1])
     wait_recovered(cluster)
-    early = [crowd.add(node, "BLPOP", key, timeout) for node, timeout in zip(cluster.nodes, (0, 100, 0))]
-    moment = time.monotonic() + lease_seconds(cluster)
-    wait_until(lambda: time.monotonic() > moment, 5)
-    late = [crowd.add(node, "BLPOP", key, timeout) for node, timeout in zip(cluster.nodes, (100, 0, 0))]
-    short = crowd.add(cluster[0], "BLPOP", key, 1)
+    raws = [crowd.add(node, "BLPOP", key, timeout) for node in cluster.nodes for timeout in (0, 1000)]
     before = epoch(cluster, cluster[0])
     assert cluster[2].ask("CLUSTER", "FAILOVER") == b"OK"
     wait_until(lambda: epoch(cluster, cluster[0]) > before, 15, "a view has come of it")
     if cluster.primary(key) is cluster[1]:  # the third node held no copy of it
         assert cluster[0].ask("CLUSTER", "FAILOVER") == b"OK"
     wait_until(lambda: cluster.primary(key) is not cluster[1], 15, "another node leads it")
-    wait_until(lambda: waiting(cluster.primary(key)) == 7 - replied(short), 10, "they wait there")
-    assert short.reply() is None
+    wait_until(lambda: waiting(cluster.primary(key)) == len(raws), 10, "they wait there")
     assert cluster[0].ask("RPUSH", key, *range(6)) == 6
-    got = [[int(raw.reply()[1]) for raw in raws] for raws in (early, late)]
-    assert [sorted(numbers) for numbers in got] == [[0, 1, 2], [3, 4, 5]]
+    assert sorted(int(raw.reply()[1]) for raw in raws) == list(range(6))

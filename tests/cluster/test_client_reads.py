@@ -81,7 +81,7 @@ def test_replicas_of_a_redis_cluster_are_read(tmp_path):
         for server in (primary, replica):
             wait_until(lambda server=server: server.cluster("INFO")["cluster_state"] == "ok", 10)
         primary.set("k", "value")
-        wait_until(lambda: replica.execute_command("READONLY") and replica.get("k") == "value", 5)
+        wait_until(lambda: replica.execute_command("READONLY") and replica.get("k") == "value")
         wait_until(lambda: len(primary.execute_command("CLUSTER", "SLOTS")[0]) == 4, 10,
                    "the replica is listed")
         before = replica.info("stats")["keyspace_hits"]

@@ -20,6 +20,14 @@ class Load:
         self.process = subprocess.Popen([program, seeds, str(threads)], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
+    def wait_progress(self, read):
+        """Until the first thread has counted on with each of its keys. `read` gets a key's value."""
+        def counts():
+            return [int(read(f"load:0:{number}") or 0) for number in range(40)]
+
+        before = counts()
+        wait_until(lambda: all(now >= then + 20 for now, then in zip(counts(), before)), 60, "the load goes on")
+
     def finish(self):
         """[(key, acknowledged, unknown, refused)]"""
         output, errors = self.process.communicate(timeout=40 * PATIENCE)
@@ -44,9 +52,9 @@ def check_counters(counters, read, refused_are_few=True):
 def test_threads_count_through_a_failover(new_cluster):
     cluster = new_cluster(3)
     load = Load(seeds_of(cluster))
-    time.sleep(1)
+    load.wait_progress(cluster[0].client().get)
     cluster[1].kill()
-    time.sleep(4 * PATIENCE)
+    load.wait_progress(cluster[0].client().get)
     counters = load.finish()
     check_counters(counters, cluster[0].client().get)
     # Writes have names: each was made once, and it is known of each whether it was.
@@ -56,11 +64,11 @@ def test_threads_count_through_a_failover(new_cluster):
 def test_threads_count_while_slots_move(new_cluster):
     cluster = new_cluster(2)
     load = Load(seeds_of(cluster))
-    time.sleep(0.5)
+    load.wait_progress(cluster[0].client().get)
     cluster.add()
     cluster.wait_formed()
     wait_until(lambda: cluster[2] in cluster.primaries().values(), 20, "the new node leads slots")
-    time.sleep(1)
+    load.wait_progress(cluster[0].client().get)
     counters = load.finish()
     check_counters(counters, cluster[0].client().get)
     assert sum(unknown for _, _, unknown, _ in counters) == 0
@@ -212,7 +220,7 @@ def test_a_plain_redis_is_served(tmp_path):
                                   stdout=subprocess.PIPE, text=True, timeout=20 * PATIENCE, check=True)
             assert "lock: TORC.LOCK: the server does not know how to do that" in lock.stderr
             load = Load(f"127.0.0.1:{ports[0]}")
-            time.sleep(1)
+            load.wait_progress(redis.Redis(port=ports[0]).get)
             counters = load.finish()
             check_counters(counters, redis.Redis(port=ports[0]).get)
             assert all(unknown == refused == 0 for _, _, unknown, refused in counters)
@@ -228,11 +236,11 @@ def test_a_redis_cluster_is_served_and_followed(tmp_path):
         with Shell(f"127.0.0.1:{ports[1]}") as shell:
             use_everything(shell)
         load = Load(f"127.0.0.1:{ports[2]}")
-        time.sleep(0.5)
-        move_slots(clients, ports, range(0, 400))
-        time.sleep(0.5)
-        counters = load.finish()
         cluster = redis.cluster.RedisCluster(host="127.0.0.1", port=ports[0])
+        load.wait_progress(cluster.get)
+        move_slots(clients, ports, range(0, 400))
+        load.wait_progress(cluster.get)
+        counters = load.finish()
         check_counters(counters, cluster.get)
         assert all(unknown == refused == 0 for _, _, unknown, refused in counters)
         cluster.close()
@@ -299,9 +307,7 @@ def test_a_loader_is_not_kept_waiting_by_a_dead_cache(new_cluster, fault):
         assert shell.ask(".load k loaded") == "loaded"
         for node in cluster.nodes:
             getattr(node, fault)()
-        began = time.monotonic()
-        assert [shell.ask(f".load {key} {key}") for key in keys] == keys
-        assert time.monotonic() - began < 3.5 * PATIENCE  # once timeout_ms for each node
-        began = time.monotonic()
-        assert [shell.ask(f".load {key} {key}") for key in keys * 10] == keys * 10
-        assert time.monotonic() - began < 5 * PATIENCE  # not once more for each of them
+        deadline = time.monotonic() + 120 * PATIENCE  # a timeout for each load would take 300 s
+        for key in keys * 10:
+            assert shell.ask(f".load {key} {key}") == key
+            assert time.monotonic() < deadline

@@ -301,12 +301,12 @@ def test_every_database_survives(new_cluster):
             writer.start()
         try:
             event()
+            wait_until(lambda: all(writer.error or writer.count > 10 for writer in writers), 60)
         finally:
             for writer in writers:
                 writer.ended.set()
                 writer.join()
         assert [writer.error for writer in writers] == [None] * WRITERS
-        assert all(writer.count > 10 for writer in writers)
         expect_known(cluster, writers)
 
     def grow():

@@ -8,7 +8,7 @@ from torc_cluster import PATIENCE, Node, encode, key_for, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
 
-EXIT_SECONDS = 8
+EXIT_SECONDS = 30
 
 
 @pytest.fixture

@@ -1,11 +1,12 @@
-"""Values and commands so large that they take longer than a lease. They take no node down."""
+"""Values and commands so large that they take longer than a lease. They take no node down.
+
+sim_real checks that other clients are served meanwhile, and `./dev bench pauses` how soon."""
 
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from seeds import random_bytes
-from test_blocking import replied
 from torc_cluster import encode, key_for, slot_of, wait_until
 
 MEGABYTE = 1 << 20
@@ -58,67 +59,37 @@ def fill(raw, key, members=MEMBERS):
         assert raw.command("ZADD", key, *words) == 5000
 
 
-def served_beside(busy, prober, *keys):
-    """How many writes of these keys are answered before `busy` has a reply."""
-    served = 0
-    while not replied(busy):
-        assert prober.command("SET", keys[served % len(keys)], "y") == b"OK"
-        served += 1
-    return served
-
-
-def expect_others_served(run):
-    """run() returns what served_beside does. A command that stops its worker lets nobody pass in any run; a
-    busy machine may keep the prober from its core for all of one."""
-    wait_until(lambda: run() > 5, what="others are served meanwhile")
-
-
 @pytest.mark.parametrize("forwarded", [False, True], ids=["own key", "key of another node"])
-def test_others_are_served_beside_a_long_command(new_cluster, forwarded):
+def test_a_pipeline_goes_on_behind_a_long_command(new_cluster, forwarded):
     cluster = new_cluster(2, ["--threads", "1"])
     table = cluster.primaries()
     node = cluster[0]
     tag = "{%s}" % key_for(lambda slot: (table[slot] is node) != forwarded)
     other = key_for(lambda slot: table[slot] is node and slot != slot_of(tag), "other")
-    with node.raw(limit=60) as busy, node.raw(limit=60) as counter, node.raw() as prober:
+    with node.raw(limit=60) as busy, node.raw(limit=60) as counter:
         fill(busy, tag + "a")
-
-        def run():
-            busy.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a") + encode("ZCARD", tag + "b")
-                      + encode("SET", other, "x") + encode("GET", other))
-            counter.send(encode("DBSIZE"))  # waits for the slot, and nobody for it
-            served = served_beside(busy, prober, other + "2")  # its replica applies the long one too
-            assert [busy.reply() for _ in range(4)] == [MEMBERS, MEMBERS, b"OK", b"x"]
-            assert counter.reply() >= 2
-            return served
-
-        expect_others_served(run)
-        wait_until(lambda: prober.command("ZCARD", tag + "b") == MEMBERS)
+        busy.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a") + encode("ZCARD", tag + "b")
+                  + encode("SET", other, "x") + encode("GET", other))
+        assert counter.command("DBSIZE") >= 1  # it waits for the slot
+        assert [busy.reply() for _ in range(4)] == [MEMBERS, MEMBERS, b"OK", b"x"]
+        assert counter.command("ZCARD", tag + "b") == MEMBERS
 
 
 @pytest.mark.parametrize("forwarded", [False, True], ids=["own key", "key of another node"])
-def test_others_are_served_while_a_whole_stream_is_read(new_cluster, forwarded):
+def test_a_long_stream_is_read_at_once(new_cluster, forwarded):
     """Also by one who would have waited for entries."""
     cluster = new_cluster(2, ["--threads", "1"])
     table = cluster.primaries()
     node = cluster[0]
     leader = cluster[1] if forwarded else node
     key = key_for(lambda slot: table[slot] is leader)
-    other = key_for(lambda slot: table[slot] is leader and slot != slot_of(key), "other")
-    with node.raw(limit=60) as busy, leader.raw() as prober:
+    with node.raw(limit=60) as busy:
         for first in range(1, MEMBERS, 1000):
             busy.send(b"".join(encode("XADD", key, number, "f", number)
                                for number in range(first, first + 1000)))
             assert [busy.reply() for _ in range(1000)][-1] == b"%d-0" % (first + 999)
-
-        def run():
-            busy.send(encode("XREAD", "BLOCK", 0, "STREAMS", key, 0))
-            served = served_beside(busy, prober, other)
-            [[name, entries]] = busy.reply()
-            assert name == key.encode() and len(entries) == MEMBERS
-            return served
-
-        expect_others_served(run)
+        [[name, entries]] = busy.command("XREAD", "BLOCK", 0, "STREAMS", key, 0)
+        assert name == key.encode() and len(entries) == MEMBERS
         busy.send(encode("XREAD", "BLOCK", 1, "STREAMS", key, MEMBERS))
         assert busy.reply() is None
 
@@ -162,14 +133,12 @@ ACROSS = {
 @pytest.mark.parametrize("name", ACROSS)
 def test_a_long_command_over_slots_outlasts_timeouts_and_its_primary(new_cluster, name):
     cluster = new_cluster(3, ["--threads", "1"])
-    source, target, *others = keys_of(cluster, cluster[0], cluster[1], cluster[0], cluster[1])
+    source, target = keys_of(cluster, cluster[0], cluster[1])
     words, expected = ACROSS[name](source, target)
-    with cluster[2].raw(limit=100) as busy, cluster[2].raw() as prober:
+    with cluster[2].raw(limit=100) as busy:
         fill(busy, source)
-        assert prober.command("CONFIG", "SET", "proxy-timeout-ms", 1000) == b"OK"
-        busy.send(encode(*words))
-        served = served_beside(busy, prober, *others)
-        assert busy.reply() == expected and served > 20
+        assert busy.command("CONFIG", "SET", "proxy-timeout-ms", 1000) == b"OK"
+        assert busy.command(*words) == expected
     cluster[1].kill()  # perhaps before it has applied the result
     left = cluster[0].client(socket_timeout=60)
     wait_until(lambda: left.zcard(target) == MEMBERS, 60)
@@ -245,18 +214,6 @@ def test_requests_with_many_arguments_keep_their_meaning_and_order(cluster):
     with cluster[1].raw(direct=True) as raw:
         assert raw.command("EXISTS", *tagged, key) == 1
         assert str(raw.command("EXISTS", key, *MANY)).startswith("CROSSSLOT")
-
-
-def test_others_are_served_between_the_parts_of_a_command_on_many_keys(new_cluster):
-    node = new_cluster(1, ["--threads", "1"])[0]
-    keys = [b"%s:%d" % (name, i) for name in MANY for i in range(6)]
-    sizes = set()
-    with node.raw(limit=60) as busy, node.raw() as other:
-        busy.send(encode("MSET", *(word for key in keys for word in (key, "x"))))
-        while not replied(busy):
-            sizes.add(other.command("DBSIZE"))
-        assert busy.reply() == b"OK"
-    assert sizes - {0, len(keys)}
 
 
 def test_a_long_command_on_small_values_of_several_slots_leaves_the_worker(new_cluster):

@@ -188,7 +188,7 @@ class Listener:
             return sorted(seen) if sorted(seen) == sorted(expected) else ()
 
         try:
-            wait_until(all_are_heard, 5)
+            wait_until(all_are_heard)
         except AssertionError:
             assert sorted(seen) == sorted(expected)
 

@@ -74,7 +74,7 @@ def test_large_values_find_room(full_node):
             assert client.set(f"large:{number}", LARGE)
             assert client.strlen(f"large:{number}") == len(LARGE)
     assert peaks[0] <= 1.10
-    wait_resident([node], 1.02, limit=2)
+    wait_resident([node], 1.02)
     kept = [number for number in range(4) if client.exists(f"large:{number}")]
     assert 3 in kept and len(kept) >= 2, "no more is evicted than they need"
     assert client.get("large:3") == LARGE
@@ -185,7 +185,7 @@ def test_they_find_room_at_every_node_that_they_pass(full_pair):
             list(pool.map(write, range(3, 7)))  # there is room for one: two that cross may evict each other
         assert write(7)
     assert max(peaks) <= 1.10
-    wait_resident(full_pair, 1.02, limit=2)
+    wait_resident(full_pair, 1.02)
 
 
 @pytest.mark.failover
@@ -236,7 +236,7 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
             is_whole = client.get(key) == LARGE
             assert is_whole, "what was answered OK is there"
     assert max(peaks) <= 1.10
-    wait_resident(cluster.nodes, 1.02, limit=2)
+    wait_resident(cluster.nodes, 1.02)
 
 
 @pytest.mark.failover

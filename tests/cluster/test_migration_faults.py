@@ -73,10 +73,10 @@ class Changes:
         threading.Event().wait(self.lease * self.rng.uniform(0, 3))
         victim.start().wait_answers()
 
-    def round(self, kind):
+    def round(self, kind, seconds):
         self.cluster.wait_formed(60)  # a change that has left a node out is followed by another
         before = max(epoch(self.cluster, node) for node in self.cluster.nodes)
-        self.set_rate(CHANGE_SECONDS)
+        self.set_rate(seconds)
         tool, node, grows = self.begin()
         try:
             self.strike(kind, tool, node, grows)
@@ -93,7 +93,8 @@ class Changes:
             kind = ("source", "target", "voter", "tool")[number % 4]
             started = time.monotonic()
             try:
-                self.round(kind)
+                # Every third change is so slow that the strike hits it, however late that comes.
+                self.round(kind, CHANGE_SECONDS if number % 3 else 100 * CHANGE_SECONDS)
             except AssertionError as error:
                 raise AssertionError(f"round {number + 1}, the {kind} was killed, "
                                      f"TORC_SEED={SEED}: {error}") from error

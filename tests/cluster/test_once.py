@@ -164,8 +164,8 @@ class Load:
 def loaded(new_cluster):
     loads = []
 
-    def make(arguments=()):
-        cluster = new_cluster(3, [*fast_arguments(lease_ms=500), *arguments])
+    def make(arguments=(), lease_ms=500):
+        cluster = new_cluster(3, [*fast_arguments(lease_ms), *arguments])
         loads.append(Load(cluster))
         loads[-1].wait_progress()
         wait_recovered(cluster, loads[-1].all_keys())
@@ -215,14 +215,13 @@ def test_stopped_for_longer_than_a_lease(loaded):
 
 
 def test_stopped_for_less_than_a_lease(loaded):
-    cluster, load = loaded()
+    cluster, load = loaded(lease_ms=10_000)
     victim = cluster[VICTIM]
     before = epoch(cluster, victim)
     for number in range(10):
         victim.pause()
         try:
-            moment = time.monotonic() + lease_seconds(cluster) * (0.02 + 0.01 * number)
-            wait_until(lambda: time.monotonic() > moment, 5)
+            time.sleep(0.01 + 0.005 * number)
         finally:
             victim.resume()
         load.wait_progress(40)

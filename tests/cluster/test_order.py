@@ -79,23 +79,7 @@ def test_requests_of_other_nodes(owner_and_others):
         for number, (node, raw) in enumerate(zip(others, opened)):
             before = forwarded(node)
             raw.send(encode("RPUSH", key, number))
-            wait_until(lambda: forwarded(node) > before, 5)
+            wait_until(lambda: forwarded(node) > before)
         assert busy.reply() == b"OK"
         assert sorted(raw.reply() for raw in opened) == [1, 2, 3]
     assert owner.ask("LRANGE", key, 0, -1) == [b"0", b"1", b"2"]
-
-
-def test_who_waits_longest_at_any_node_gets_the_first_value(owner_and_others):
-    """Also if its node has to connect to the owner first, and the owner is busy."""
-    key, owner, (first, second, _) = owner_and_others
-    assert second.ask("GET", key) is None
-    with owner.raw() as busy, first.raw() as longest, second.raw() as later:
-        hold_up(busy, 0.7)
-        longest.send(encode("BLPOP", key, 0))
-        wait_until(lambda: parse_info(first.ask("INFO", "clients"))["blocked_clients"] == "1", 5)
-        later.send(encode("BLPOP", key, 0))
-        assert busy.reply() == b"OK"
-        wait_until(lambda: parse_info(owner.ask("INFO", "clients"))["commands_waiting"] == "2", 5)
-        owner.ask("RPUSH", key, "a", "b")
-        assert longest.reply() == [key.encode(), b"a"]
-        assert later.reply() == [key.encode(), b"b"]

@@ -112,6 +112,7 @@ def test_who_stays_connected_misses_nothing(new_cluster):
             wait_until(cluster.formed, 60)
         before = [publisher.number for publisher in publishers]
         wait_until(lambda: all(one.number > number + 50 for one, number in zip(publishers, before)), 30)
+        wait_until(lambda: sum(len(session[1]) for one in subscribers for session in one.sessions) > 1000, 60)
     finally:
         for thread in threads:
             thread.ended.set()

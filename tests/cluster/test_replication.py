@@ -43,8 +43,9 @@ def test_deletes_and_flushes_reach_the_replica(copied):
 
 
 def test_expired_keys_leave_the_replica_too(copied):
-    copied[0].client().set("expiring", "x", px=2000)
+    copied[0].client().set("expiring", "x")
     assert copied.copies(slot_of("expiring")) == [1, 1]
+    assert copied[0].client().pexpire("expiring", 100)
     wait_until(lambda: copied.copies(slot_of("expiring")) == [], 10)
 
 

@@ -2,7 +2,6 @@
 
 import hashlib
 import threading
-import time
 
 import pytest
 import redis
@@ -303,8 +302,9 @@ def test_a_script_that_has_written_cannot_be_killed(impatient):
 
 def test_a_script_without_end_does_not_keep_a_node_from_stopping(new_cluster):
     cluster = new_cluster(1, ["--leave-timeout", "1"])
-    running = Running(cluster[0], "redis.call('set', KEYS[1], 1) while true do end", 1, "key")
-    time.sleep(0.2)
+    script = "redis.call('set', KEYS[1], 1) redis.log(redis.LOG_WARNING, 'looping') while true do end"
+    running = Running(cluster[0], script, 1, "key")
+    wait_until(lambda: "looping" in cluster[0].log())
     cluster[0].terminate(20)
     assert isinstance(running.wait(), redis.RedisError)
 

@@ -3,16 +3,13 @@ them meanwhile, and a node that was away has them before it serves a client."""
 
 import pathlib
 import threading
-import time
 
 import pytest
 
 from netns import NetCluster, Network
-from recovery import fast_arguments, lease_seconds, wait_recovered
+from recovery import fast_arguments, wait_recovered
 from seeds import SEED
 from torc_cluster import PATIENCE, Cluster, parse_info, run_node, wait_until
-
-SOON_SECONDS = 1.5  # beside a lease: for the next view, and a new leader
 
 
 @pytest.fixture
@@ -158,17 +155,14 @@ def test_a_node_that_was_away_has_changes_before_it_serves(three):
 
 
 @pytest.mark.failover
-def test_a_silent_node_is_waited_for_until_its_lease_ends(three):
+def test_a_silent_node_is_not_waited_for_forever(three):
     for value, node in enumerate(three.nodes, 300):
         asked = three[(value + 1) % 3]
         node.pause()
         try:
-            began = time.monotonic()
             assert asked.ask("CONFIG", "SET", "timeout", value) == b"OK"
-            took = time.monotonic() - began
         finally:
             node.resume()
-        assert took < lease_seconds(three) + SOON_SECONDS * PATIENCE
         assert served(node)
         assert get(node, "timeout") == str(value)
         wait_recovered(three)

@@ -1,6 +1,7 @@
 """Commands and transactions whose keys are in several slots, on the client port of any node: beside
 redis-server, among many clients, and through failures."""
 
+import contextlib
 import itertools
 import json
 import re
@@ -13,7 +14,8 @@ import redis
 from differential import Wire, seeded
 from recovery import fast_arguments
 from seeds import generator
-from test_blocking import all_waiting, await_turn, led_by, play_in_turn, replied
+from test_blocking import Waiters, all_waiting, led_by
+from test_locked_slots import locked_slots
 from test_transactions import TransactionCommands, compare_transactions
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
@@ -289,15 +291,6 @@ def test_a_long_script_is_executed_beside_others(cluster):
     assert client.get("sum:two") == b"2000001000000"
 
 
-def is_held(cluster, key):
-    """True while a transaction has the key's slot for itself: others wait."""
-    try:
-        cluster[0].client(socket_timeout=0.05).get(key)
-        return False
-    except redis.TimeoutError:
-        return True
-
-
 @pytest.fixture(scope="module")
 def patient():
     """Nobody is answered -BUSY or -TRYAGAIN, however long a script takes on this machine."""
@@ -321,7 +314,7 @@ def test_commands_on_all_keys_wait_for_transactions(patient, command, expected, 
         return sum"""
     transaction = threading.Thread(target=client.eval, args=(text, 2, "left", "right"))
     transaction.start()
-    wait_until(lambda: is_held(cluster, "right"))
+    wait_until(lambda: locked_slots(cluster) == 2 or not transaction.is_alive())
     found = cluster[1].client(socket_timeout=60).execute_command(*command.split())
     transaction.join()
     found = found[1] if command.startswith("SCAN") else found
@@ -412,78 +405,18 @@ def test_the_end_of_waiting_in_several_slots(cluster):
     assert client.lrange("queue:2", 0, -1) == [b"kept"]
 
 
-class Queue:
-    """Clients that wait for values of two lists, led by different nodes; each begins when those before it
-    wait."""
-
-    def __init__(self, waiters):
-        self.waiters = waiters
-        self.cluster = waiters.cluster
-        self.keys = [led_by(self.cluster, node, "turn") for node in self.cluster.nodes[:2]]
-        self.clients = []  # their lists, and their connections
-
-    def add(self, node, *lists):
-        """They are given by their places in self.keys."""
-        raw = self.waiters.add(node, "BLPOP", *(self.keys[at] for at in lists), 0, slots=len(lists))
-        self.clients.append((lists, raw))
-
-    def push(self, values):
-        """One value for each of these lists. The first clients that wait for them get them."""
-        pushed_at = time.monotonic()
-        pushes = self.cluster[2].client().pipeline(transaction=len(values) > 1)
-        for at, value in values.items():
-            pushes.rpush(self.keys[at], value)
-        assert pushes.execute() == [1] * len(values)
-        while values:
-            first = next(client for client in self.clients if any(at in client[0] for at in values))
-            self.clients.remove(first)
-            await_turn(first[1], [raw for _, raw in self.clients], pushed_at, len(values))
-            key, value = first[1].reply()
-            at = self.keys.index(key.decode())
-            assert at in first[0] and value == values.pop(at)
-            first[1].socket.close()
-        assert not any(replied(raw) for _, raw in self.clients)
-
-
-def test_values_go_to_who_has_waited_longest(cluster):
-    """In one slot or in several, and at whichever node."""
-    rng, _ = seeded(lambda rng: rng)
-
-    def play(waiters):
-        queue = Queue(waiters)
-        for number in range(12):
-            queue.add(cluster[number % 3], *rng.choice([(0,), (1,), (0, 1), (1, 0), (0, 1)]))
-        for number in range(12):
-            queue.push({rng.choice([at for lists, _ in queue.clients for at in lists]): b"%d" % number})
-
-    play_in_turn(cluster, play)
-
-
 @pytest.mark.parametrize("index", range(3))
-def test_one_client_does_not_hold_up_two_values(cluster, index):
-    """It hears of both, and takes one; the next client gets the other."""
-    def play(waiters):
-        queue = Queue(waiters)
-        for lists in (0, 1), (1, 0), (1,):
-            queue.add(cluster[index], *lists)
-        queue.push({0: b"x", 1: b"y"})  # at two nodes: the first client may hear of either first
-        queue.push({1: b"z"})
-
-    play_in_turn(cluster, play)
-
-
-@pytest.mark.parametrize("index", range(3))
-def test_a_client_that_is_gone_loses_its_turn(cluster, index):
-    def play(waiters):
-        queue = Queue(waiters)
-        for lists in (0, 1), (0, 1), (0,):
-            queue.add(cluster[index], *lists)
-        queue.clients.pop(0)[1].socket.close()
-        wait_until(lambda: int(cluster[index].client().info("clients")["blocked_clients"]) == 2)
-        queue.push({0: b"x"})
-        queue.push({0: b"y"})
-
-    play_in_turn(cluster, play)
+def test_each_value_goes_to_one_client_that_is_still_there(cluster, index):
+    """sim_real checks which of the clients is served first."""
+    keys = [led_by(cluster, node, "turn") for node in cluster.nodes[:2]]
+    with contextlib.closing(Waiters(cluster)) as crowd:
+        gone, *others = (crowd.add(cluster[index], "BLPOP", *order, 0, slots=2)
+                         for order in (keys, keys, keys[::-1]))
+        gone.socket.close()
+        wait_until(lambda: cluster[index].client().info("clients")["blocked_clients"] == 2)
+        assert cluster[2].client().pipeline().rpush(keys[0], "x").rpush(keys[1], "y").execute() == [1, 1]
+        assert sorted(raw.reply()[1] for raw in others) == [b"x", b"y"]
+    assert cluster[0].ask("EXISTS", *keys) == 0
 
 
 @pytest.mark.failover

@@ -42,10 +42,10 @@ def test_waiting_for_streams_of_several_nodes(cluster, crowd):
         raw = cluster[number].raw()
         crowd.raws.append(raw)
         raw.send(encode("XREAD", "COUNT", 1, "BLOCK", 0, "STREAMS", *keys, *["$" for _ in keys]))
-        wait_until(lambda: all_waiting(cluster) == len(keys), 5, "it waits for each")
+        wait_until(lambda: all_waiting(cluster) == len(keys), what="it waits for each")
         cluster[2].ask("XADD", key, f"{number + 5}-0", "f", number)
         assert raw.reply() == [[key.encode(), [entry(b"%d-0" % (number + 5), "f", str(number))]]]
-        wait_until(lambda: all_waiting(cluster) == 0, 5, "nothing of it is left")
+        wait_until(lambda: all_waiting(cluster) == 0, what="nothing of it is left")
     # What is there is returned at once, of all of them and in the order of the keys.
     found = cluster[1].ask("XREAD", "BLOCK", 0, "STREAMS", *keys, *[0 for _ in keys])
     assert [key for key, _ in found] == [key.encode() for key in keys]

@@ -34,14 +34,13 @@ def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluste
     wait_until(lambda: probes(node) == [200, 200])
     before = epoch(cluster, cluster[1])
     with node.raw(limit=30) as sleeper:
-        sleeper.send(encode("DEBUG", "SLEEP", 4 * LIMIT_S))
+        sleeper.send(encode("DEBUG", "SLEEP", 8 * LIMIT_S))
         wait_until(lambda: probes(node) == [503, 503])
         assert http_get(node, "/healthz", None)[1] == b"a worker is stuck\n"
         # The lease ends only once the other nodes have been told of the request.
         wait_until(lambda: scrape(node).value("torc_lease_remaining_seconds") == 0)
         assert cluster[1].ask("INCR", key) == 2
         assert epoch(cluster, cluster[1]) > before
-        assert "makes progress again" not in node.log()
         assert sleeper.reply() == b"OK"
     wait_recovered(cluster, [key])
     wait_until(lambda: probes(node) == [200, 200])

@@ -10,7 +10,7 @@ from recovery import epoch, fast_arguments, wait_recovered
 from seeds import generator
 from test_client import pause
 from test_client_near import Near
-from torc_cluster import PATIENCE, Cluster, Raw, encode, key_for, parse_info, slot_of, wait_until
+from torc_cluster import Cluster, Raw, encode, key_for, parse_info, slot_of, wait_until
 from tracking_client import ALL, CHANNEL, Client, NearCache, redirected, resp3, subscriber, wait_told
 
 
@@ -303,12 +303,17 @@ def test_a_ping_comes_behind_what_was_changed_before(alone):
         assert [to.changes() for to in listeners] == [[key]] * 5
 
 
+def read_expiring(client, key):
+    """Time stands still in a transaction, so the key is there when it is read."""
+    for words in ("MULTI",), ("SET", key, "v", "PX", 100), ("GET", key), ("EXEC",):
+        client.ask(*words)
+
+
 def test_expiry_and_eviction(alone):
     client = resp3(alone.direct_port, "ON")
-    client.ask("SET", "soon", "v", "PX", int(1500 * PATIENCE))
-    assert client.changes() == []
-    assert client.value("soon") == "v"
-    wait_until(lambda: "soon" in client.changes(), 5, "the sweep deletes it, and that is told")
+    read_expiring(client, "soon")
+    wait_until(lambda: "soon" in client.changes(), what="the sweep deletes it, and that is told")
+    assert client.value("soon") is None
     kept = {f"kept:{number}": None for number in range(500)}
     client.ask("MSET", "{a}", "b" * 1000)
     for key in kept:
@@ -478,7 +483,7 @@ def check_nothing_stale(cluster, caches, keys):
             raise OSError(stale)  # so that wait_until shows the last one
         return True
 
-    wait_until(fresh, 5)
+    wait_until(fresh)
     return sum(len(cache.kept) for cache in caches)
 
 
@@ -629,7 +634,7 @@ def test_all_changes_while_nodes_come_and_go(quick):
         node.start().wait_answers()
     wait_recovered(quick)
     wait_told(client, ALL)
-    wait_until(lambda: quick[1].ask("SET", key, 1) == b"OK" and key in client.changes(), 5)
+    wait_until(lambda: quick[1].ask("SET", key, 1) == b"OK" and key in client.changes())
 
 
 def test_what_was_read_at_another_node(quick):
@@ -640,12 +645,11 @@ def test_what_was_read_at_another_node(quick):
     keys = led_by(quick, owner, "far")[:20] + led_by(quick, asked, "near")[:20]
     to, client = subscriber(asked.port), resp3(asked.port, "ON", "OPTOUT")
     other = redirected(asked.port, to)
-    owner.ask("SET", keys[0], "v", "PX", int(1500 * PATIENCE))  # both must read it before
-    for key in keys[:10]:
+    for key in keys[1:10]:
         client.value(key)
     for _ in range(2):  # what is asked for again is noted once
         client.ask("MGET", *keys[10:])
-        other.ask("MGET", *keys)
+        other.ask("MGET", *keys[1:])
 
     def told(who, *wanted):
         seen = []
@@ -654,11 +658,12 @@ def test_what_was_read_at_another_node(quick):
             seen.extend(who.changes())
             return set(wanted) <= set(seen)
 
-        wait_until(is_told, 5, f"told of {wanted}")
+        wait_until(is_told, what=f"told of {wanted}")
         assert ALL in wanted or set(seen) == set(wanted), seen
 
-    told(client, keys[0])  # it has expired
-    told(to, keys[0])
+    for reader, listener in (client, client), (other, to):
+        read_expiring(reader, keys[0])
+        told(listener, keys[0])
     for number, key in enumerate(keys[1:], 1):
         quick[number % 3].ask(*[("SET", key, "w"), ("RPUSH", key, "w"), ("HSET", key, "f", "w")][number % 3])
     told(client, *keys[1:])

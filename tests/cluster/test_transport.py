@@ -179,6 +179,6 @@ def test_nodes_without_load_rest_and_still_notice_a_failure(new_cluster):
 def test_keys_expire_at_a_node_that_rests(new_cluster):
     node = new_cluster(1, ["--notify-keyspace-events", "Ex"])[0]
     with node.raw() as raw:
-        assert raw.command("SET", "soon", 1, "PX", 4000) == b"OK"
         raw.command("SUBSCRIBE", "__keyevent@0__:expired")
+        assert node.ask("SET", "soon", 1, "PX", 4000) == b"OK"
         assert raw.reply()[-1] == b"soon"

@@ -24,7 +24,7 @@ def wait_named(cluster, original, copy):
         return addresses in ring_tool.run(cluster, "status")[1]
 
     wait_until(named, 15, "torc-ring status names both")
-    wait_until(lambda: addresses in original.log() + copy.log(), 5, "the log of one of them does")
+    wait_until(lambda: addresses in original.log() + copy.log(), what="the log of one of them does")
     wait_until(lambda: addresses in cluster[0].log(), 15, "and that of another node")
 
 

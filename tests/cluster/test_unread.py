@@ -1,11 +1,9 @@
 """Clients that leave their replies unread: a node keeps little for them, and the rest when they read."""
 
-import time
-
 import pytest
 import redis
 
-from torc_cluster import PATIENCE, encode, key_for, wait_until
+from torc_cluster import encode, key_for, wait_until
 
 MEGABYTE = 1 << 20
 MEMORY = 96 * MEGABYTE
@@ -112,15 +110,10 @@ def test_limits_that_say_nothing_are_refused(cluster, text):
         cluster[0].client().config_set("client-output-buffer-limit", text)
 
 
-def test_a_client_that_reads_is_served_without_a_rest(new_cluster):
-    """After 256 KiB of replies others have their turn. If there are none, the client goes on at once, and
-    not when the worker's clock ticks: that would take a minute here."""
-    turns, size = 600, 260 * 1024
+def test_a_client_that_reads_gets_all_of_many_large_replies(new_cluster):
+    """After 256 KiB of replies others have their turn. sim_real checks that the client goes on at once."""
+    turns, value = 50, b"x" * 260 * 1024
     with new_cluster(1, ["--threads", 1])[0].raw() as raw:
-        assert raw.command("SET", "large", b"x" * size) == b"OK"
+        assert raw.command("SET", "large", value) == b"OK"
         raw.send(encode("GET", "large") * turns)
-        end = time.monotonic() + 15 * PATIENCE
-        left = turns * len(b"$%d\r\n\r\n" % size + b"x" * size)
-        while left > 0:
-            left -= len(raw.socket.recv(MEGABYTE))
-            assert time.monotonic() < end
+        assert all(raw.reply() == value for _ in range(turns))

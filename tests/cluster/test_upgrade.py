@@ -24,7 +24,7 @@ from test_differential_hash import HashCommands
 from test_differential_list import ListCommands
 from test_differential_set import SetCommands
 from test_differential_zset import SortedSetCommands
-from test_no_loss import FAILOVER_SECONDS, Rounds
+from test_no_loss import SERVED_SECONDS, Rounds
 from test_once_client import Writer
 from torc_cluster import PATIENCE, ROOT, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
@@ -216,7 +216,7 @@ def test_either_version_takes_over_from_the_other(mixed):
             wait_recovered(mixed, history.keys())
             before = epoch(mixed, mixed[0])
             node.kill()
-            history.wait_progress(FAILOVER_SECONDS, "the others serve every key")
+            history.wait_progress(SERVED_SECONDS, "the others serve every key")
             node.start().wait_answers()
             wait_recovered(mixed, history.keys(), after=before)
     history.check()

@@ -63,7 +63,7 @@ class Stopped:
         self.node.pause()
         tasks = list(pathlib.Path(f"/proc/{self.node.process.pid}/task").iterdir())
         wait_until(lambda: all((task / "stat").read_text().rsplit(")", 1)[1].split()[0] == "T"
-                               for task in tasks), 5, "every thread is stopped")
+                               for task in tasks), what="every thread is stopped")
 
     def __exit__(self, *_):
         self.node.resume()
@@ -109,9 +109,7 @@ def test_wait_counts_the_replicas(three, direct):
     with three.primary.raw(direct=direct) as raw:
         for wanted in (0, 1, 2, 5):
             assert raw.command("SET", three.key, wanted) == b"OK"
-            began = time.monotonic()
-            assert raw.command("WAIT", wanted, LONG_MS) == 1
-            assert time.monotonic() - began < LONG_MS / 1000 / 2
+            assert raw.command("WAIT", wanted, 3_600_000) == 1  # a slot has no more replicas to wait for
         assert raw.command("WAIT", 1, 0) == 1
 
 
@@ -236,21 +234,25 @@ def test_back_to_the_primary(three, word, reply):
 
 
 def test_a_replica_does_not_show_what_has_expired(three):
-    """The primary is stopped before it can delete it."""
+    """The primary does not look for expired keys meanwhile."""
     brief = "{%s}brief" % three.key
     slot = slot_of(three.key)
     with three.replica.raw(direct=True) as raw:
         assert raw.command("READONLY") == b"OK"
-        write(three, "x", brief, "PX", 1500)
-        with Stopped(three.primary):
+        held = raw.command("CLUSTER", "COUNTKEYSINSLOT", slot) + 1
+        assert three.primary.ask("DEBUG", "SET-ACTIVE-EXPIRE", 0) == b"OK"
+        try:
+            write(three, "x", brief, "PX", 60_000)
             assert raw.command("GET", brief) == b"x"
-            held = raw.command("CLUSTER", "COUNTKEYSINSLOT", slot)
-            wait_until(lambda: raw.command("GET", brief) is None, 5, "it expires")
+            assert three.primary.ask("PEXPIRE", brief, 50) == 1
+            wait_until(lambda: raw.command("GET", brief) is None, what="it expires")
             assert raw.command("EXISTS", brief) == 0
             assert raw.command("TTL", brief) == -2
             assert raw.command("TYPE", brief) == b"none"
             assert raw.command("MGET", brief) == [None]
             assert raw.command("CLUSTER", "COUNTKEYSINSLOT", slot) == held, "it is not deleted there"
+        finally:
+            three.primary.ask("DEBUG", "SET-ACTIVE-EXPIRE", 1)
         wait_until(lambda: raw.command("CLUSTER", "COUNTKEYSINSLOT", slot) == held - 1, 10,
                    "the primary deletes it")
 

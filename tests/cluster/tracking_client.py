@@ -156,5 +156,5 @@ def wait_told(client, *wanted):
         seen.extend(client.changes())
         return set(wanted) <= set(seen)
 
-    wait_until(is_told, 5, f"told of {wanted}")
+    wait_until(is_told, what=f"told of {wanted}")
     return seen

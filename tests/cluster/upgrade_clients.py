@@ -14,7 +14,7 @@ from test_client import seeds_of
 from test_client_shared import Load, check_counters
 from torc_cluster import PATIENCE
 
-EXIT_SECONDS = 8
+EXIT_SECONDS = 30
 AWARE = "cluster-aware client"
 # What a client may see of a node that stops and starts; a cluster of released nodes shows the same.
 RESTART_ERRORS = ("Unanswered(", "NotSent(", "ConnectionError(", "RedisClusterException(",
