@@ -21,7 +21,7 @@ from servers import torc_cluster
 def measure_silence(report: Report) -> None:
     with torc_cluster.listening_socket() as silent:
         address = f"{servers.LOOPBACK}:{silent.getsockname()[1]}"
-        words = [torc_cluster.BUILD / "bench" / "client-speed", address, "silent"]
+        words = [str(torc_cluster.BUILD / "bench" / "client-speed"), address, "silent"]
         first_ms, later_ms = map(float, subprocess.check_output(words).split())
     report.table("a silent cache, with a timeout of 1 s", ["wait"])
     report.row("the first load", {"wait": first_ms}, "ms")
