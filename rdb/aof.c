@@ -27,7 +27,7 @@ bool aof_parse_number(struct bytes text, uint64_t *out)
     return text.size > 0;
 }
 
-/* Finds the line at *at, which has at most `size_max` bytes, and moves *at behind it. */
+/* Reads the line at *at, which may have at most `size_max` bytes, and advances *at past it. */
 static int take_line(struct bytes input, size_t *at, size_t size_max, struct bytes *line)
 {
     const size_t left = input.size - *at;
@@ -58,7 +58,7 @@ static int take_number(struct bytes input, size_t *at, char kind, uint64_t *out)
                : TORC_ECORRUPT;
 }
 
-/* The array grows with the arguments that are there, not with those that are announced. */
+/* The array grows as arguments are read, so a damaged count cannot cause a huge allocation. */
 static int add_argument(struct aof_command *command, struct bytes argument)
 {
     if (command->argc == command->capacity) {
@@ -116,7 +116,8 @@ int aof_next_command(struct bytes input, struct aof_command *out)
 
 /* ---- the manifest: lines such as "file appendonly.aof.1.base.rdb seq 1 type b" ---- */
 
-/* A word with blanks is in quotes. Escapes are left as they are: such a file is then not found. */
+/* A word with spaces is quoted. Escapes are not decoded, so a file whose name needs them is not
+ * found. */
 static struct bytes take_word(struct bytes *line)
 {
     *line = text_trim(*line);
@@ -132,7 +133,8 @@ static struct bytes take_word(struct bytes *line)
     return word;
 }
 
-/* Returns the type: b for the base, i for an increment, h for history. Else the line is wrong. */
+/* Returns the type: b for the base, i for an increment, h for history. Any other result means a bad
+ * line. */
 static char read_entry(struct bytes line, struct bytes *name)
 {
     char type = '\0';

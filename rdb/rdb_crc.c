@@ -6,8 +6,9 @@
 
 #define SLICES 8
 
-/* The checksum is linear: that of a byte is the XOR of those of its bits. These macros list all
- * combinations of so many bits, each on top of x. The highest bit comes last. */
+/* The checksum is linear: the checksum of a byte is the XOR of the checksums of its bits.
+ * FROM_n_BITS lists all combinations of n bits, each XORed with x. The last argument is for the
+ * highest bit. */
 #define FROM_1_BIT(x, a) (x), (x) ^ UINT64_C(a)
 #define FROM_2_BITS(x, a, b) FROM_1_BIT(x, a), FROM_1_BIT((x) ^ UINT64_C(b), a)
 #define FROM_3_BITS(x, a, b, c) FROM_2_BITS(x, a, b), FROM_2_BITS((x) ^ UINT64_C(c), a, b)

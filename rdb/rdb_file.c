@@ -14,7 +14,7 @@ void rdb_file_deinit(struct rdb_file *file)
     rdb_templates_deinit(&file->templates);
 }
 
-/* 0: there is none. */
+/* 0 if the input starts with no known magic string. */
 static size_t magic_size(struct bytes input)
 {
     static const char *const magics[] = {"REDIS", "VALKEY"};
@@ -46,7 +46,8 @@ static int read_header(struct rdb_file *file, struct rdb_walk *walk)
         }
         version = version * 10 + (unsigned)(header.data[i] - '0');
     }
-    /* A dump has no magic, so the version alone must tell the families apart. */
+    /* A DUMP payload has no magic string, so the version alone must distinguish Redis from
+     * Valkey. */
     if (magic == 0 || version == 0 ||
         (header.data[0] == 'V') != (version >= RDB_VERSION_OF_VALKEY)) {
         return TORC_EVERSION;
@@ -78,7 +79,8 @@ static struct bytes read_text(struct rdb_walk *walk, struct buf *scratch)
     return text;
 }
 
-/* Reads what may stand before a key, and returns the byte after that. */
+/* Reads the expiry, idle time and frequency that may precede a key. Returns the next byte: a type
+ * or an opcode. */
 static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
 {
     for (;;) {

@@ -1,6 +1,6 @@
 /*
- * Cuts an RDB file of Redis or Valkey into records. The caller holds the bytes, and offers more
- * when a record is not whole. Pure. Source: files of Redis 6.2 to 8.8 and of Valkey 9.1.
+ * Splits an RDB file of Redis or Valkey into records. The caller owns the bytes, and supplies more
+ * when a record is incomplete. Pure. Source: files of Redis 6.2 to 8.8 and of Valkey 9.1.
  *
  *      REDIS0012   properties   libraries   database  key  key ...   database ...   end  checksum
  *      a key:      [expiry]  [idle time | frequency]  type  name  value
@@ -29,41 +29,41 @@ enum rdb_record_kind {
     RDB_RECORD_PROPERTY,
     RDB_RECORD_KEY,
     RDB_RECORD_LIBRARY,
-    RDB_RECORD_MODULE_DATA, /* what a module keeps apart from keys */
+    RDB_RECORD_MODULE_DATA, /* a module's data that belongs to no key */
     RDB_RECORD_END,
 };
 
-/* Its bytes are borrowed from the input, or from the file until the next call. */
+/* The bytes are borrowed from the input, or from struct rdb_file until the next call. */
 struct rdb_record {
     enum rdb_record_kind kind;
-    uint64_t size;      /* in the input; after TORC_EAGAIN at least that */
+    uint64_t size;      /* bytes in the input; after TORC_EAGAIN, the minimum needed */
     struct bytes name;  /* of a key or property; also after a failure, if it was read */
-    struct bytes value; /* of a key or module as it is stored; else text */
-    /* of a key */
-    uint8_t type; /* as a dump has it */
+    struct bytes value; /* still encoded for a key or module data; otherwise decoded */
+    /* only for keys */
+    uint8_t type; /* the type byte of a DUMP payload */
     enum rdb_kind value_kind;
-    bool foreign;          /* Torc cannot take it: see rdb_foreign.h */
+    bool foreign;          /* Torc cannot store the value: see rdb_foreign.h */
     uint64_t expire_at_ms; /* 0 = never */
-    int64_t idle_s;        /* -1 = not said */
-    int64_t frequency;     /* the same */
+    int64_t idle_s;        /* -1 = unknown */
+    int64_t frequency;     /* -1 = unknown */
     uint64_t expanded;     /* see struct rdb_walk */
     uint64_t members;
 };
 
 void rdb_file_deinit(struct rdb_file *file);
 
-/* True if these bytes begin as an RDB file does, of whatever version. */
+/* True if the input starts with the magic string of an RDB file of any version. */
 bool rdb_file_begins(struct bytes input);
 
 /*
- * Reads the record that `input` begins with. 0; TORC_EAGAIN: call again with more; TORC_ECORRUPT;
- * TORC_EVERSION: the header is wrong; TORC_EINVAL: the checksum is; TORC_EUNSUPPORTED: out->type is
- * unknown, so nothing behind it can be found; TORC_ENOMEM.
+ * Reads the record that `input` begins with. 0; TORC_EAGAIN: call again with more input;
+ * TORC_ECORRUPT; TORC_EVERSION: bad header; TORC_EINVAL: wrong checksum; TORC_EUNSUPPORTED:
+ * out->type is unknown, so the next record cannot be found; TORC_ENOMEM.
  */
 int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *out) TORC_MUST_USE;
 
-/* Describes the value in what DUMP has returned; sets neither name nor times. False: it is no dump.
- */
+/* Describes the value in a DUMP payload; sets neither the name nor any time. False if the payload
+ * is invalid. */
 bool rdb_record_of_dump(struct bytes dump, struct rdb_record *out) TORC_MUST_USE;
 
 #endif

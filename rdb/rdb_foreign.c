@@ -23,8 +23,8 @@ static void name_module(struct reader *in, char out[RDB_FOREIGN_SIZE])
              in->failed ? "unknown" : name);
 }
 
-/* NULL: this release does not know the type. */
-static const char *lack_of(unsigned type)
+/* Why Torc cannot store a value of this type; NULL if this release does not know the type. */
+static const char *missing_feature(unsigned type)
 {
     switch (type) {
     case RDB_TEMPLATE_LISTPACK_REFERENCE:
@@ -47,8 +47,8 @@ void rdb_name_foreign_value(uint8_t byte, uint16_t version, struct bytes value,
         struct reader in;
         reader_init(&in, value);
         name_module(&in, out);
-    } else if (lack_of(type) != NULL) {
-        snprintf(out, RDB_FOREIGN_SIZE, "%s", lack_of(type));
+    } else if (missing_feature(type) != NULL) {
+        snprintf(out, RDB_FOREIGN_SIZE, "%s", missing_feature(type));
     } else {
         snprintf(out, RDB_FOREIGN_SIZE, "Torc does not know type %u of %s's RDB version %u", byte,
                  version >= RDB_VERSION_OF_VALKEY ? "Valkey" : "Redis", version);

@@ -1,4 +1,5 @@
-/* Says in a sentence why Torc cannot take a value of Redis or Valkey. Pure. */
+/* Explains why Torc cannot store a *foreign* value: one of a type or with a feature that only Redis
+ * or Valkey has. Pure. */
 #ifndef TORC_RDB_RDB_FOREIGN_H
 #define TORC_RDB_RDB_FOREIGN_H
 
@@ -10,7 +11,7 @@
 
 /* For a dump that rdb_open accepts. */
 void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE]);
-/* For a value of a file; `byte` is its type there. */
+/* For a value in an RDB file; `byte` is its type byte. */
 void rdb_name_foreign_value(uint8_t byte, uint16_t version, struct bytes value,
                             char out[RDB_FOREIGN_SIZE]);
 

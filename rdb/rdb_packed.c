@@ -14,7 +14,7 @@ struct run {
     void *context;
 };
 
-static void give_integer(struct run *run, int64_t value)
+static void visit_integer(struct run *run, int64_t value)
 {
     char text[RDB_INTEGER_TEXT_SIZE];
     if (!run->reader.failed) {
@@ -22,7 +22,7 @@ static void give_integer(struct run *run, int64_t value)
     }
 }
 
-static void give_bytes(struct run *run, uint64_t size)
+static void visit_bytes(struct run *run, uint64_t size)
 {
     struct bytes value = rdb_read_bytes(&run->reader, size);
     if (!run->reader.failed) {
@@ -48,9 +48,9 @@ static void visit_intset(struct run *run)
         reader->failed = true;
     }
     for (uint32_t i = 0; i < count && !reader->failed; i++) {
-        give_integer(run, width == 2   ? (int16_t)read_u16(reader)
-                          : width == 4 ? (int32_t)read_u32(reader)
-                                       : (int64_t)read_u64(reader));
+        visit_integer(run, width == 2   ? (int16_t)read_u16(reader)
+                           : width == 4 ? (int32_t)read_u32(reader)
+                                        : (int64_t)read_u64(reader));
     }
 }
 
@@ -65,29 +65,29 @@ static void visit_ziplist_entry(struct run *run)
     }
     uint8_t encoding = read_u8(reader);
     switch (encoding >> 6) {
-    case 0: give_bytes(run, encoding & 0x3f); return;
-    case 1: give_bytes(run, (uint64_t)(encoding & 0x3f) << 8 | read_u8(reader)); return;
-    case 2: give_bytes(run, be32toh(htole32(read_u32(reader)))); return;
+    case 0: visit_bytes(run, encoding & 0x3f); return;
+    case 1: visit_bytes(run, (uint64_t)(encoding & 0x3f) << 8 | read_u8(reader)); return;
+    case 2: visit_bytes(run, be32toh(htole32(read_u32(reader)))); return;
     default: break;
     }
     switch (encoding) {
-    case 0xc0: give_integer(run, (int16_t)read_u16(reader)); return;
-    case 0xd0: give_integer(run, (int32_t)read_u32(reader)); return;
-    case 0xe0: give_integer(run, (int64_t)read_u64(reader)); return;
-    case 0xf0: give_integer(run, read_int24(reader)); return;
-    case 0xfe: give_integer(run, rdb_read_int8(reader)); return;
+    case 0xc0: visit_integer(run, (int16_t)read_u16(reader)); return;
+    case 0xd0: visit_integer(run, (int32_t)read_u32(reader)); return;
+    case 0xe0: visit_integer(run, (int64_t)read_u64(reader)); return;
+    case 0xf0: visit_integer(run, read_int24(reader)); return;
+    case 0xfe: visit_integer(run, rdb_read_int8(reader)); return;
     default: break;
     }
     if (encoding < 0xf1 || encoding > 0xfd) {
         reader->failed = true;
     }
-    give_integer(run, (encoding & 0x0f) - 1);
+    visit_integer(run, (encoding & 0x0f) - 1);
 }
 
 /* ---- listpack: u32 size, u16 count, entries, 0xff ---- */
 
-/* The size of an entry stands behind it, 7 bits a byte. Up to Redis 8.6, a zero stands before the
- * sizes 2^14 - 1, 2^21 - 1 and 2^28 - 1. */
+/* Each entry is followed by its size, at 7 bits a byte. Up to Redis 8.6, an extra zero byte
+ * precedes the sizes 2^14 - 1, 2^21 - 1 and 2^28 - 1. */
 static void skip_back_length(struct reader *reader, size_t entry_size)
 {
     if (reader_left(reader) > 0 && *reader->at == 0) {
@@ -105,21 +105,21 @@ static void visit_listpack_entry(struct run *run)
     const uint8_t *begin = reader->at;
     uint8_t encoding = read_u8(reader);
     if (encoding < 0x80) {
-        give_integer(run, encoding);
+        visit_integer(run, encoding);
     } else if (encoding < 0xc0) {
-        give_bytes(run, encoding & 0x3f);
+        visit_bytes(run, encoding & 0x3f);
     } else if (encoding < 0xe0) {
         int value = (encoding & 0x1f) << 8 | read_u8(reader);
-        give_integer(run, value >= 1 << 12 ? value - (1 << 13) : value);
+        visit_integer(run, value >= 1 << 12 ? value - (1 << 13) : value);
     } else if (encoding < 0xf0) {
-        give_bytes(run, (uint64_t)(encoding & 0x0f) << 8 | read_u8(reader));
+        visit_bytes(run, (uint64_t)(encoding & 0x0f) << 8 | read_u8(reader));
     } else {
         switch (encoding) {
-        case 0xf0: give_bytes(run, read_u32(reader)); break;
-        case 0xf1: give_integer(run, (int16_t)read_u16(reader)); break;
-        case 0xf2: give_integer(run, read_int24(reader)); break;
-        case 0xf3: give_integer(run, (int32_t)read_u32(reader)); break;
-        case 0xf4: give_integer(run, (int64_t)read_u64(reader)); break;
+        case 0xf0: visit_bytes(run, read_u32(reader)); break;
+        case 0xf1: visit_integer(run, (int16_t)read_u16(reader)); break;
+        case 0xf2: visit_integer(run, read_int24(reader)); break;
+        case 0xf3: visit_integer(run, (int32_t)read_u32(reader)); break;
+        case 0xf4: visit_integer(run, (int64_t)read_u64(reader)); break;
         default: reader->failed = true; break;
         }
     }
@@ -144,13 +144,13 @@ static uint64_t read_zipmap_size(struct reader *reader)
     return size == 0xfe ? read_u32(reader) : size;
 }
 
-/* A value has its size, the number of unused bytes behind it, and the data. */
+/* A value consists of its size, the number of padding bytes, the data, and the padding. */
 static void visit_zipmap_pair(struct run *run)
 {
-    give_bytes(run, read_zipmap_size(&run->reader));
+    visit_bytes(run, read_zipmap_size(&run->reader));
     uint64_t size = read_zipmap_size(&run->reader);
     uint8_t unused = read_u8(&run->reader);
-    give_bytes(run, size);
+    visit_bytes(run, size);
     rdb_read_bytes(&run->reader, unused);
 }
 

@@ -1,5 +1,6 @@
 /*
- * The packed runs in which Redis dumps small containers. Pure.
+ * Reads the compact encodings in which Redis dumps small containers: intset, ziplist, listpack and
+ * zipmap. A *run* is one such encoded sequence of values. Pure.
  */
 #ifndef TORC_RDB_RDB_PACKED_H
 #define TORC_RDB_RDB_PACKED_H
@@ -16,7 +17,7 @@ enum rdb_run {
 /* Gets each value of the run; integers as their decimal text. Borrowed for the call. */
 typedef void rdb_value_visitor(void *context, struct bytes value);
 
-/* 0 or TORC_ECORRUPT, after some values may have been visited. */
+/* 0 or TORC_ECORRUPT. Some values may have been visited before the error. */
 int rdb_run_visit(enum rdb_run kind, struct bytes run, rdb_value_visitor *visit, void *context);
 
 #endif

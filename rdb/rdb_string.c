@@ -6,9 +6,9 @@
 enum special { SPECIAL_INT8, SPECIAL_INT16, SPECIAL_INT32, SPECIAL_COMPRESSED };
 
 #define STRING_SIZE_MAX UINT32_MAX /* the store has 32 bits for a size */
-#define EXPANSION_MAX 132          /* a reference of 2 bytes stands for at most 264 */
+#define EXPANSION_MAX 132 /* bound on LZF's ratio: a back reference yields at most 264 bytes */
 
-/* *special: what follows is no length, but what the result says. */
+/* If *special is set, the result is an enum special, not a length. */
 static uint64_t read_length(struct reader *reader, bool *special)
 {
     uint8_t first = read_u8(reader);

@@ -1,8 +1,9 @@
 /*
- * How a node sends an RDB file of unknown size to a client: as Redis sends one without a disk.
+ * How a node sends an RDB file of unknown size to a client. The framing is that of Redis's diskless
+ * replication; the error line is Torc's addition.
  *
- *      $EOF:MARK \r\n  the file  MARK                         it is whole
- *      $EOF:MARK \r\n  a part of it  RDB_SYNC_FAILURE why \r\n   it has failed; only Torc says why
+ *      success   $EOF:MARK \r\n  the file  MARK
+ *      failure   $EOF:MARK \r\n  a part of the file  RDB_SYNC_FAILURE reason \r\n
  */
 #ifndef TORC_RDB_RDB_SYNC_H
 #define TORC_RDB_RDB_SYNC_H

@@ -11,7 +11,7 @@ enum names_form { NAMES_IN_LISTPACK, NAMES_AS_STRINGS };
 
 /* ---- listpacks ---- */
 
-/* The elements of a listpack, as strings of a file. */
+/* The elements of a listpack, encoded as RDB strings. */
 struct unpacked {
     struct buf strings;
     uint64_t count;
@@ -35,7 +35,7 @@ static void unpack(struct reader *in, struct unpacked *out)
     buf_deinit(&scratch);
 }
 
-/* The same within a walk. */
+/* Like unpack, but advances a walk. Returns the listpack as it is stored. */
 static struct bytes walk_listpack(struct rdb_walk *walk, struct unpacked *out)
 {
     const struct bytes stored = rdb_walk_string(walk);
@@ -57,9 +57,10 @@ static struct bytes walk_strings(struct rdb_walk *walk, uint64_t count)
     return (struct bytes){(const char *)begin, (size_t)(walk->in.at - begin)};
 }
 
-/* ---- values that have their names ---- */
+/* ---- values that contain their field names ---- */
 
-/* Returns them as strings of a file: from the input, or from *unpacked, which gets their count. */
+/* Returns the field names as RDB strings, borrowed from the input or from *unpacked. Sets
+ * unpacked->count in both cases. */
 static struct bytes walk_names(struct rdb_walk *walk, struct unpacked *unpacked)
 {
     const uint64_t form = rdb_walk_length(walk);
@@ -117,7 +118,7 @@ struct template
 {
     uint64_t id;
     uint64_t count;
-    size_t at, size; /* of its names */
+    size_t at, size; /* the range of its field names in rdb_templates.names */
 };
 
 void rdb_templates_deinit(struct rdb_templates *templates)
@@ -147,7 +148,7 @@ static int compare_ids(const void *left, const void *right)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-/* NULL: there is none. */
+/* NULL if no template has this ID. */
 static const struct template *find(struct rdb_templates *templates, uint64_t id)
 {
     const size_t count = buf_size(&templates->index) / sizeof(struct template);

@@ -1,6 +1,7 @@
 /*
- * From Redis 8.10 on, hashes with the same fields may share their names: a *template*. A dump has
- * the names before the values. A file has each template once, and its keys refer to it. Pure.
+ * From Redis 8.10 on, hashes with the same field names may share one list of them: a *template*. A
+ * DUMP payload contains the names, followed by the values. An RDB file stores each template once,
+ * and its keys refer to the template by ID. Pure.
  * Source: pull request 15364 of Redis, and the readers that follow it.
  *
  *      in a dump    0  listpack of names  |  1  count  name ...      and then the values
@@ -14,26 +15,26 @@
 #include "rdb/rdb_packed.h"
 #include "rdb/rdb_value.h"
 
-/* Visits name, value, name, value ... of RDB_TEMPLATE_LISTPACK or RDB_TEMPLATE_STRINGS.
- * 0, TORC_ECORRUPT or TORC_ENOMEM. */
+/* Visits the field names and values, alternating, of an RDB_TEMPLATE_LISTPACK or
+ * RDB_TEMPLATE_STRINGS. 0, TORC_ECORRUPT or TORC_ENOMEM. */
 int rdb_visit_templated(struct reader *in, unsigned type, rdb_value_visitor *visit,
                         void *context) TORC_MUST_USE;
-/* For rdb_walk_value, of the same two types. */
+/* Skips a value of one of those two types, for rdb_walk_value. */
 void rdb_walk_templated(struct rdb_walk *walk, unsigned type);
 
-/* Those of a file. Zeroed = none. */
+/* The templates of one file. Zeroed = none. */
 struct rdb_templates {
     struct buf index; /* struct template */
-    struct buf names; /* as the file has them */
+    struct buf names; /* encoded as in the file */
     bool is_sorted;
-    struct buf value; /* the last one of rdb_templates_resolve */
+    struct buf value; /* the last result of rdb_templates_resolve */
 };
 
 void rdb_templates_deinit(struct rdb_templates *templates);
-/* Reads what follows RDB_OPCODE_TEMPLATE. This and the next return 0 or TORC_ENOMEM. */
+/* Reads the template that follows RDB_OPCODE_TEMPLATE. 0 or TORC_ENOMEM. */
 int rdb_templates_read(struct rdb_templates *templates, struct rdb_walk *walk) TORC_MUST_USE;
-/* Reads a value that refers to a template, and makes it one that has the names. That changes *type.
- * *out is borrowed until the next call. */
+/* Reads a value that refers to a template, and converts it into a value that contains the field
+ * names. Changes *type to match. *out is borrowed until the next call. 0 or TORC_ENOMEM. */
 int rdb_templates_resolve(struct rdb_templates *templates, struct rdb_walk *walk, uint8_t *type,
                           struct bytes *out) TORC_MUST_USE;
 

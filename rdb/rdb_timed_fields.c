@@ -12,8 +12,8 @@ struct walk {
     struct reader *in;
     rdb_field_visitor *visit;
     void *context;
-    struct buf scratch[PART_COUNT]; /* the last one is for a whole listpack */
-    enum part next;                 /* in a listpack */
+    struct buf scratch[PART_COUNT]; /* scratch[PART_EXPIRY] holds a whole listpack */
+    enum part next;                 /* what the listpack's next element is */
 };
 
 bool rdb_has_timed_fields(unsigned type)

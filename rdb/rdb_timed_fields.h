@@ -15,7 +15,8 @@
 #include "base/codec.h"
 
 #define RDB_VERSION_OF_TIMED_HASHES 12
-/* The year 4199. Redis has no later expiry of a field; those of Valkey are lowered to it. */
+/* The year 4199, Redis's limit for the expiry of a field. Valkey's later expiries are lowered to
+ * it. */
 #define RDB_FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1)
 
 struct rdb_field {
@@ -26,9 +27,10 @@ struct rdb_field {
 /* The field is borrowed for the call. */
 typedef void rdb_field_visitor(void *context, const struct rdb_field *field);
 
-/* Of an enum rdb_type, or of any other number. */
+/* `type` may be any number, not only an enum rdb_type. */
 bool rdb_has_timed_fields(unsigned type);
-/* Reads a value of such a type. 0; TORC_ECORRUPT or TORC_ENOMEM, maybe after some visits. */
+/* Reads a value whose type has timed fields. 0, TORC_ECORRUPT or TORC_ENOMEM. Some fields may have
+ * been visited before an error. */
 int rdb_visit_timed_fields(struct reader *in, unsigned type, rdb_field_visitor *visit,
                            void *context) TORC_MUST_USE;
 

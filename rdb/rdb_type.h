@@ -1,5 +1,6 @@
 /*
- * The numbers that dumps begin with. From 22 on, Redis and Valkey give them different meanings.
+ * The type bytes and opcodes of the RDB format. From type 22 on, Redis and Valkey give the same
+ * number different meanings.
  */
 #ifndef TORC_RDB_RDB_TYPE_H
 #define TORC_RDB_RDB_TYPE_H
@@ -28,15 +29,15 @@ enum rdb_type {
     RDB_HASH_LISTPACK = 16,
     RDB_ZSET_LISTPACK = 17,
     RDB_LIST_LISTPACKS = 18,
-    RDB_STREAM_7_0 = 19, /* also with what was deleted and read */
+    RDB_STREAM_7_0 = 19, /* adds the last deleted ID and read counters */
     RDB_SET_LISTPACK = 20,
-    RDB_STREAM_7_2 = 21,       /* also with when consumers got something */
-    RDB_HASH_TIMED_EARLY = 22, /* 24 and 25 as the release candidates of Redis 7.4 had them */
+    RDB_STREAM_7_2 = 21,       /* adds each consumer's active time */
+    RDB_HASH_TIMED_EARLY = 22, /* 22, 23: 24 and 25 in Redis 7.4's release candidates */
     RDB_HASH_TIMED_LISTPACK_EARLY = 23,
     RDB_HASH_TIMED = 24, /* with fields that expire, from Redis 7.4 on */
     RDB_HASH_TIMED_LISTPACK = 25,
-    RDB_STREAM_8_6 = 26, /* also with idempotent producers */
-    RDB_STREAM_8_8 = 27, /* also with entries that XNACK has released */
+    RDB_STREAM_8_6 = 26, /* adds idempotent producers */
+    RDB_STREAM_8_8 = 27, /* adds the entries that XNACK has released */
     RDB_ARRAY = 28,
     RDB_TEMPLATE_LISTPACK = 29, /* hashes of Redis 8.10: see rdb_template.h */
     RDB_TEMPLATE_LISTPACK_REFERENCE = 30,
@@ -46,7 +47,7 @@ enum rdb_type {
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
 };
 
-/* What stands in a file in place of a type. */
+/* Bytes that take the place of a type in a file, and start another kind of record. */
 enum rdb_opcode {
     RDB_OPCODE_TEMPLATE = 242, /* only in the files of Redis */
     RDB_OPCODE_SLOT_SIZES = 244,
@@ -62,7 +63,8 @@ enum rdb_opcode {
     RDB_OPCODE_END = 255,
 };
 
-/* The enum rdb_type of a dump's first byte, or a number that is not among them. */
+/* Converts a type byte into an enum rdb_type. For an unknown type the result is no member of the
+ * enum. */
 static inline unsigned rdb_type_of(uint8_t byte, uint16_t version)
 {
     return version >= RDB_VERSION_OF_VALKEY && byte > RDB_STREAM_7_2 ? RDB_VALKEY + (unsigned)byte

@@ -11,7 +11,7 @@ struct layout {
     enum rdb_type type;
     enum rdb_kind kind;
     const char *head;
-    const char *member; /* NULL, or a count follows the head, and then so many of these */
+    const char *member; /* if not NULL, the head is followed by a count and that many members */
 };
 
 static const struct layout layouts[] = {
@@ -36,7 +36,7 @@ static const struct layout layouts[] = {
     {RDB_ZSET, RDB_KIND_ZSET, "", "s8"},
     {RDB_ZSET_ZIPLIST, RDB_KIND_ZSET, "s", NULL},
     {RDB_ZSET_LISTPACK, RDB_KIND_ZSET, "s", NULL},
-    /* These go on: see rdb_walk_value. */
+    /* These types have further parts: see rdb_walk_value. */
     {RDB_STREAM, RDB_KIND_STREAM, "", "ss"},
     {RDB_STREAM_7_0, RDB_KIND_STREAM, "", "ss"},
     {RDB_STREAM_7_2, RDB_KIND_STREAM, "", "ss"},
@@ -71,8 +71,8 @@ const char *rdb_kind_name(enum rdb_kind kind)
     return names[kind];
 }
 
-/* The reader does not say why it has failed. Close to the end of the input that is taken for a
- * lack of bytes; damage shows again when there are more. */
+/* The reader does not say why it failed. Near the end of the input, assume that bytes are missing.
+ * Real damage fails again once there is more input. */
 static void note_failure(struct rdb_walk *walk, bool failed_before)
 {
     if (walk->in.failed && !failed_before && walk->in.end - walk->in.at < RDB_LENGTH_SIZE_MAX) {
@@ -114,7 +114,7 @@ struct bytes rdb_walk_string(struct rdb_walk *walk)
 
 static void walk_text_score(struct rdb_walk *walk)
 {
-    enum { FIRST_WITHOUT_TEXT = 253 }; /* no number, or infinite */
+    enum { FIRST_WITHOUT_TEXT = 253 }; /* 253 to 255 mean NaN and the infinities */
     const struct bytes size = rdb_walk_bytes(walk, 1);
     if (size.size == 1 && (uint8_t)size.data[0] < FIRST_WITHOUT_TEXT) {
         (void)rdb_walk_bytes(walk, (uint8_t)size.data[0]);
@@ -133,7 +133,7 @@ static void walk_fields(struct rdb_walk *walk, const char *fields)
     }
 }
 
-/* A count, and so many times these fields. Returns the count. */
+/* Skips a count, and then `fields` that many times. Returns the count. */
 static uint64_t walk_repeated(struct rdb_walk *walk, const char *fields)
 {
     const uint64_t count = rdb_walk_length(walk);
@@ -156,7 +156,7 @@ static void walk_group(struct rdb_walk *walk, unsigned type)
     }
 }
 
-/* What follows the entries. */
+/* Skips the part of a stream that follows its entries. */
 static void walk_stream(struct rdb_walk *walk, unsigned type)
 {
     walk_fields(walk, type == RDB_STREAM ? "lll" : "llllllll"); /* counts and ids */
@@ -190,8 +190,8 @@ static void walk_module(struct rdb_walk *walk)
     }
 }
 
-/* A count, maybe where ARINSERT goes on, and for each element its index, a tag and the value.
- * Source: dumps of Redis 8.8. */
+/* An array has a count, an optional position for ARINSERT, and for each element an index, a tag and
+ * the value. Source: dumps of Redis 8.8. */
 static void walk_array(struct rdb_walk *walk)
 {
     enum { STRING, INTEGER, DOUBLE, SHORT_STRING };

@@ -118,7 +118,7 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
                    name.size < NAME_SHOWN_MAX ? (int)name.size : NAME_SHOWN_MAX, name.data, reason);
 }
 
-/* True if the result tells the program that the command was not executed. */
+/* True if the call's result tells the application that the command was not executed. */
 static bool says_unexecuted(const struct call *call)
 {
     if (call->reply != NULL && call->reply->type == REDIS_REPLY_ERROR) {
@@ -130,7 +130,7 @@ static bool says_unexecuted(const struct call *call)
            call->error == TORC_EUNAVAILABLE || call->error == TORC_EAGAIN;
 }
 
-void call_keep_doubt(struct call *call)
+void call_report_maybe_executed(struct call *call)
 {
     if (call->route.readonly || call->repeatable || call->subscription != NULL ||
         !says_unexecuted(call)) {

@@ -38,12 +38,12 @@ enum call_place {
     CALL_BEHIND_MOVE, /* waits for earlier calls whose keys have moved to its slot */
 };
 
-/* Says that a read is not answered yet: see read_order.h. */
+/* An entry in the table of unanswered reads: see read_order.h. */
 struct read_mark {
     struct read_mark *next, *previous;
     uint64_t token;
 };
-#define READ_MARKS 2 /* for its key, and for its slot */
+#define READ_MARKS 2 /* a read has one mark for its key, and one for its slot */
 
 /* Called with the lock held when the call is completed; for calls that the engine itself makes. */
 typedef void call_on_complete(struct torc *handle, struct call *call);
@@ -75,10 +75,10 @@ struct call {
     bool named;          /* it is sent with a name: see named_writes.h */
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
-    bool has_passed;     /* it waits for no earlier read; if it is a read, its marks are set */
-    bool keys_moved;     /* by a view that came after it was routed: see group_order.h */
-    bool misrouted;      /* a node has said that its keys are not in route.slot, */
-    uint16_t true_slot;  /* but in this one; REQUEST_NO_SLOT: in several */
+    bool admitted;       /* read_order.h has let it through; a read has marks now */
+    bool keys_moved;     /* to another slot, after it was routed: see group_order.h */
+    bool misrouted;      /* a node has said that the keys are not in route.slot */
+    uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_mark marks[READ_MARKS];
 
     /* A name is a prefix, which is sent before the request, and replaces its first bytes. */
@@ -149,13 +149,13 @@ static inline void call_make_optional(struct call *call, uint64_t until_ms)
     }
 }
 
-/* True if it keeps its order with other calls of its origin and slot. */
+/* True if the call must keep its order with other calls of the same origin and slot. */
 static inline bool call_is_ordered(const struct call *call)
 {
     return call->origin != NULL && call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
 }
 
-/* The slot whose owner gets it. Its place in the order of calls stays that of route.slot. */
+/* The slot that decides where the call is sent. Ordering among calls still uses route.slot. */
 static inline uint16_t call_slot(const struct call *call)
 {
     return call->misrouted ? call->true_slot : call->route.slot;
@@ -180,9 +180,9 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
 /* Clears error, text and reply of the last attempt. */
 void call_clear_result(struct call *call);
 
-/* For a call that ends after an attempt without an answer. If it is a write, no later attempt can
- * show that it was not executed: such a result becomes TORC_ETIMEOUT. */
-void call_keep_doubt(struct call *call);
+/* For a call that completes after one of its attempts got no answer. That attempt may have executed
+ * the write, so a result that says "not executed" is replaced by TORC_ETIMEOUT. */
+void call_report_maybe_executed(struct call *call);
 
 void call_list_append(struct call_list *list, struct call *call);
 void call_list_remove(struct call_list *list, struct call *call);

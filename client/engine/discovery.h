@@ -48,9 +48,10 @@ struct discovery {
 void discovery_start(struct torc *handle);
 /* Timers: asks the seeds again, or asks for a newer topology if one is wanted and due. */
 void discovery_run(struct torc *handle, uint64_t now_ms);
-/* Nodes forward the keys of a new key group, and send no MOVED. So from check_ms on, this asks
- * for the node's epoch, just before the call and on its connection: an idle handle sends nothing,
- * and the thread that waits for the call reads both replies. */
+/* Finds out about new key groups, whose keys the nodes forward without a MOVED. Call this when
+ * check_ms has passed. It queues a request for the node's epoch just before `call`, on the same
+ * connection. So an idle handle sends nothing, and the thread that waits for the call reads both
+ * replies. */
 void discovery_check(struct torc *handle, struct connection *connection, const struct call *call,
                      uint64_t now_ms);
 /* Sets the error of an unrouted call that has timed out. */

@@ -9,7 +9,8 @@
 
 /* The call is in no list. Queues it on a connection, lets it wait elsewhere, or ends it. */
 void dispatch(struct torc *handle, struct call *call);
-/* The same, but the call waits for its turn: see read_order.h and slot_order.h. */
+/* Like dispatch, but the call first waits for earlier calls: see group_order.h, read_order.h and
+ * slot_order.h. */
 void dispatch_in_order(struct torc *handle, struct call *call);
 /* The node that owns the slot. NULL: *error is TORC_ECONNECT (no owner) or TORC_ENOMEM. */
 struct node *dispatch_owner(struct torc *handle, uint16_t slot, int *error);
@@ -17,7 +18,7 @@ struct node *dispatch_owner(struct torc *handle, uint16_t slot, int *error);
 void dispatch_schedule_flush(struct torc *handle, struct connection *connection);
 /* Takes the topology over, and replaces the old one. 0, or TORC_ENOMEM with nothing changed. */
 int dispatch_use_topology(struct torc *handle, struct topology *topology) TORC_MUST_USE;
-/* The route that the call has by the newest view. 0 or TORC_ENOMEM. */
+/* Computes the call's route from the newest view. 0 or TORC_ENOMEM. */
 int dispatch_route(struct torc *handle, const struct call *call,
                    struct request_route *out) TORC_MUST_USE;
 

@@ -69,7 +69,7 @@ int engine_submit(struct torc *handle, struct call *call)
     handle->callbacks.long_lived += call->long_lived;
     engine_schedule(handle, call->deadline_ms);
     if (TORC_UNLIKELY(topology_groups(handle->routing.topology) != NULL) && of_program) {
-        call->routed = false; /* it was routed without the lock, and so without the key groups */
+        call->routed = false; /* routed outside the lock, without the key groups */
     }
     if (call->due_ms == 0) {
         dispatch_in_order(handle, call);
@@ -92,7 +92,7 @@ void engine_complete(struct torc *handle, struct call *call)
         outage_note(handle, call);
     }
     if (TORC_UNLIKELY(call->maybe_executed)) {
-        call_keep_doubt(call);
+        call_report_maybe_executed(call);
     }
     if (TORC_UNLIKELY(handle->absent_keys.items != NULL) && !call->route.readonly &&
         call->target == NULL && call->size > 0) {

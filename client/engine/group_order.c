@@ -51,8 +51,9 @@ bool group_order_defer(struct torc *handle, struct call *call)
 {
     struct group_order *order = &handle->group_order;
     const uint16_t slot = call->route.slot;
-    /* A call that has passed read_order was here before, and may be one that others wait for. */
-    if (TORC_LIKELY(!has_fence(order)) || !call_is_ordered(call) || call->has_passed ||
+    /* A call that read_order has admitted has passed this check before. Other calls may be waiting
+     * for it, so it must not wait for them. */
+    if (TORC_LIKELY(!has_fence(order)) || !call_is_ordered(call) || call->admitted ||
         call->keys_moved || (order->fenced[slot / 8] & 1U << slot % 8) == 0) {
         return false;
     }

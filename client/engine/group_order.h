@@ -1,8 +1,9 @@
 /*
- * Keeps the order of calls on a key that changes its slot, because a key group is added or removed.
- * Calls that are under way keep their old slot. Later calls go to another node, and could overtake
- * them. So later calls of the new slot wait until those have ended. This comes before read_order.h
- * and slot_order.h, which know only one slot for a key. Requires the handle's lock.
+ * Keeps the order of calls on a key that moves to another slot because a key group is added or
+ * removed. Pending calls keep their old slot. Later calls go to another node, and could overtake
+ * them. So new calls for the new slot wait until the pending calls have completed. This check runs
+ * before read_order.h and slot_order.h, which assume that a key has one slot. Requires the handle's
+ * lock.
  */
 #ifndef TORC_CLIENT_ENGINE_GROUP_ORDER_H
 #define TORC_CLIENT_ENGINE_GROUP_ORDER_H
@@ -12,18 +13,18 @@
 #include <stdbool.h>
 
 struct group_order {
-    size_t moved_count;             /* calls that are under way with the old slot of their keys */
+    size_t moved_count;             /* pending calls that still use their keys' old slot */
     struct call_list waiting;       /* CALL_BEHIND_MOVE */
     uint8_t fenced[SLOT_COUNT / 8]; /* a bit for each slot whose new calls wait */
 };
 
-/* The handle has a new view, in which keys have other slots. */
+/* Call this after the handle has adopted a view in which keys have other slots. */
 void group_order_fence(struct torc *handle);
-/* For a call whose route is known. True: it waits here. */
+/* For a call whose route is known. True if the call was queued here to wait. */
 bool group_order_defer(struct torc *handle, struct call *call);
 /* To be called when a call is completed. */
 void group_order_completed(struct torc *handle, const struct call *call);
-/* Dispatches the waiting calls, if their turn has come. */
+/* Dispatches the waiting calls once no pending call uses an old slot. */
 void group_order_release(struct torc *handle);
 
 #endif

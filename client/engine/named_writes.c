@@ -76,7 +76,8 @@ void named_write_encode_prefix(struct torc *handle, struct call *call)
         begin(names, call);
     } else {
         const uint64_t now_ms = clock_now_ms();
-        /* The node takes age 0 for a first attempt, which it need not look for in former slots. */
+        /* Age 0 means a first attempt, for which the node does not look in the key's former
+         * slots. */
         age_ms = now_ms > call->first_sent_ms ? now_ms - call->first_sent_ms : 1;
     }
     /* The prefix replaces the command's "*<count>\r\n" by a count that is five higher. */

@@ -1,8 +1,8 @@
 /*
- * Names writes, so that a retried write is executed once (TORC.ONCE, docs/internals/protocol.md).
- * With a name a write may be sent again although its last attempt may have been executed. Every
- * write on one slot gets a name if the node supports names, and keeps it from its first attempt
- * until it is answered. Requires the handle's lock.
+ * Attaches a request ID (in this code, a *name*) to writes, so that a retried write is executed
+ * once (TORC.ONCE, docs/internals/protocol.md). A write with an ID may be sent again although its
+ * last attempt may have been executed. Every write to a single slot gets an ID if the node supports
+ * that, and keeps it until it is answered. Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_NAMED_WRITES_H
 #define TORC_CLIENT_ENGINE_NAMED_WRITES_H

@@ -64,8 +64,8 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
             nodes_get(&handle->nodes, &answer->owner, handle->options.connections_per_node);
         return;
     }
-    /* After a change of the key groups, each call of those keys is redirected until a view comes.
-     */
+    /* After the key groups change, every call on the affected keys is redirected until the handle
+     * has the new view. */
     call->misrouted = call->route.slot != REQUEST_NO_SLOT && answer->slot != call->route.slot;
     call->true_slot = answer->slot;
     want_view(handle, call->misrouted);
@@ -104,8 +104,9 @@ static bool drop_name(struct torc *handle, struct call *call, const struct conne
     return true;
 }
 
-/* The keys were in one slot by the handle's key groups, and are not by the node's. Any node serves
- * them at its client port, without a name. False: the call has ended. */
+/* After CROSSSLOT: the handle's key groups put the keys into one slot, but the node's do not.
+ * Retries the call at any node's client port, without a request ID. False if the call was completed
+ * instead. */
 static bool drop_slot(struct torc *handle, struct call *call, const struct connection *connection)
 {
     if (call_slot(call) == REQUEST_NO_SLOT || handle->routing.topology->kind != TOPOLOGY_TORC) {

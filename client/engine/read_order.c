@@ -10,20 +10,20 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* What a token may stand for besides a key. They differ in bits that no slot has. */
+/* Tokens stand for a key, or for one of these two. Both use bits above those of a slot number. */
 #define ANY_KEY (UINT64_C(1) << 16)
 #define SEVERAL_KEYS (UINT64_C(2) << 16)
 
-struct gate {
-    struct gate *next, *previous; /* in its bucket */
-    struct gate *due_next, *due_previous;
+struct wait_queue {
+    struct wait_queue *next, *previous; /* in its bucket */
+    struct wait_queue *due_next, *due_previous;
     uint64_t token;
     struct call_list calls; /* CALL_BEHIND_READ */
     bool is_due;
 };
 
-/* Names something in the call's slot, for its origin. If two are equal by chance, a write waits
- * longer than it has to. */
+/* Hashes the call's origin and slot with `what`: a key's hash, ANY_KEY or SEVERAL_KEYS. A collision
+ * only makes a write wait longer than necessary. */
 static uint64_t token_of(const struct call *call, uint64_t what)
 {
     const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15); /* 2^64 / the golden ratio */
@@ -56,10 +56,10 @@ static bool must_wait(const struct read_order *order, const struct call *call)
                                            is_marked(order, token_of(call, SEVERAL_KEYS));
 }
 
-static void let_pass(struct read_order *order, struct call *call)
+static void admit(struct read_order *order, struct call *call)
 {
     const uint64_t key = call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS;
-    call->has_passed = true;
+    call->admitted = true;
     for (size_t i = 0; call->route.readonly && i < READ_MARKS; i++) {
         struct read_mark *mark = &call->marks[i];
         mark->token = token_of(call, i == 0 ? key : ANY_KEY);
@@ -67,105 +67,107 @@ static void let_pass(struct read_order *order, struct call *call)
     }
 }
 
-/* ---- gates ---- */
+/* ---- wait queues ---- */
 
-static struct gate *find_gate(const struct read_order *order, const struct call *call)
+static struct wait_queue *find_queue(const struct read_order *order, const struct call *call)
 {
     const uint64_t token = token_of(call, ANY_KEY);
-    struct gate *gate = order->gates[bucket_of(token)];
-    while (gate != NULL && gate->token != token) {
-        gate = gate->next;
+    struct wait_queue *queue = order->queues[bucket_of(token)];
+    while (queue != NULL && queue->token != token) {
+        queue = queue->next;
     }
-    return gate;
+    return queue;
 }
 
-static void set_due(struct read_order *order, struct gate *gate, bool is_due)
+static void set_due(struct read_order *order, struct wait_queue *queue, bool is_due)
 {
-    if (is_due && !gate->is_due) {
-        LIST_APPEND(order->due, gate, due_next, due_previous);
-    } else if (!is_due && gate->is_due) {
-        LIST_REMOVE(order->due, gate, due_next, due_previous);
+    if (is_due && !queue->is_due) {
+        LIST_APPEND(order->due, queue, due_next, due_previous);
+    } else if (!is_due && queue->is_due) {
+        LIST_REMOVE(order->due, queue, due_next, due_previous);
     }
-    gate->is_due = is_due;
+    queue->is_due = is_due;
 }
 
-/* The gate is freed if that was its last call. */
-static void leave(struct read_order *order, struct gate *gate, struct call *call)
+/* Frees the queue if the call was its last. */
+static void dequeue(struct read_order *order, struct wait_queue *queue, struct call *call)
 {
-    call_list_remove(&gate->calls, call);
+    call_list_remove(&queue->calls, call);
     call->place = CALL_NOWHERE;
-    set_due(order, gate, gate->calls.count > 0);
-    if (gate->calls.count == 0) {
-        LIST_REMOVE(order->gates[bucket_of(gate->token)], gate, next, previous);
-        free(gate);
+    set_due(order, queue, queue->calls.count > 0);
+    if (queue->calls.count == 0) {
+        LIST_REMOVE(order->queues[bucket_of(queue->token)], queue, next, previous);
+        free(queue);
     }
 }
 
 bool read_order_defer(struct torc *handle, struct call *call)
 {
     struct read_order *order = &handle->read_order;
-    /* Without names no write is sent again after it may have been executed. */
-    if (call->has_passed || !call_is_ordered(call) || !handle->table.once) {
+    /* Without request IDs, a write that may have been executed is never retried, so retries cannot
+     * reorder it with a read. */
+    if (call->admitted || !call_is_ordered(call) || !handle->table.once) {
         return false;
     }
-    struct gate *gate = find_gate(order, call);
-    if (gate == NULL && !must_wait(order, call)) {
-        let_pass(order, call);
+    struct wait_queue *queue = find_queue(order, call);
+    if (queue == NULL && !must_wait(order, call)) {
+        admit(order, call);
         return false;
     }
-    if (gate == NULL) {
-        gate = calloc(1, sizeof(*gate));
-        if (gate == NULL) {
+    if (queue == NULL) {
+        queue = calloc(1, sizeof(*queue));
+        if (queue == NULL) {
             call_set_error(call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
             engine_complete(handle, call);
             return true;
         }
-        gate->token = token_of(call, ANY_KEY);
-        LIST_APPEND(order->gates[bucket_of(gate->token)], gate, next, previous);
+        queue->token = token_of(call, ANY_KEY);
+        LIST_APPEND(order->queues[bucket_of(queue->token)], queue, next, previous);
     }
     call->place = CALL_BEHIND_READ;
-    call_list_append(&gate->calls, call);
+    call_list_append(&queue->calls, call);
     return true;
 }
 
 void read_order_completed(struct torc *handle, struct call *call)
 {
     struct read_order *order = &handle->read_order;
-    if (!call->has_passed || !call->route.readonly) {
+    if (!call->admitted || !call->route.readonly) {
         return;
     }
     for (size_t i = 0; i < READ_MARKS; i++) {
         struct read_mark *mark = &call->marks[i];
         LIST_REMOVE(order->marks[bucket_of(mark->token)], mark, next, previous);
     }
-    /* Not released here: earlier calls of a broken connection may not have been retried yet. */
-    struct gate *gate = find_gate(order, call);
-    if (gate != NULL) {
-        set_due(order, gate, true);
+    /* Only marks the queue as due. Dispatching now could overtake earlier calls of a broken
+     * connection that have not been retried yet. */
+    struct wait_queue *queue = find_queue(order, call);
+    if (queue != NULL) {
+        set_due(order, queue, true);
     }
-    if (gate != NULL && call->reply == NULL) {
+    if (queue != NULL && call->reply == NULL) {
         engine_schedule(handle, clock_now_ms()); /* this thread may not be the one that polls */
     }
 }
 
 void read_order_remove(struct torc *handle, struct call *call)
 {
-    struct gate *gate = find_gate(&handle->read_order, call);
-    assert(gate != NULL);
-    leave(&handle->read_order, gate, call);
+    struct wait_queue *queue = find_queue(&handle->read_order, call);
+    assert(queue != NULL);
+    dequeue(&handle->read_order, queue, call);
 }
 
 void read_order_release(struct torc *handle)
 {
     struct read_order *order = &handle->read_order;
     while (order->due != NULL && !handle->closing) {
-        struct gate *gate = order->due;
-        struct call *call = gate->calls.first;
+        struct wait_queue *queue = order->due;
+        struct call *call = queue->calls.first;
         if (must_wait(order, call)) {
-            set_due(order, gate, false);
+            set_due(order, queue, false);
         } else {
-            leave(order, gate, call);
-            let_pass(order, call);
+            dequeue(order, queue, call);
+            admit(order, call);
             dispatch_in_order(handle, call);
         }
     }

@@ -19,8 +19,9 @@ bool replica_reads_allowed(const struct torc *handle, const struct call *call)
            call->target == NULL;
 }
 
-/* The node of one copy. A replica has READONLY connections; or it is asked on its client port,
- * where it forwards what it cannot answer linearizably. NULL without memory. */
+/* The node that holds one copy of the slot; NULL if memory runs out. For TORC_READ_IN_SYNC a
+ * replica is reached at its client port, where it forwards reads that it cannot answer
+ * linearizably. Otherwise a replica is reached by READONLY connections. */
 static struct node *node_at(struct torc *handle, enum torc_read_from from,
                             const struct topology_set *set, uint16_t place)
 {
@@ -52,7 +53,7 @@ static bool is_wanted(const struct torc *handle, enum torc_read_from from,
     }
 }
 
-/* The copies that `among` asks for, without nodes whose circuit breaker is open. */
+/* The copies that `among` selects, except on nodes whose circuit breaker is open. */
 static struct candidates collect(struct torc *handle, enum torc_read_from from,
                                  enum torc_read_from among, const struct topology_set *set)
 {

@@ -127,7 +127,8 @@ bool slot_order_defer(struct torc *handle, struct call *call)
     return true;
 }
 
-/* True if their slots differ, although the handle's key groups have put them into one. */
+/* True if the calls have different keys that a node has placed in different slots, although the
+ * handle's key groups put them into one. */
 static bool are_apart(const struct call *a, const struct call *b)
 {
     return call_slot(a) != call_slot(b) && a->route.key_hash != b->route.key_hash &&

@@ -4,7 +4,7 @@
 
 #include <signal.h>
 
-/* The program's callbacks run on these threads, so a larger default stays. */
+/* The application's callbacks run on these threads, so a larger default stack size is kept. */
 #define STACK_SIZE_MIN ((size_t)8 * 1024 * 1024)
 
 int thread_start(pthread_t *out, void *(*run)(void *), void *context, bool detached)

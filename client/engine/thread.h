@@ -1,5 +1,5 @@
-/* Starts the library's own threads, with at least 8 MiB of stack. They take no signals: those are
- * the program's. */
+/* Starts the library's own threads, with at least 8 MiB of stack. They block all signals, which
+ * belong to the application. */
 #ifndef TORC_CLIENT_ENGINE_THREAD_H
 #define TORC_CLIENT_ENGINE_THREAD_H
 

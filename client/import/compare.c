@@ -8,28 +8,28 @@
 
 #include <stdlib.h>
 
-#define READINGS 3         /* of a key that differs */
+#define READINGS 3         /* how often a key is read before a difference is reported */
 #define CLOCK_SKEW_MS 1000 /* between the servers and this program */
 
-/* A key at one server. */
+/* What the source or the cluster has under one key. */
 struct side {
     bool exists;
     uint64_t expire_at_ms;
-    struct value_reading value; /* type NULL: none, or one that Torc does not have */
+    struct value_reading value; /* its type is NULL if the key is absent or of a foreign type */
 };
 
 enum { AT_SOURCE, AT_TARGET };
 
-struct suspect {
+struct compared_key {
     struct bytes key;
     struct side sides[2];
 };
 
 struct comparing {
     struct source *source;
-    struct link *links[2]; /* to one shard, and to the cluster; on the same database */
+    struct link *links[2]; /* to one shard and to the cluster, with the same database selected */
     bool has_field_expiries[2];
-    uint64_t horizon_ms; /* what expires before this may be gone on one side */
+    uint64_t horizon_ms; /* keys that expire earlier may be gone on one side already */
     struct comparison *out;
 };
 
@@ -53,8 +53,10 @@ static int read_head(const struct source *source, struct link *link, struct side
     return result;
 }
 
-/* The readings take turns, so their replies come in the order of the keys. */
-static int read_values(struct comparing *comparing, size_t at, struct suspect *keys, size_t count)
+/* The keys advance one request at a time in turn, so the replies arrive in the order of the
+ * keys. */
+static int read_values(struct comparing *comparing, size_t at, struct compared_key *keys,
+                       size_t count)
 {
     int result = TORC_OK;
     for (size_t i = 0; i < count; i++) {
@@ -71,8 +73,8 @@ static int read_values(struct comparing *comparing, size_t at, struct suspect *k
         more = false;
         for (size_t i = 0; i < count && result == TORC_OK; i++) {
             struct value_reading *value = &keys[i].sides[at].value;
-            result = value_reading_goes_on(value) ? value_reading_continue(value) : TORC_OK;
-            more = more || value_reading_goes_on(value);
+            result = value_reading_is_pending(value) ? value_reading_continue(value) : TORC_OK;
+            more = more || value_reading_is_pending(value);
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -81,7 +83,8 @@ static int read_values(struct comparing *comparing, size_t at, struct suspect *k
     return result;
 }
 
-static int read_side(struct comparing *comparing, size_t at, struct suspect *keys, size_t count)
+static int read_side(struct comparing *comparing, size_t at, struct compared_key *keys,
+                     size_t count)
 {
     struct link *link = comparing->links[at];
     int result = TORC_OK;
@@ -95,14 +98,14 @@ static int read_side(struct comparing *comparing, size_t at, struct suspect *key
     return result == TORC_OK ? read_values(comparing, at, keys, count) : result;
 }
 
-/* NULL: none. */
-static const char *difference(const struct comparing *comparing, const struct suspect *key)
+/* Describes how the two sides differ; NULL if they are equal. */
+static const char *difference(const struct comparing *comparing, const struct compared_key *key)
 {
     const struct side *from = &key->sides[AT_SOURCE];
     const struct side *to = &key->sides[AT_TARGET];
     if (from->exists != to->exists) {
         const struct side *only = from->exists ? from : to;
-        if (only->value.fleeting ||
+        if (only->value.expires_soon ||
             (only->expire_at_ms != 0 && only->expire_at_ms < comparing->horizon_ms)) {
             return NULL;
         }
@@ -127,8 +130,10 @@ static const char *difference(const struct comparing *comparing, const struct su
     return same ? NULL : "the expiries differ";
 }
 
-/* Reorders the keys. */
-static int judge(struct comparing *comparing, uint64_t database, struct suspect *keys, size_t count)
+/* Reads the keys on both sides, rereads those that differ, and reports the differences that remain.
+ * Overwrites the array. */
+static int compare_keys(struct comparing *comparing, uint64_t database, struct compared_key *keys,
+                        size_t count)
 {
     int result = TORC_OK;
     uint64_t took_ms = 0;
@@ -159,28 +164,29 @@ static int judge(struct comparing *comparing, uint64_t database, struct suspect 
 static int visit_source(void *context, uint64_t database, const redisReply *keys)
 {
     struct comparing *comparing = context;
-    struct suspect *suspects = calloc(keys->elements + 1, sizeof(*suspects));
+    struct compared_key *batch = calloc(keys->elements + 1, sizeof(*batch));
     bool has = false;
-    if (suspects == NULL) {
+    if (batch == NULL) {
         return job_fail_memory(comparing->source->job);
     }
     int result = key_scan_select(comparing->links[AT_TARGET], database, &has);
     comparing->out->source_keys += keys->elements;
     for (size_t i = 0; i < keys->elements && result == TORC_OK; i++) {
-        suspects[i].key = reply_bytes(keys->element[i]);
+        batch[i].key = reply_bytes(keys->element[i]);
         if (!has) {
             tally_add_reason(&comparing->out->differences, "the cluster does not have the database",
-                             (struct tally_place){database, suspects[i].key});
+                             (struct tally_place){database, batch[i].key});
         }
     }
-    result = has ? judge(comparing, database, suspects, keys->elements) : result;
-    free(suspects);
+    result = has ? compare_keys(comparing, database, batch, keys->elements) : result;
+    free(batch);
     return result;
 }
 
-/* Judges those of the cluster's keys that this shard should have, and has not. */
+/* Among these keys of the cluster, reports the ones that belong to this shard but are missing
+ * there. */
 static int find_surplus(struct comparing *comparing, size_t shard, uint64_t database,
-                        const redisReply *keys, struct suspect *suspects)
+                        const redisReply *keys, struct compared_key *batch)
 {
     struct link *link = comparing->links[AT_SOURCE] = &comparing->source->shards[shard].link;
     size_t asked = 0, missing = 0;
@@ -192,7 +198,7 @@ static int find_surplus(struct comparing *comparing, size_t shard, uint64_t data
             continue;
         }
         if (has) {
-            suspects[asked++].key = key;
+            batch[asked++].key = key;
             link_put_words(link, "EXISTS ?", key);
         } else {
             tally_add_reason(&comparing->out->differences, "only the cluster has the database",
@@ -203,30 +209,30 @@ static int find_surplus(struct comparing *comparing, size_t shard, uint64_t data
         redisReply *reply = NULL;
         result = link_next(link, &reply);
         if (result == TORC_OK && (reply->type != REDIS_REPLY_INTEGER || reply->integer == 0)) {
-            suspects[missing++].key = suspects[i].key;
+            batch[missing++].key = batch[i].key;
         }
         torc_reply_free(reply);
     }
-    return result == TORC_OK ? judge(comparing, database, suspects, missing) : result;
+    return result == TORC_OK ? compare_keys(comparing, database, batch, missing) : result;
 }
 
 static int visit_target(void *context, uint64_t database, const redisReply *keys)
 {
     struct comparing *comparing = context;
-    struct suspect *suspects = calloc(keys->elements + 1, sizeof(*suspects));
+    struct compared_key *batch = calloc(keys->elements + 1, sizeof(*batch));
     int result = TORC_OK;
-    if (suspects == NULL) {
+    if (batch == NULL) {
         return job_fail_memory(comparing->source->job);
     }
     comparing->out->target_keys += keys->elements;
     for (size_t shard = 0; shard < comparing->source->count && result == TORC_OK; shard++) {
-        result = find_surplus(comparing, shard, database, keys, suspects);
+        result = find_surplus(comparing, shard, database, keys, batch);
     }
-    free(suspects);
+    free(batch);
     return result;
 }
 
-/* Redis has them from 7.4 on, and Valkey from 9.0 on. */
+/* Hash fields can expire from Redis 7.4 and Valkey 9.0 on. */
 static int ask_for_field_expiries(struct link *link, bool *has)
 {
     redisReply *reply = NULL;

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* Takes so many replies, of which none may be an error. */
+/* Reads `count` replies, and fails if one is an error. */
 static int await_replies(struct link *link, size_t count)
 {
     int result = TORC_OK;
@@ -20,7 +20,7 @@ static int await_replies(struct link *link, size_t count)
     return result;
 }
 
-/* Of a reply that tells an expiry. Empty if that is not held. */
+/* The true expiry for a reply to PEXPIRETIME or HPEXPIRETIME. Empty if the expiry is not held. */
 static struct bytes true_time(const redisReply *reply, char text[DECIMAL_SIZE])
 {
     const uint64_t at_ms = reply->type == REDIS_REPLY_INTEGER ? (uint64_t)reply->integer : 0;
@@ -102,7 +102,8 @@ static int release_names(struct link *link, const struct hash *hash, size_t *cha
     return result;
 }
 
-/* One page of each hash. Leaves those in the array that have more. */
+/* Releases the expiries in one HSCAN page of each hash. Only the hashes that have more pages stay
+ * in the array. */
 static int release_pages(struct link *link, struct hash *hashes, size_t *count)
 {
     size_t changes = 0, kept = 0;

@@ -9,21 +9,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define IDLE_MS 2 /* between two looks at the streams while nothing arrives */
+#define IDLE_MS 2 /* between two polls of the streams while nothing arrives */
 #define CHECK_SLOTS_MS 1000
-#define ROUND_SIZE                                                                                 \
-    ((uint64_t)1024 * 1024) /* of a stream: so much is in doubt if a node is lost                  \
-                             */
-#define FREED_SIZE ((uint64_t)16 * 1024 * 1024) /* of a stream's file at one time */
+/* Bytes of a stream that one round replays. This bounds what is refetched after a lost node. */
+#define ROUND_SIZE ((uint64_t)1024 * 1024)
+#define FREED_SIZE ((uint64_t)16 * 1024 * 1024) /* replayed bytes are freed in steps this large */
 
 struct feed {
     struct sync *sync;
-    struct sync_state state; /* as last seen */
+    struct sync_state state; /* from the last sync_poll */
     struct replay replay;
     struct refetch refetch;
-    uint64_t round_offset, round_database; /* of the replay, when the round began */
-    uint64_t freed;                        /* bytes at the beginning of the stream's file */
-    struct link pause; /* apart from the shard's, which is in use when the pause is renewed */
+    uint64_t round_offset, round_database; /* the replay's position when the round began */
+    uint64_t freed;    /* bytes already freed at the start of the stream's file */
+    struct link pause; /* the shard's own link may be busy when the pause is renewed */
 };
 
 static int idle(struct job *job)
@@ -59,7 +58,7 @@ static int await_snapshots(struct follower *follower, struct inputs *snapshots)
         whole = 0;
         for (size_t i = 0; i < snapshots->count && result == TORC_OK; i++) {
             struct feed *feed = &follower->feeds[i];
-            result = sync_look(feed->sync, job, &feed->state);
+            result = sync_poll(feed->sync, job, &feed->state);
             snapshots->items[i].size = feed->state.snapshot_size;
             job->done += feed->state.snapshot_size;
             whole += feed->state.snapshot_whole;
@@ -114,7 +113,7 @@ void follower_attach(struct follower *follower, size_t shard, struct pass *pass,
         (struct refetch){.source = follower->source, .shard = shard, .replay = &feed->replay};
 }
 
-/* The cluster has answered all that was sent. */
+/* Requires that the cluster has answered every request sent so far. */
 static void begin_round(struct feed *feed)
 {
     const struct input *input = feed->replay.input;
@@ -122,14 +121,15 @@ static void begin_round(struct feed *feed)
     feed->round_database = feed->replay.database;
     refetch_commit(&feed->refetch);
     if (input->offset - feed->freed >= FREED_SIZE) {
-        /* Where that is not possible, the file only grows. */
+        /* If the file system cannot punch holes, the file just grows. */
         (void)fallocate(input->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0,
                         (off_t)input->offset);
         feed->freed = input->offset;
     }
 }
 
-/* It goes on to the end of a transaction: the target takes one step at a time. */
+/* Replays one round of a shard's stream. Never stops inside a transaction, because the target
+ * cannot interleave it with another shard's commands. */
 static int apply_feed(struct feed *feed, struct job *job)
 {
     struct input *input = feed->replay.input;
@@ -137,7 +137,7 @@ static int apply_feed(struct feed *feed, struct job *job)
     for (bool more = true; more && result == TORC_OK;) {
         uint64_t fetched_at = REFETCH_NONE;
         result = refetch_next(&feed->refetch, &fetched_at);
-        result = result == TORC_OK ? sync_look(feed->sync, job, &feed->state) : result;
+        result = result == TORC_OK ? sync_poll(feed->sync, job, &feed->state) : result;
         if (result != TORC_OK) {
             break;
         }
@@ -156,8 +156,8 @@ static int apply_feed(struct feed *feed, struct job *job)
     return result;
 }
 
-/* Nobody knows which commands of this round were executed. They are read once more, to find their
- * keys, and those are fetched. */
+/* After a lost node, it is unknown which commands of this round were executed. Rewinds the streams,
+ * so that the next round refetches the keys of those commands. */
 static int repeat_round(struct follower *follower, struct target *target)
 {
     int result = TORC_OK;
@@ -174,7 +174,7 @@ static int repeat_round(struct follower *follower, struct target *target)
     return result == TORC_OK ? target_reconnect(target) : result;
 }
 
-/* Notes how far the feeds are. */
+/* Updates the lag and the other figures of the follower. */
 static void end_round(struct follower *follower, uint64_t begun_ms)
 {
     bool is_behind = false, is_in_doubt = false;
@@ -188,8 +188,8 @@ static void end_round(struct follower *follower, uint64_t begun_ms)
         follower->resuming = follower->resuming || feed->state.resuming;
         follower->stale_keys += feed->refetch.count;
     }
-    follower->is_whole = follower->stale_keys == 0 && !is_in_doubt;
-    /* The oldest of these writes has just missed the round before. */
+    follower->is_consistent = follower->stale_keys == 0 && !is_in_doubt;
+    /* No write of this round arrived before round_ms. */
     follower->lag_ms = clock_now_ms() - follower->round_ms;
     follower->round_ms = is_behind || is_in_doubt ? follower->round_ms : begun_ms;
 }
@@ -269,7 +269,7 @@ static int pause_for(struct follower *follower, unsigned seconds)
     return result;
 }
 
-/* Applies all that the shard has written by now. */
+/* Applies every write that the shard has accepted so far. */
 static int catch_up(struct follower *follower, size_t shard)
 {
     struct link *link = &follower->source->shards[shard].link;
@@ -284,7 +284,7 @@ static int catch_up(struct follower *follower, size_t shard)
     }
     torc_reply_free(info);
     while (result == TORC_OK && (feed->state.stream_offset + feed->replay.input->offset < offset ||
-                                 !follower->is_whole)) {
+                                 !follower->is_consistent)) {
         result = follower_round(follower);
     }
     return result;
@@ -305,7 +305,7 @@ int follower_pause(struct follower *follower)
     int result = TORC_OK;
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
         result =
-            source_reopen(source, i, &source->shards[i].link); /* it may have been idle for days */
+            source_reopen(source, i, &source->shards[i].link); /* may have been idle for days */
         result = result == TORC_OK ? source_reopen(source, i, &follower->feeds[i].pause) : result;
     }
     result = result == TORC_OK ? check_primaries(source) : result; /* replicas may be new */
@@ -313,7 +313,7 @@ int follower_pause(struct follower *follower)
         return result;
     }
     result = pause_for(follower, FOLLOW_PAUSE_LEASE_S);
-    follower->paused = true; /* not earlier: a tick would use the same links */
+    follower->paused = true; /* only now, or a tick would renew on a link that is in use */
     return result == TORC_OK ? catch_up_with_all(follower) : result;
 }
 

@@ -4,18 +4,18 @@
 
 #define NAME_SIZE_MAX 32 /* of a group */
 #define PROGRAM_PREFIXES_MAX 6
-#define CELERY_BINDING "_kombu.binding." /* and then the name of a queue, which is a list */
+#define CELERY_BINDING "_kombu.binding." /* followed by the key of a queue, which is a list */
 
 struct program {
     const char *name;
-    const char *mark; /* a key that begins like this shows the program */
+    const char *mark; /* a key with this prefix shows that the program is in use */
     const char *prefixes[PROGRAM_PREFIXES_MAX];
 };
 
 static const struct program programs[] = {
     {"bullmq", "bull:", {"bull:"}},
     {"rq", "rq:", {"rq:"}},
-    {"dramatiq", "dramatiq:", {"dramatiq"}}, /* its script declares the key of that name */
+    {"dramatiq", "dramatiq:", {"dramatiq"}}, /* its script declares this exact key */
     {"celery", CELERY_BINDING, {"_kombu.", "unacked"}},
     {"sidekiq", "stat:processed", {"queue", "schedule", "retry", "dead", "processes", "stat:"}},
 };
@@ -25,7 +25,7 @@ static bool begins(struct bytes text, struct bytes beginning)
     return text.size >= beginning.size && memcmp(text.data, beginning.data, beginning.size) == 0;
 }
 
-/* Cuts off what a group does not take, or a terminal cannot show. */
+/* Shortens the prefix to what a key group accepts and a terminal can show. */
 static struct bytes usable_part(struct bytes prefix)
 {
     size_t size = 0;
@@ -74,7 +74,7 @@ static void add_program(struct group_hints *hints, const struct program *program
     }
     const size_t skipped = strlen(CELERY_BINDING);
     if (begins(key, BYTES_LITERAL(CELERY_BINDING)) &&
-        memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* that has no jobs */
+        memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* a pidbox has no jobs */
         add_prefix(hints, program->name, (struct bytes){key.data + skipped, key.size - skipped});
     }
 }
@@ -98,7 +98,7 @@ void group_hints_add(struct group_hints *hints, const struct rdb_record *key)
     }
 }
 
-/* The letters and digits of the text. */
+/* Makes a group name from the letters and digits of the text. */
 static void write_name(const char *text, struct buf *out)
 {
     size_t size = 0;

@@ -1,6 +1,6 @@
 /*
- * Finds the prefixes that would gain from a key group: those of known job queues, and those with
- * lists or streams that never expire, which eviction would lose for good. Pure.
+ * Suggests key groups for a dry run. It finds the prefixes of known job queues, and of lists and
+ * streams that never expire, which could not be rebuilt after an eviction. Pure.
  */
 #ifndef TORC_CLIENT_IMPORT_GROUP_HINTS_H
 #define TORC_CLIENT_IMPORT_GROUP_HINTS_H
@@ -8,10 +8,10 @@
 #include "rdb/rdb_file.h"
 
 #define GROUP_HINTS_MAX 64
-#define GROUP_HINT_PREFIX_SIZE_MAX 64 /* as a group takes them */
+#define GROUP_HINT_PREFIX_SIZE_MAX 64 /* the limit of a key group's prefix */
 
 struct group_hint {
-    const char *program; /* static; NULL = none is known */
+    const char *program; /* the job queue's name; static; NULL = not recognized */
     char prefix[GROUP_HINT_PREFIX_SIZE_MAX + 1];
 };
 
@@ -23,7 +23,7 @@ struct group_hints {
 };
 
 void group_hints_add(struct group_hints *hints, const struct rdb_record *key);
-/* Appends a command for each group, quoted for a shell, and a heading; nothing if there is none. */
+/* Appends a heading and a shell command for each suggested group; nothing if there are no hints. */
 void group_hints_write(const struct group_hints *hints, struct buf *out);
 
 #endif

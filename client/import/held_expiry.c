@@ -10,10 +10,9 @@
 #include <assert.h>
 
 #define SHIFT_MS UINT64_C(36000000000000)
-#define HELD_MS_MAX UINT64_C(10000000000000) /* of a time, or of a time to live */
-#define SPAN_MS                                                                                    \
-    (HELD_MS_MAX + UINT64_C(4000000000000)) /* the latter has the present added to it              \
-                                             */
+#define HELD_MS_MAX UINT64_C(10000000000000) /* larger times and TTLs are not shifted */
+/* The range of held expiries. It leaves room for a TTL, to which the node adds the current time. */
+#define SPAN_MS (HELD_MS_MAX + UINT64_C(4000000000000))
 
 static_assert(SHIFT_MS + SPAN_MS <= RDB_FIELD_EXPIRY_MS_MAX, "a field can have a held expiry");
 
@@ -47,7 +46,8 @@ static void write_held_field(void *context, const struct rdb_field *field)
     rdb_write_string(context, field->value);
 }
 
-/* Makes holder->dump a dump of the value with held times. TORC_ECORRUPT: the value is damaged. */
+/* Writes the hash to holder->dump, with the expiries of its fields shifted. TORC_ECORRUPT: the
+ * value is damaged. */
 static int hold_fields(struct holder *holder, unsigned type, struct bytes value)
 {
     struct buf *out = &holder->dump;
@@ -60,7 +60,7 @@ static int hold_fields(struct holder *holder, unsigned type, struct bytes value)
     }
     buf_reset(out, 0);
     write_u8(out, RDB_HASH_TIMED);
-    write_u64(out, 1); /* with this as the soonest, each offset is the expiry itself */
+    write_u64(out, 1); /* with 1 as the soonest expiry, each offset equals its expiry */
     rdb_write_length(out, count);
     reader_init(&in, value);
     result = rdb_visit_timed_fields(&in, type, write_held_field, out);
@@ -106,12 +106,12 @@ static int rewrite_dump(struct holder *holder, struct bytes *dump)
 
 /* ---- commands ---- */
 
-/* Where a command has its expiry. */
+/* The argument of a command that holds its expiry. */
 struct place {
     size_t index; /* 0 = nowhere */
     uint64_t unit_ms;
-    bool last;      /* only conditions follow, and they hold for the whole command */
-    bool of_fields; /* else of the key */
+    bool last;      /* only conditions such as NX follow; they are dropped */
+    bool of_fields; /* the expiry is for hash fields, not for the key */
 };
 
 /* If the option is repeated, the last one counts. */
@@ -123,13 +123,13 @@ static struct place find_option(const struct bytes *argv, size_t argc, size_t fr
             place = (struct place){.index = i + 1, .unit_ms = plain_command_time_unit(argv[i])};
             i++;
         } else if (argv[i].size > 2 && bytes_equal_nocase((struct bytes){argv[i].data, 2}, "if")) {
-            i++; /* IFEQ and its kin have a value, which may look like an option */
+            i++; /* IFEQ and similar options have a value that may look like an option */
         }
     }
     return place;
 }
 
-/* HGETEX is not here: each server passes it on as HPEXPIREAT, HPERSIST or HDEL. */
+/* HGETEX is not listed, because servers replicate it as HPEXPIREAT, HPERSIST or HDEL. */
 static struct place find_expiry(const struct bytes *argv, size_t argc)
 {
     static const struct {
@@ -177,7 +177,8 @@ static void hold_time(struct holder *holder, struct bytes *argument, struct plac
         *argument = link_decimal(time + SHIFT_MS / place.unit_ms, holder->time);
         *(place.of_fields ? &holder->has_fields : &holder->has_keys) = true;
     } else if (place.of_fields && time > field_time_max) {
-        /* Only Valkey has such a time. One with too many digits to parse is such a time too. */
+        /* Only Valkey allows a field to expire this late. This also covers numbers too long to
+         * parse. */
         *argument = link_decimal(field_time_max, holder->time);
     }
 }

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define READ_SIZE ((size_t)256 * 1024)
-#define STEP_SIZE_MAX ((size_t)16 * 1024 * 1024) /* read beyond what a record is known to need */
+#define STEP_SIZE_MAX ((size_t)16 * 1024 * 1024) /* the limit of reading ahead */
 #define WINDOW_SIZE_MAX ((uint64_t)REQUEST_BULK_SIZE_MAX + READ_SIZE)
 #define MANIFEST_SIZE_MAX ((size_t)1024 * 1024)
 
@@ -22,7 +22,7 @@ static int fail_reading(struct job *job, const char *name)
     return job_fail(job, TORC_EIO, "cannot read %s: %s", name, strerror(errno));
 }
 
-/* Takes the descriptor, also on failure. */
+/* Takes ownership of the descriptor, also on failure. */
 static int add(struct inputs *inputs, struct job *job, const char *name, int fd)
 {
     struct input *items = realloc(inputs->items, (inputs->count + 1) * sizeof(*items));
@@ -148,7 +148,7 @@ int input_append(int fd, struct job *job, struct bytes bytes)
     return TORC_OK;
 }
 
-/* False if the program has failed. */
+/* False if the decompressor has failed. */
 static bool stop_expanding(struct input *input)
 {
     const bool well = input->expander.pid == 0 || expander_stop(&input->expander);
@@ -245,6 +245,6 @@ void input_consume(struct input *input, uint64_t size)
 
 uint64_t input_position(const struct input *input)
 {
-    /* The program shares the descriptor's position. */
+    /* The decompressor shares the descriptor's file position. */
     return input->compression == NULL ? input->offset : (uint64_t)lseek(input->fd, 0, SEEK_CUR);
 }

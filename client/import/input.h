@@ -1,6 +1,7 @@
 /*
- * A window on a file that is read from its beginning, maybe several times. What is compressed is
- * expanded on the way. The window grows only for a record that does not fit. One thread.
+ * Reads an input file through a sliding window, from its beginning and possibly several times.
+ * Compressed files are decompressed on the way. The window grows only for a record that does not
+ * fit. One thread.
  */
 #ifndef TORC_CLIENT_IMPORT_INPUT_H
 #define TORC_CLIENT_IMPORT_INPUT_H
@@ -13,15 +14,15 @@ struct input {
     struct job *job;
     char *name;    /* for messages; owned */
     int fd;        /* owned */
-    uint64_t size; /* of the file; what is appended later is read only if this is raised */
+    uint64_t size; /* of the file; raise it to read bytes that were appended later */
     const struct compression *compression; /* NULL = none */
-    struct expander expander;              /* pid 0 = it does not run */
-    bool listed;                           /* by a manifest, so it may be empty */
+    struct expander expander;              /* the decompressor; pid 0 = not running */
+    bool listed;                           /* a manifest lists the file, so it may be empty */
     struct buf window;
-    uint64_t offset; /* of the window, in the expanded bytes */
+    uint64_t offset; /* of the window, in the decompressed bytes */
 };
 
-/* Zeroed = empty. They stay open, so a server may replace or delete its files meanwhile. */
+/* Zeroed = empty. The files stay open, so a server may replace or delete them during the import. */
 struct inputs {
     struct input *items;
     size_t count;
@@ -29,20 +30,20 @@ struct inputs {
 
 /* Adds a file; for a folder or a manifest, the append-only files that it lists. */
 int inputs_add_path(struct inputs *inputs, struct job *job, const char *path) TORC_MUST_USE;
-/* Adds an empty file in TMPDIR, which has no name there. Earlier items may move. */
+/* Adds an empty, unlinked file in TMPDIR. Pointers to earlier items become invalid. */
 int inputs_add_temporary(struct inputs *inputs, struct job *job, const char *name) TORC_MUST_USE;
 void inputs_deinit(struct inputs *inputs);
-/* Appends to such a file. The caller raises its size. */
+/* Appends to a temporary file. The caller raises the input's `size`. */
 int input_append(int fd, struct job *job, struct bytes bytes) TORC_MUST_USE;
 
 int input_rewind(struct input *input) TORC_MUST_USE;
 /* Goes back in a file that is not compressed. */
 void input_seek(struct input *input, uint64_t offset);
-/* Makes the window at least `size` bytes long. TORC_ENOTFOUND: the file ends before that;
- * TORC_ETOOBIG: no node would take so much. These two leave the message to the caller. */
+/* Makes the window at least `size` bytes long. TORC_ENOTFOUND: the file ends earlier. TORC_ETOOBIG:
+ * `size` exceeds what a node accepts. For these two errors the caller sets the job's failure. */
 int input_want(struct input *input, uint64_t size) TORC_MUST_USE;
 void input_consume(struct input *input, uint64_t size);
-/* How much of the file has been read, before expansion. */
+/* How many bytes of the file have been read, before decompression. */
 uint64_t input_position(const struct input *input);
 
 #endif

@@ -23,7 +23,7 @@ int job_fail_memory(struct job *job)
     return job_fail(job, TORC_ENOMEM, "%s", torc_strerror(TORC_ENOMEM));
 }
 
-void job_go_on(struct job *job, const char *next)
+void job_recover(struct job *job, const char *next)
 {
     char line[2 * JOB_FAILURE_SIZE];
     (void)snprintf(line, sizeof(line), "%s; %s", job->failure, next);
@@ -40,7 +40,7 @@ void job_begin(struct job *job, const char *activity, uint64_t total)
     job->total = total;
 }
 
-/* Without those that are ignored, as under nohup: a signal that is held is not dropped. */
+/* Leaves out signals that are ignored, as under nohup: once blocked, they would become pending. */
 static sigset_t stopping_signals(void)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
@@ -84,7 +84,7 @@ int job_check(struct job *job)
     if (job->tick == NULL || clock_now_ms() < job->next_tick_ms) {
         return TORC_OK;
     }
-    job->next_tick_ms = UINT64_MAX; /* the tick may wait too */
+    job->next_tick_ms = UINT64_MAX; /* the tick may call job_check, and must not recurse */
     const int result = job->tick(job->context);
     job->next_tick_ms = clock_now_ms() + JOB_TICK_MS;
     return result;

@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* Takes the next line such as "db3:keys=5,expires=0" from a reply's text, which ends in a zero. */
+/* Reads the next line such as "db3:keys=5,expires=0" from INFO. The text must be
+ * zero-terminated. */
 static bool next_database(struct bytes *info, uint64_t *database, uint64_t *keys)
 {
     static const char between[] = ":keys=";

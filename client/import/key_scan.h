@@ -1,11 +1,12 @@
-/* All keys of all databases of a server, in batches, by SCAN. A key may come twice. One thread. */
+/* Visits all keys in all databases of a server, in batches, by SCAN. A key may be visited twice.
+ * One thread. */
 #ifndef TORC_CLIENT_IMPORT_KEY_SCAN_H
 #define TORC_CLIENT_IMPORT_KEY_SCAN_H
 
 #include "client/import/link.h"
 
-/* `keys` is an array, borrowed for the call. The visitor may use the link, on which the database is
- * selected. Its error ends the scan. */
+/* `keys` is an array, borrowed for the call. The visitor may use the link, which has `database`
+ * selected. An error from the visitor ends the scan. */
 typedef int key_visitor(void *context, uint64_t database, const redisReply *keys);
 
 /* Scans the databases that INFO lists. `activity` is shown as the job's progress. `type` is a name
@@ -18,9 +19,9 @@ int key_scan_source(struct link *link, const char *activity, key_visitor *visit,
                     void *context) TORC_MUST_USE;
 /* Selects the database, if the server has it. */
 int key_scan_select(struct link *link, uint64_t database, bool *exists) TORC_MUST_USE;
-/* False unless this is a reply to SCAN or its kin: a cursor, and then an array. */
+/* Reads the cursor from a reply to SCAN, HSCAN or SSCAN. False if the reply has another shape. */
 bool key_scan_read_page(const redisReply *reply, uint64_t *cursor);
-/* How many keys there are, in all databases. */
+/* The number of keys in all databases, according to INFO. */
 int key_count(struct link *link, uint64_t *out) TORC_MUST_USE;
 
 #endif

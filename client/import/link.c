@@ -19,7 +19,8 @@
 #define WORDS_MAX 8
 #define REQUEST_TEXT_SIZE 128
 
-/* 0, TORC_ETIMEOUT without a message, or the job's failure. */
+/* Waits for the socket. 0, the error of job_check, or TORC_ETIMEOUT without a message in the
+ * job. */
 static int await(struct link *link, short events)
 {
     const uint64_t deadline_ms = clock_now_ms() + CONNECT_TIMEOUT_MS;
@@ -218,7 +219,7 @@ int link_send(struct link *link)
     return TORC_OK;
 }
 
-/* *size is 0 if nothing is there. */
+/* *size is 0 if no bytes have arrived. */
 static int receive(struct link *link, char out[RECEIVE_SIZE], size_t *size)
 {
     const ssize_t got = client_tls_receive(link->tls, link->fd, out, RECEIVE_SIZE);
@@ -240,7 +241,7 @@ int link_receive(struct link *link, struct buf *out)
     return result;
 }
 
-/* Gives NULL unless a whole reply has been received. */
+/* *reply is NULL unless a whole reply has been received. */
 static int parse(struct link *link, redisReply **reply)
 {
     void *parsed = NULL;
@@ -251,7 +252,8 @@ static int parse(struct link *link, redisReply **reply)
                                          link->name, link->reader->errstr);
 }
 
-/* Apart from link_take, which mostly finds a reply, and would probe this stack each time. */
+/* Not inlined: link_take usually finds a buffered reply, and should not pay for probing this large
+ * stack frame. */
 __attribute__((noinline)) static int receive_reply(struct link *link, redisReply **reply)
 {
     char received[RECEIVE_SIZE];
@@ -259,7 +261,7 @@ __attribute__((noinline)) static int receive_reply(struct link *link, redisReply
     for (size_t size = 1; result == TORC_OK && *reply == NULL && size > 0;) {
         result = receive(link, received, &size);
         if (size > 0) {
-            (void)redisReaderFeed(link->reader, received, size); /* a failure shows below */
+            (void)redisReaderFeed(link->reader, received, size); /* parse reports a failure */
             result = parse(link, reply);
         }
     }
@@ -296,7 +298,8 @@ int link_wait(struct link *link)
 
 int link_next(struct link *link, redisReply **reply)
 {
-    /* While replies are there, the requests that they lead to gather, and leave together. */
+    /* Buffered replies are returned without sending, so the requests that they cause leave as one
+     * batch. */
     int result = parse(link, reply);
     while (result == TORC_OK && *reply == NULL) {
         result = link_send(link);

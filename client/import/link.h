@@ -1,6 +1,7 @@
 /*
- * One connection to a node or to a source, with TLS and a login. An import cannot use libtorc's:
- * it needs SELECT, MULTI and PSYNC, which change the state of a connection. One thread at a time.
+ * One connection to a node or to a source, with TLS and a login. An import cannot use libtorc's
+ * connections, because it needs SELECT, MULTI and PSYNC, which change a connection's state. One
+ * thread at a time.
  */
 #ifndef TORC_CLIENT_IMPORT_LINK_H
 #define TORC_CLIENT_IMPORT_LINK_H
@@ -26,49 +27,52 @@ struct link {
     redisReader *reader;
     struct buf out;
     struct bytes borrowed; /* is sent after `out` */
-    uint64_t heard_ms;     /* when a byte last went either way */
+    uint64_t heard_ms;     /* when a byte was last sent or received */
 };
 
 /* Connects and logs in. Call link_close in any case. */
 int link_open(struct link *link, struct job *job, const struct endpoint *endpoint,
               const struct credentials *credentials) TORC_MUST_USE;
 void link_close(struct link *link);
-/* The same by a reset, which tells a node that was stopped to drop the requests. */
+/* Closes with a TCP reset, so that a frozen node drops the unread requests when it resumes. */
 void link_abort(struct link *link);
 /* True for the errors after which another connection may work. */
 bool link_is_broken(int error);
 
-/* Queues a request. A lack of memory shows when it is sent. */
+/* Queues a request. If memory runs out, link_send fails later. */
 void link_put(struct link *link, const struct bytes *argv, size_t argc);
-/* The same from words with blanks between them, of which "?" stands for `argument`. */
+/* Queues a request given as words separated by spaces. The word "?" is replaced by `argument`. */
 void link_put_words(struct link *link, const char *words, struct bytes argument);
 /* Queues "command key FIELDS count name ...", with every `step`th element of `names`, an array. */
 void link_put_fields(struct link *link, const char *command, struct bytes key,
                      const redisReply *names, size_t step);
-/* The next reply, which may be an error; the caller frees it with torc_reply_free. Sends what is
- * queued before it waits. */
+/* Returns the next reply, which may be an error; the caller frees it with torc_reply_free. Sends
+ * the queued requests before it waits. */
 int link_next(struct link *link, redisReply **reply) TORC_MUST_USE;
-/* A request in words, and its reply; an error reply is a failure. `reply` may be NULL. */
+/* Sends a request given as words, and waits for its reply. An error reply fails the job. `reply`
+ * may be NULL. */
 int link_call(struct link *link, redisReply **reply, const char *format, ...) TORC_PRINTF(3, 4);
-/* TORC_EREPLY, with a sentence about an error reply to this request. */
+/* Fails the job with TORC_EREPLY, because `request` got an error or an unexpected reply. */
 int link_fail_reply(struct link *link, const char *request, const redisReply *reply);
 
-/* ---- the steps, for those who wait for several links, or read bytes that are no replies ---- */
+/* ---- single steps, for callers that poll several links or read raw bytes ---- */
 
 struct pollfd link_events(const struct link *link);
-/* Waits for these for at most LINK_POLL_MS, and checks the job and link_check_silence. */
+/* Waits for link_events for at most LINK_POLL_MS. Then calls job_check, and link_check_silence if
+ * the link is not ready. */
 int link_wait(struct link *link) TORC_MUST_USE;
 int link_check_silence(struct link *link) TORC_MUST_USE;
-/* None of these three waits. They append nothing, or give NULL, if nothing is there. */
+/* These three never wait. If no data has arrived, link_receive appends nothing and link_take sets
+ * *reply to NULL. */
 int link_send(struct link *link) TORC_MUST_USE;
 int link_receive(struct link *link, struct buf *out) TORC_MUST_USE;
 int link_take(struct link *link, redisReply **reply) TORC_MUST_USE;
 
-/* A number as an argument; borrowed from `out`. */
+/* Formats a number as an argument; the result points into `out`. */
 struct bytes link_decimal(uint64_t number, char out[DECIMAL_SIZE]);
 /* The value of a line "name:value" in a reply to INFO; empty if there is none. */
 struct bytes link_info_field(const redisReply *info, const char *name);
-/* True for an error reply that begins like this. */
+/* True for an error reply that starts with `beginning`. */
 bool link_is_error(const redisReply *reply, const char *beginning);
 
 #endif

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION_OF_REDIS_7 10 /* of its RDB files */
+#define VERSION_OF_REDIS_7 10 /* the RDB version of Redis 7.0 */
 
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
@@ -154,7 +154,8 @@ static int load_commands(struct pass *pass, struct input *input, bool is_of_redi
     return result == TORC_OK ? target_drain(pass->target) : result;
 }
 
-/* From Redis 7 on, a manifest lists the files, but one may be given alone. */
+/* True for a file from the appendonlydir of Redis 7 or later, which may be given without its
+ * manifest. */
 static bool is_named_as_listed(const char *name)
 {
     return strstr(name, ".incr.aof") != NULL || strstr(name, ".base.aof") != NULL;
@@ -165,7 +166,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     job_begin(input->job, pass->planning ? "checking" : "copying", input->size);
     int result = input_rewind(input);
     for (size_t size = 1; size <= RDB_HEADER_SIZE && result == TORC_OK; size++) {
-        result = input_want(input, size); /* as much as there is of a header */
+        result = input_want(input, size); /* the file may be shorter than a header */
     }
     if (result != TORC_OK && result != TORC_ENOTFOUND) {
         return result;

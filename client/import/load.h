@@ -1,6 +1,7 @@
 /*
- * One pass over a file: an RDB, commands, or an RDB with commands behind it. An import makes two.
- * The first checks and counts, so that a file which is cut or damaged changes nothing. One thread.
+ * Makes one pass over a file: an RDB, commands, or an RDB followed by commands. An import makes two
+ * passes. The first only checks and counts, so that a truncated or damaged file changes nothing.
+ * One thread.
  */
 #ifndef TORC_CLIENT_IMPORT_LOAD_H
 #define TORC_CLIENT_IMPORT_LOAD_H
@@ -12,14 +13,15 @@
 /* What an RDB says about itself. */
 struct load_facts {
     char writer[LOAD_WRITER_SIZE]; /* such as "Redis 7.4.2"; "" = unknown */
-    uint64_t stream_database;      /* of the commands that follow a snapshot for a replica */
+    uint64_t stream_database;      /* selected when the replication stream begins */
     uint16_t version;              /* of the format */
 };
 
-/* When it returns 0, all replies have come. Sets what it finds of the facts. */
+/* When it returns 0, the cluster has answered every request. Sets the facts that the file states,
+ * and leaves the others unchanged. */
 int load_input(struct pass *pass, struct input *input, enum share share,
                struct load_facts *facts) TORC_MUST_USE;
-/* Copies, or counts, one key or library. */
+/* These two copy one key or library, or only count it if the pass is planning. */
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key,
              uint16_t version) TORC_MUST_USE;
 int load_library(struct pass *pass, struct bytes text) TORC_MUST_USE;

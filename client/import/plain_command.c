@@ -15,8 +15,8 @@ static bool is_either(struct bytes word, const char *one, const char *other)
     return bytes_equal_nocase(word, one) || bytes_equal_nocase(word, other);
 }
 
-/* Leaves the fields, and before them the last option on expiry: Valkey accepts several. The
- * conditions go, because a field whose expiry is held here may have expired at the source. */
+/* Keeps only the fields, preceded by the last expiry option: Valkey accepts several. Conditions are
+ * dropped, because a field whose expiry is held in the cluster may have expired at the source. */
 static size_t simplify_hsetex(struct bytes *argv, size_t argc)
 {
     struct bytes option[2];
@@ -47,8 +47,8 @@ static size_t simplify_hsetex(struct bytes *argv, size_t argc)
     return 2 + option_count + fields_count;
 }
 
-/* The source turns "MAXLEN ~ 1000 LIMIT 50" into "MAXLEN = 1020 LIMIT 50", with the length that it
- * has left. Its replicas ignore that limit. */
+/* The source replicates "MAXLEN ~ 1000 LIMIT 50" as "MAXLEN = 1020 LIMIT 50", with the length that
+ * remained. Replicas ignore that LIMIT, but a client may not send it. */
 static size_t drop_trim_limit(struct bytes *argv, size_t argc)
 {
     size_t limit_at = 0;
@@ -80,7 +80,7 @@ size_t plain_command(struct bytes *argv, size_t argc)
     return is_either(argv[0], "xadd", "xtrim") ? drop_trim_limit(argv, argc) : argc;
 }
 
-/* There a pending entry stays pending if it is claimed after it was deleted. */
+/* In Redis 6, XCLAIM keeps an entry pending even if it was deleted from the stream. */
 void plain_command_of_redis_6(struct bytes *argv, size_t argc)
 {
     for (size_t i = 6; i < argc && bytes_equal_nocase(argv[0], "xclaim"); i++) {
@@ -98,7 +98,7 @@ static bool has_word(const struct bytes *argv, size_t argc, size_t from, const c
     return from < argc;
 }
 
-/* What ACKED trims depends on the borders of the source's nodes. */
+/* Which entries ACKED trims depends on how the source has divided the stream into listpacks. */
 static enum replay_effect effect_in_stream(const struct bytes *argv, size_t argc)
 {
     enum replay_effect effect = EFFECT_SAME;
@@ -123,12 +123,12 @@ enum replay_effect plain_command_effect(const struct bytes *argv, size_t argc)
     if (is_either(argv[0], "xadd", "xtrim")) {
         return effect_in_stream(argv, argc);
     }
-    if (bytes_equal_nocase(argv[0], "sort")) { /* equal weights come in any order */
+    if (bytes_equal_nocase(argv[0], "sort")) { /* ties may be ordered in any way */
         return has_word(argv, argc, 2, "by") && has_word(argv, argc, 2, "alpha") ? EFFECT_SIMILAR
                                                                                  : EFFECT_SAME;
     }
     if (is_either(argv[0], "georadius", "georadiusbymember") ||
-        bytes_equal_nocase(argv[0], "geosearchstore")) { /* so do equal distances, and ANY */
+        bytes_equal_nocase(argv[0], "geosearchstore")) { /* ties and ANY make COUNT arbitrary */
         return has_word(argv, argc, 3, "bypolygon") ? EFFECT_REFUSED
                : has_word(argv, argc, 3, "count")   ? EFFECT_SIMILAR
                                                     : EFFECT_SAME;

@@ -10,12 +10,12 @@
 #include <stdlib.h>
 
 #define ASKED_MAX 100 /* keys in one pipeline */
-#define REST_FACTOR 2 /* times as long as the source took to answer */
+#define REST_FACTOR 2 /* after a fetch, wait this many times as long as it took */
 #define MEMORY_BYTES_MAX ((size_t)48 * 1024 * 1024)
-#define KEY_COST 112 /* bytes beside the name, with the tree's and the allocator's */
+#define KEY_COST 112 /* bytes besides the name, including tree node and malloc overhead */
 
 struct stale_key {
-    struct bytes name; /* first, so that one is the other */
+    struct bytes name; /* first member, so that a key can be compared as its name */
     struct stale_key *next;
     uint64_t offset; /* of the command that made it stale, in the stream's file */
     char text[];
@@ -63,7 +63,7 @@ static int add_key(struct refetch *refetch, struct bytes name, uint64_t offset)
     return TORC_OK;
 }
 
-/* It lives until refetch_commit. */
+/* Moves the oldest stale key to the restored ones. The result is valid until refetch_commit. */
 static const struct stale_key *take_first(struct refetch *refetch)
 {
     struct stale_key *key = refetch->first;
@@ -75,7 +75,7 @@ static const struct stale_key *take_first(struct refetch *refetch)
     return refetch->restored = key;
 }
 
-static void forget_questions(struct refetch *refetch)
+static void drop_requests(struct refetch *refetch)
 {
     link_close(&refetch->link);
     torc_reply_free(refetch->next);
@@ -95,7 +95,7 @@ void refetch_commit(struct refetch *refetch)
 int refetch_roll_back(struct refetch *refetch)
 {
     int result = TORC_OK;
-    forget_questions(refetch);
+    drop_requests(refetch);
     for (const struct stale_key *key = refetch->restored; key != NULL && result == TORC_OK;
          key = key->next) {
         result = add_key(refetch, key->name, key->offset);
@@ -106,7 +106,7 @@ int refetch_roll_back(struct refetch *refetch)
 
 void refetch_deinit(struct refetch *refetch)
 {
-    forget_questions(refetch);
+    drop_requests(refetch);
     while (refetch->first != NULL) {
         (void)take_first(refetch);
     }
@@ -143,7 +143,7 @@ static int ask_for_keys(struct refetch *refetch, redisReply **reply)
     do {
         link_put(link, argv, 2 + command->argc);
         result = link_next(link, reply);
-    } while (source_mend(source, refetch->shard, link, begun_ms, &result));
+    } while (source_reconnect_if_broken(source, refetch->shard, link, begun_ms, &result));
     free(argv);
     if (result != TORC_OK || (*reply)->type == REDIS_REPLY_ARRAY) {
         return result;
@@ -152,7 +152,7 @@ static int ask_for_keys(struct refetch *refetch, redisReply **reply)
                                          : link_fail_reply(link, "COMMAND GETKEYS", *reply);
 }
 
-/* An element of that reply: a key, or an array of a key and its flags. */
+/* `key` is an element of the reply to ask_for_keys: a name, or an array of a name and its flags. */
 static int add_described(struct refetch *refetch, const redisReply *key)
 {
     const bool has_flags = key->type == REDIS_REPLY_ARRAY && key->elements == 2;
@@ -184,7 +184,8 @@ int refetch_add(struct refetch *refetch, const struct command_keys *keys)
     if (keys != NULL && !keys->movable && keys->first_key == 0) {
         return TORC_ENOTFOUND;
     }
-    /* Asking takes a round trip, and only spares the keys that are read. */
+    /* Asking the source costs a round trip. Its only gain is that keys which are just read do not
+     * become stale. */
     if (keys != NULL && !keys->movable && !bytes_equal_nocase(command->argv[0], "sort") &&
         (keys->last_key == keys->first_key || refetch->replay->is_in_doubt)) {
         return add_listed(refetch, keys);
@@ -201,7 +202,7 @@ int refetch_add(struct refetch *refetch, const struct command_keys *keys)
 
 /* ---- values ---- */
 
-/* The reply to EXEC has the role, and then these for each database. */
+/* The reply to EXEC holds the reply to ROLE, and then these replies for each database. */
 enum { SELECTED, EXPIRY, DUMP, PER_DATABASE };
 
 static void ask(struct refetch *refetch)
@@ -223,7 +224,8 @@ static void ask(struct refetch *refetch)
     }
 }
 
-/* A primary tells its offset in the second place, a replica in the fifth. */
+/* In the reply to ROLE, the replication offset is the second element at a primary and the fifth at
+ * a replica. */
 static uint64_t offset_in(const redisReply *role)
 {
     const size_t index = role->elements == 5 ? 4 : 1;
@@ -272,7 +274,8 @@ static int fetch(struct refetch *refetch)
         }
         result = result == TORC_OK ? read_next(refetch) : result;
         refetch->asked = result == TORC_OK ? refetch->asked : 0;
-    } while (source_mend(refetch->source, refetch->shard, &refetch->link, begun_ms, &result));
+    } while (source_reconnect_if_broken(refetch->source, refetch->shard, &refetch->link, begun_ms,
+                                        &result));
     const uint64_t now_ms = clock_now_ms();
     refetch->rest_until_ms =
         (refetch->rest_until_ms > begun_ms ? refetch->rest_until_ms : begun_ms) +

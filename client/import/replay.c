@@ -27,15 +27,16 @@ static bool is(const struct aof_command *command, const char *name)
     return bytes_equal_nocase(command->argv[0], name);
 }
 
-/* True if it changes no data. */
-static bool is_idle(const struct replay *replay, const struct aof_command *command)
+/* True if the command need not be replayed: it changes no data, or the first shard replays it. */
+static bool is_ignored(const struct replay *replay, const struct aof_command *command)
 {
     return command->argc == 0 || is(command, "ping") || is(command, "replconf") ||
            is(command, "publish") || is(command, "spublish") ||
            (replay->share == SHARE_OTHER_SHARD && is(command, "function"));
 }
 
-/* Of the transaction whose MULTI begins the window. Everything, unless its end is in sight. */
+/* Finds the slots of the transaction whose MULTI begins the window. If its EXEC is not within
+ * reach, the footprint is all slots. */
 static void look_ahead(struct replay *replay, struct footprint *footprint)
 {
     struct aof_command *command = &replay->ahead;
@@ -43,7 +44,7 @@ static void look_ahead(struct replay *replay, struct footprint *footprint)
     rest.size = rest.size < LOOK_AHEAD_SIZE ? rest.size : LOOK_AHEAD_SIZE;
     while (!footprint->is_everything && aof_next_command(rest, command) == TORC_OK) {
         rest = (struct bytes){rest.data + command->size, rest.size - (size_t)command->size};
-        if (is_idle(replay, command) || is(command, "select") || is(command, "multi")) {
+        if (is_ignored(replay, command) || is(command, "select") || is(command, "multi")) {
             continue;
         }
         if (is(command, "exec")) {
@@ -94,7 +95,7 @@ int replay_other(const struct replay *replay, struct bytes *argv, size_t argc, u
     return result == TORC_OK ? execute(replay, argv, argc, database, offset) : result;
 }
 
-/* Those that the command writes to. */
+/* Checks that the cluster has every database that the command writes to. */
 static int check_databases(const struct replay *replay)
 {
     const struct aof_command *command = &replay->command;
@@ -114,7 +115,7 @@ static int check_databases(const struct replay *replay)
 
 /* ---- commands that cannot be replayed ---- */
 
-/* Sources before Redis 7 may pass scripts on, which use any keys. */
+/* Before Redis 7, a source may replicate whole scripts, which can use any key. */
 static bool is_script(const struct aof_command *command)
 {
     return is(command, "eval") || is(command, "evalsha");
@@ -144,9 +145,10 @@ static int skip(struct replay *replay, const struct command_keys *keys)
                                        : "may change any key, and came while keys were in doubt");
 }
 
-/* A file has no source that could be asked. */
-static int judge_in_file(const struct replay *replay, const struct command_keys *keys,
-                         enum replay_effect effect)
+/* For a command in a file, where keys cannot be refetched: fails if Torc cannot execute it, and
+ * reports a result that may differ. */
+static int check_file_command(const struct replay *replay, const struct command_keys *keys,
+                              enum replay_effect effect)
 {
     if (keys == NULL || effect == EFFECT_REFUSED) {
         return refuse(replay, keys == NULL ? "is a command that Torc does not have"
@@ -169,7 +171,7 @@ static int apply(struct replay *replay)
 {
     struct aof_command *command = &replay->command;
     struct pass *pass = replay->pass;
-    if (is_idle(replay, command)) {
+    if (is_ignored(replay, command)) {
         return TORC_OK;
     }
     if (is(command, "select")) {
@@ -188,14 +190,15 @@ static int apply(struct replay *replay)
         target_find_command(pass->target, command->argv, command->argc);
     const enum replay_effect effect = plain_command_effect(command->argv, command->argc);
     const bool begins_step = !replay->in_transaction;
-    /* A transaction whose beginning is in doubt has lost its MULTI. */
+    /* If a transaction's MULTI is in doubt, it is skipped, so the whole transaction must be
+     * skipped. */
     replay->is_in_doubt =
         begins_step ? replay->input->offset < replay->doubt_until : replay->is_in_doubt;
     replay->in_transaction =
         is(command, "multi") || (replay->in_transaction && !is(command, "exec"));
     int result = check_databases(replay);
     if (result == TORC_OK && replay->refetch == NULL) {
-        result = judge_in_file(replay, keys, effect);
+        result = check_file_command(replay, keys, effect);
     } else if (result == TORC_OK && (keys == NULL || effect != EFFECT_SAME || replay->is_in_doubt ||
                                      uses_stale_key(replay, keys))) {
         return skip(replay, keys);

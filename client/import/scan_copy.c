@@ -27,7 +27,8 @@ static int copy_keys(void *context, uint64_t database, const redisReply *keys)
     struct copying *copying = context;
     struct link *link = copying->link;
     int result = TORC_OK;
-    /* In this order, a key that expires in between has no dump, and does not live for ever. */
+    /* The expiry is read first: a key that expires between the two reads then has no dump, instead
+     * of being copied without an expiry. */
     for (size_t i = 0; i < keys->elements; i++) {
         link_put_words(link, source_expiry_words(copying->source), reply_bytes(keys->element[i]));
         link_put_words(link, "DUMP ?", reply_bytes(keys->element[i]));

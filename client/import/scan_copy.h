@@ -7,7 +7,7 @@
 
 #include "client/import/source.h"
 
-/* When it returns 0, all replies have come. */
+/* When it returns 0, the cluster has answered every request. */
 int scan_copy(struct pass *pass, struct source *source) TORC_MUST_USE;
 
 #endif

@@ -3,12 +3,13 @@
 #include "base/codec.h"
 #include "base/error.h"
 
-#define KEY_SIZE_MAX 1024 /* of name and value; a larger one gains little */
+#define KEY_SIZE_MAX 1024 /* of name plus value; batching gains little for larger keys */
 #define SLOTS_PER_BATCH (SLOT_COUNT / SLOT_BATCHES)
 
-/* A batch has for each key a head, its struct from expire_at_ms on, its name and its value. */
+/* A batch stores for each key: this head, struct dumped_key from expire_at_ms on, the name, and the
+ * value. */
 struct head {
-    uint32_t next; /* while the batch is given out: where the slot's next key is; 0 = nowhere */
+    uint32_t next; /* during emit: offset of the slot's next key; 0 = none */
     uint16_t name_size, value_size;
 };
 #define REST_AT offsetof(struct dumped_key, expire_at_ms)
@@ -19,11 +20,11 @@ void slot_batches_deinit(struct slot_batches *batches)
 {
     for (size_t i = 0; i < SLOT_BATCHES; i++) {
         buf_deinit(&batches->batches[i]);
-        batches->has_given[i] = false;
+        batches->was_emitted[i] = false;
     }
 }
 
-/* Returns where the next key of its slot is. */
+/* Returns the offset of the next key in the same slot. */
 static uint32_t read_key(const char *at, struct dumped_key *out)
 {
     struct head head;
@@ -34,7 +35,7 @@ static uint32_t read_key(const char *at, struct dumped_key *out)
     return head.next;
 }
 
-static int give(struct slot_batches *batches, size_t index)
+static int emit(struct slot_batches *batches, size_t index)
 {
     struct buf *batch = &batches->batches[index];
     char *data = buf_head(batch);
@@ -61,7 +62,7 @@ static int give(struct slot_batches *batches, size_t index)
         }
     }
     buf_consume(batch, buf_size(batch));
-    batches->has_given[index] = true;
+    batches->was_emitted[index] = true;
     return result;
 }
 
@@ -78,18 +79,18 @@ int slot_batches_add(struct slot_batches *batches, const struct dumped_key *key)
     write_fixed(batch, (const char *)key + REST_AT, REST_SIZE);
     buf_append(batch, key->name.data, key->name.size);
     buf_append(batch, key->value.data, key->value.size);
-    /* The first time each gives at another size. Else all would be full at once, with the nodes
-     * idle in between. */
+    /* Each batch is first emitted at a different size. Otherwise all batches would fill up at the
+     * same time, and the nodes would be idle in between. */
     const size_t full = SLOT_BATCH_SIZE - FIXED_SIZE - KEY_SIZE_MAX;
-    const size_t due = batches->has_given[index] ? full : full / SLOT_BATCHES * (index + 1);
-    return buf_size(batch) >= due ? give(batches, index) : TORC_OK;
+    const size_t due = batches->was_emitted[index] ? full : full / SLOT_BATCHES * (index + 1);
+    return buf_size(batch) >= due ? emit(batches, index) : TORC_OK;
 }
 
 int slot_batches_flush(struct slot_batches *batches)
 {
     int result = TORC_OK;
     for (size_t i = 0; i < SLOT_BATCHES && result == TORC_OK; i++) {
-        result = give(batches, i);
+        result = emit(batches, i);
     }
     slot_batches_deinit(batches);
     return result;

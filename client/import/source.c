@@ -58,7 +58,8 @@ static bool info_says(const redisReply *info, const char *field, const char *val
     return bytes_equal(link_info_field(info, field), bytes_of(value));
 }
 
-/* Fails for a server that would look like a source with few or no keys, although it is none. */
+/* Fails for a server that would pass for a source with few or no keys, but does not hold the
+ * source's data. */
 static int check_server(const struct source *source, struct link *link, const redisReply *info)
 {
     if (info_says(info, "cluster_id", source->target_id)) {
@@ -113,7 +114,7 @@ static int discover(struct source *source, const struct endpoint *seed, bool mus
     return result;
 }
 
-/* NULL: there is none. */
+/* NULL if the slot has no owner. */
 static const struct endpoint *primary_of(const struct topology *topology, uint16_t slot)
 {
     const struct topology_set *owners = topology_owners(topology, slot);
@@ -185,8 +186,8 @@ int source_reopen(struct source *source, size_t shard, struct link *link)
     return link_open(link, source->job, source->shards[shard].endpoint, &source->credentials);
 }
 
-bool source_mend(struct source *source, size_t shard, struct link *link, uint64_t since_ms,
-                 int *error)
+bool source_reconnect_if_broken(struct source *source, size_t shard, struct link *link,
+                                uint64_t since_ms, int *error)
 {
     bool is_open = false;
     while (link_is_broken(*error) && clock_now_ms() < since_ms + LINK_RETRY_MS) {
@@ -209,7 +210,8 @@ bool source_shard_has(const struct source *source, size_t shard, struct bytes ke
     return primary_of(source->topology, slot_of_key(key)) == source->shards[shard].endpoint;
 }
 
-/* Only the two nodes concerned know that a slot is on its way, which they show as "[7->-id]". */
+/* Only the two nodes involved know that a slot is migrating, so every shard is asked. CLUSTER NODES
+ * shows a migration as "[7->-id]" or "[7-<-id]". */
 static int check_shard(struct source *source, struct shard *shard)
 {
     struct topology *now = NULL;
@@ -241,7 +243,7 @@ int source_check_unchanged(struct source *source)
         const uint64_t begun_ms = clock_now_ms();
         do {
             result = check_shard(source, &source->shards[i]);
-        } while (source_mend(source, i, &source->shards[i].link, begun_ms, &result));
+        } while (source_reconnect_if_broken(source, i, &source->shards[i].link, begun_ms, &result));
     }
     return result;
 }

@@ -18,7 +18,7 @@ struct shard {
 struct source {
     struct job *job;
     struct credentials credentials;
-    struct topology *topology; /* as it was at the beginning */
+    struct topology *topology; /* as it was at source_open */
     struct shard *shards;
     size_t count;
     bool has_expiry_times; /* PEXPIRETIME, from Redis 7 on */
@@ -39,25 +39,27 @@ int source_open(struct source *source, struct job *job,
                 const struct source_options *options) TORC_MUST_USE;
 void source_close(struct source *source);
 
-/* Opens a link to the shard anew. */
+/* Closes the link, and connects it to the shard again. */
 int source_reopen(struct source *source, size_t shard, struct link *link) TORC_MUST_USE;
-/* After *error on that link: true if it was broken and is open again, so that the caller can repeat
- * its requests. Tries until LINK_RETRY_MS after `since_ms`. */
-bool source_mend(struct source *source, size_t shard, struct link *link, uint64_t since_ms,
-                 int *error) TORC_MUST_USE;
+/* Call this with the result of a request on `link`. If *error says that the link broke, reconnects
+ * until LINK_RETRY_MS after `since_ms`. True if that succeeded, and the caller should repeat its
+ * requests. */
+bool source_reconnect_if_broken(struct source *source, size_t shard, struct link *link,
+                                uint64_t since_ms, int *error) TORC_MUST_USE;
 
 enum share source_share(const struct source *source, size_t shard);
 bool source_shard_has(const struct source *source, size_t shard, struct bytes key);
-/* Fails if a cluster moves slots, or has other primaries than at the beginning. */
+/* Fails if a source cluster is migrating slots, or its primaries have changed since source_open. */
 int source_check_unchanged(struct source *source) TORC_MUST_USE;
 /* Connects to every shard anew, and checks that it can be read. TORC_ENOTFOUND: a server does not
  * have its keys, for example while it loads. TORC_ESTALE: a server belongs to the target, or
  * source_check_unchanged fails. */
 int source_check_usable(struct source *source) TORC_MUST_USE;
 
-/* For link_put_words: asks when a key expires. */
+/* The request for a key's expiry, as words for link_put_words. */
 const char *source_expiry_words(const struct source *source);
-/* From the reply to that: Unix time in milliseconds; 0 = never, or there is no such key. */
+/* Converts the reply to source_expiry_words into a Unix time in milliseconds; 0 = no expiry, or no
+ * such key. */
 uint64_t source_read_expiry(const struct source *source, const redisReply *reply);
 
 #endif

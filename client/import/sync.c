@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #define LINE_SIZE 256
-#define MARK_SIZE 40 /* around a snapshot whose length is not known beforehand */
+#define MARK_SIZE 40 /* delimits a snapshot whose length is not known beforehand */
 #define ACKNOWLEDGE_MS 100
 
 struct sync {
@@ -18,21 +18,21 @@ struct sync {
     pthread_t thread;
     atomic_bool stopping;
 
-    /* the thread's */
+    /* owned by the sync thread */
     struct job job;
     struct link link;
     struct buf in;
     struct sync_state state;
 
     pthread_mutex_t lock;
-    struct sync_state shown;
-    int error; /* once it is set, the job's failure may be read */
+    struct sync_state published;
+    int error; /* once this is set, other threads may read job.failure */
 };
 
-static void show(struct sync *sync, int error)
+static void publish(struct sync *sync, int error)
 {
     (void)pthread_mutex_lock(&sync->lock);
-    sync->shown = sync->state;
+    sync->published = sync->state;
     sync->error = error;
     (void)pthread_mutex_unlock(&sync->lock);
 }
@@ -43,7 +43,7 @@ static int check_stopping(void *context)
     return atomic_load(&sync->stopping) ? JOB_INTERRUPTED : TORC_OK;
 }
 
-/* Waits for a moment, and takes what has come. */
+/* Waits for at most LINK_POLL_MS, and appends the received bytes to sync->in. */
 static int receive(struct sync *sync)
 {
     int result = check_stopping(sync);
@@ -52,7 +52,7 @@ static int receive(struct sync *sync)
     return result == TORC_OK ? link_receive(&sync->link, &sync->in) : result;
 }
 
-/* Empty lines come while the source prepares. */
+/* Skips the empty lines that the source sends while it prepares the snapshot. */
 static int read_line(struct sync *sync, char out[LINE_SIZE])
 {
     int result = TORC_OK;
@@ -76,13 +76,13 @@ static bool begins(const char *line, const char *beginning)
     return strncmp(line, beginning, strlen(beginning)) == 0;
 }
 
-/* Connects, asks for what is missing, and reads the answer. */
-static int ask(struct sync *sync, char answer[LINE_SIZE])
+/* Connects, sends PSYNC for a snapshot or for the rest of the stream, and reads the answer. */
+static int send_psync(struct sync *sync, char answer[LINE_SIZE])
 {
-    /* A server may refuse each of these. Without the version, Valkey 9 breaks a sync off at the
+    /* Errors to these requests are ignored. Without the version, Valkey 9 aborts a sync at the
      * first hash whose fields expire. */
-    static const char *const wishes[] = {"REPLCONF capa eof capa psync2", "REPLCONF version 9.0.0",
-                                         "REPLCONF rdb-only 1"};
+    static const char *const requests[] = {"REPLCONF capa eof capa psync2",
+                                           "REPLCONF version 9.0.0", "REPLCONF rdb-only 1"};
     const struct sync_state *state = &sync->state;
     link_close(&sync->link);
     buf_reset(&sync->in, 0);
@@ -90,7 +90,7 @@ static int ask(struct sync *sync, char answer[LINE_SIZE])
         link_open(&sync->link, &sync->job, sync->options.endpoint, sync->options.credentials);
     for (size_t i = 0; i < (sync->options.stream_fd < 0 ? 3 : 2) && result == TORC_OK; i++) {
         redisReply *reply = NULL;
-        link_put_words(&sync->link, wishes[i], BYTES_LITERAL(""));
+        link_put_words(&sync->link, requests[i], BYTES_LITERAL(""));
         result = link_next(&sync->link, &reply);
         torc_reply_free(reply);
     }
@@ -106,19 +106,20 @@ static int ask(struct sync *sync, char answer[LINE_SIZE])
     return read_line(sync, answer);
 }
 
-/* Moves so many bytes from the input to the file. */
-static int write_down(struct sync *sync, int fd, size_t size, uint64_t *total)
+/* Moves `size` bytes from sync->in to the file. */
+static int write_to_file(struct sync *sync, int fd, size_t size, uint64_t *total)
 {
     const int result = input_append(fd, &sync->job, (struct bytes){buf_head(&sync->in), size});
     if (result == TORC_OK) {
         buf_consume(&sync->in, size);
         *total += size;
-        show(sync, TORC_OK);
+        publish(sync, TORC_OK);
     }
     return result;
 }
 
-/* `head` is "$length", or "$EOF:mark". In that case nothing follows until it is acknowledged. */
+/* `head` is "$length" or "$EOF:mark". After a marked snapshot, the source sends nothing until it
+ * gets an acknowledgement, so the mark is the end of the input. */
 static int receive_snapshot(struct sync *sync, const char *head)
 {
     struct sync_state *state = &sync->state;
@@ -134,7 +135,7 @@ static int receive_snapshot(struct sync *sync, const char *head)
         const uint64_t left = length - state->snapshot_size;
         const size_t size = marked ? (have > MARK_SIZE ? have - MARK_SIZE : 0)
                                    : (have < left ? have : (size_t)left);
-        result = write_down(sync, sync->options.snapshot_fd, size, &state->snapshot_size);
+        result = write_to_file(sync, sync->options.snapshot_fd, size, &state->snapshot_size);
         if (marked ? have >= MARK_SIZE && result == TORC_OK &&
                          memcmp(buf_head(&sync->in), head + strlen("$EOF:"), MARK_SIZE) == 0
                    : state->snapshot_size == length) {
@@ -151,7 +152,7 @@ static int begin(struct sync *sync)
 {
     static const char granted[] = "+FULLRESYNC ";
     char line[LINE_SIZE];
-    int result = ask(sync, line);
+    int result = send_psync(sync, line);
     if (result != TORC_OK) {
         return result;
     }
@@ -167,7 +168,8 @@ static int begin(struct sync *sync)
     return result == TORC_OK ? receive_snapshot(sync, line) : result;
 }
 
-/* Until something fails. It acknowledges so often that GETACK needs no answer of its own. */
+/* Runs until an error. Acknowledgements are so frequent that REPLCONF GETACK needs no answer of its
+ * own. */
 static int receive_stream(struct sync *sync)
 {
     struct sync_state *state = &sync->state;
@@ -178,14 +180,15 @@ static int receive_stream(struct sync *sync)
         const uint64_t now_ms = clock_now_ms();
         received_ms = buf_size(&sync->in) > 0 ? now_ms : received_ms;
         result =
-            write_down(sync, sync->options.stream_fd, buf_size(&sync->in), &state->stream_size);
+            write_to_file(sync, sync->options.stream_fd, buf_size(&sync->in), &state->stream_size);
         if (now_ms - acknowledged_ms >= ACKNOWLEDGE_MS) {
             char offset[DECIMAL_SIZE];
             link_put_words(&sync->link, "REPLCONF ACK ?",
                            link_decimal(state->stream_offset + state->stream_size, offset));
             acknowledged_ms = now_ms;
         }
-        /* The source pings. That acknowledgements leave is no sign of its life. */
+        /* Only received bytes show that the source is alive, and it pings regularly. Sent
+         * acknowledgements do not count. */
         sync->link.heard_ms = received_ms;
         result = result == TORC_OK ? link_check_silence(&sync->link) : result;
         result = result == TORC_OK ? receive(sync) : result;
@@ -202,7 +205,7 @@ static int try_to_resume(struct sync *sync)
 {
     static const char granted[] = "+CONTINUE ";
     char line[LINE_SIZE];
-    const int result = ask(sync, line);
+    const int result = send_psync(sync, line);
     if (result != TORC_OK) {
         return result;
     }
@@ -226,7 +229,7 @@ static int resume(struct sync *sync)
     const uint64_t deadline_ms = clock_now_ms() + LINK_RETRY_MS;
     int result;
     sync->state.resuming = true;
-    show(sync, TORC_OK);
+    publish(sync, TORC_OK);
     do {
         (void)poll(NULL, 0, LINK_POLL_MS);
         sync->job.failure[0] = '\0';
@@ -246,7 +249,7 @@ static void *run(void *context)
         result = is_broken(result) ? resume(sync) : result;
     }
     link_close(&sync->link);
-    show(sync, result);
+    publish(sync, result);
     return NULL;
 }
 
@@ -278,11 +281,11 @@ void sync_destroy(struct sync *sync)
     }
 }
 
-int sync_look(struct sync *sync, struct job *job, struct sync_state *out)
+int sync_poll(struct sync *sync, struct job *job, struct sync_state *out)
 {
     (void)pthread_mutex_lock(&sync->lock);
     const int error = sync->error;
-    *out = sync->shown;
+    *out = sync->published;
     (void)pthread_mutex_unlock(&sync->lock);
     return error == TORC_OK ? TORC_OK : job_fail(job, error, "%s", sync->job.failure);
 }

@@ -1,9 +1,9 @@
 /*
- * A replica of one server, which only writes down what it gets: the snapshot into one file, and the
- * stream of commands into another. It has a thread of its own. A source drops a replica that is
- * slow, and this one is never held up by the cluster. After a broken connection it resumes.
+ * A replica of one server that only records what it receives: the snapshot in one file, and the
+ * replication stream in another. It has its own thread, so a slow cluster cannot make the source
+ * drop it. After a broken connection it resumes with PSYNC.
  *
- * It announces no port, so no Sentinel can elect it.
+ * It announces no port, so Sentinel cannot promote it.
  */
 #ifndef TORC_CLIENT_IMPORT_SYNC_H
 #define TORC_CLIENT_IMPORT_SYNC_H
@@ -14,7 +14,7 @@
 
 struct sync;
 
-/* All is borrowed until sync_destroy. */
+/* Everything is borrowed until sync_destroy. */
 struct sync_options {
     const struct endpoint *endpoint;
     const struct credentials *credentials;
@@ -26,8 +26,8 @@ struct sync_state {
     uint64_t snapshot_size; /* in its file so far */
     bool snapshot_whole;
     uint64_t stream_size;
-    uint64_t stream_offset;    /* of the stream's first byte, as the source counts */
-    char id[SYNC_ID_SIZE + 1]; /* of the source's history */
+    uint64_t stream_offset;    /* the source's replication offset at the stream's start */
+    char id[SYNC_ID_SIZE + 1]; /* the source's replication ID */
     bool resuming;             /* the connection is broken */
 };
 
@@ -36,7 +36,8 @@ int sync_create(struct sync **out, struct job *job,
                 const struct sync_options *options) TORC_MUST_USE;
 void sync_destroy(struct sync *sync); /* NULL is allowed */
 
-/* Fails the job if the sync has failed. TORC_EUNSUPPORTED: the source forbids PSYNC. */
-int sync_look(struct sync *sync, struct job *job, struct sync_state *out) TORC_MUST_USE;
+/* Copies the current state, and fails the job if the sync has failed. TORC_EUNSUPPORTED: the source
+ * forbids PSYNC. */
+int sync_poll(struct sync *sync, struct job *job, struct sync_state *out) TORC_MUST_USE;
 
 #endif

@@ -5,18 +5,18 @@
 #include "client/import/job.h"
 #include "rdb/rdb_file.h"
 
-#define TALLY_REASONS_MAX 16 /* the last one stands for all others */
+#define TALLY_REASONS_MAX 16 /* the last entry collects all further reasons */
 #define TALLY_REASON_SIZE 200
 
 struct tally_row {
     uint64_t taken;
-    uint64_t expired; /* before they could be copied: nothing is lost */
+    uint64_t expired; /* already expired at the source, so nothing is lost */
     uint64_t left_out;
 };
 
 struct tally_reason {
     char text[TALLY_REASON_SIZE];
-    char first[QUOTE_SIZE + 32]; /* the first key, and its database; "" = it is no key */
+    char first[QUOTE_SIZE + 32]; /* the first key and its database; "" = no key */
     uint64_t count;
 };
 
@@ -29,24 +29,24 @@ struct tally {
     size_t reason_count; /* 0: nothing is left out */
 };
 
-/* Where something is in the source. */
+/* The location of a key in the source. */
 struct tally_place {
     uint64_t database;
-    struct bytes key; /* data NULL: it is no key */
+    struct bytes key; /* data is NULL for a library or module data */
 };
 
 /* Counts a key as taken, with the memory that it will need. */
 void tally_add_planned(struct tally *tally, const struct rdb_record *key);
 void tally_leave_out(struct tally *tally, enum rdb_kind kind, const char *reason,
                      struct tally_place place);
-/* The same without a row, for what is no whole value. */
+/* Records a reason without counting a value as left out. */
 void tally_add_reason(struct tally *tally, const char *reason, struct tally_place place);
-/* Those that were taken. */
+/* The number of keys taken, without libraries. */
 uint64_t tally_keys(const struct tally *tally);
 
-/* Appends the table, whose first column of numbers has this heading. */
+/* Appends the table of types. `heading` is the title of the first numeric column. */
 void tally_write_rows(const struct tally *tally, const char *heading, struct buf *out);
-/* Appends a line for each reason, which begins with this word. */
+/* Appends a line for each reason; each line begins with `word`. */
 void tally_write_reasons(const struct tally *tally, const char *word, struct buf *out);
 
 #endif

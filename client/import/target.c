@@ -13,17 +13,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SEND_SIZE ((size_t)32 * 1024)   /* so much is queued before it is sent */
-#define COPIED_SIZE ((size_t)64 * 1024) /* longer arguments are sent from where they are */
+#define SEND_SIZE ((size_t)32 * 1024)   /* bytes that are queued before they are sent */
+#define COPIED_SIZE ((size_t)64 * 1024) /* longer arguments are sent without a copy */
 #define PENDING_MAX 4096                /* requests of one lane without a reply */
 #define SIDE_LANES 16                   /* for steps over several slots */
 #define KEEP_ALIVE_MS 1000
-#define PROXY_TIMEOUT_MS 5000 /* of the nodes, if they do not tell */
+#define PROXY_TIMEOUT_MS 5000 /* assumed if CONFIG GET does not return it */
 #define NO_LANE SIZE_MAX
 
 enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_OWN, NOTE_COMMAND };
 
-/* What is kept of a request until its reply comes. */
+/* What is needed to count or report the reply to a request. */
 struct note {
     enum note_kind kind;
     enum rdb_kind value_kind;
@@ -34,15 +34,16 @@ struct note {
     char name[QUOTED_BYTES_MAX + 1]; /* the beginning of the key, or of the command */
 };
 
+/* A pipelined connection to one node. */
 struct lane {
-    struct link link; /* closed if the node leads no slot; of a side lane, until it is needed */
-    struct buf notes; /* oldest first */
+    struct link link; /* closed if the node leads no slot; side lanes open on demand */
+    struct buf notes; /* a struct note for each unanswered request, oldest first */
     size_t node;
     uint64_t database;
-    uint64_t answered; /* requests so far */
+    uint64_t answered; /* the number of requests answered so far */
 };
 
-/* The last step that used a slot. It is done when the lane has answered so many requests. */
+/* The last step that used a slot. The step is done once its lane has answered `until` requests. */
 struct claim {
     size_t lane;
     uint64_t until;
@@ -51,19 +52,19 @@ struct claim {
 struct target {
     struct target_options options;
     const struct view *newest; /* retained */
-    struct topology *topology; /* of the lanes */
+    struct topology *topology; /* the view for which the lanes were opened */
     struct lane *lanes;        /* by node, and then the side lanes */
     size_t lane_count;
     struct pollfd *events;
-    size_t first; /* the node that gets libraries and questions */
-    struct link questions;
+    size_t first;        /* the node that gets libraries and commands without keys */
+    struct link queries; /* for requests whose reply is awaited at once */
     bool has_database[DATABASES_MAX];
     bool refused;        /* a reply or a lost node has failed the job */
-    bool in_doubt;       /* it was a lost node */
-    uint64_t doubted_ms; /* since when no drain has succeeded; 0 = the last one has */
+    bool in_doubt;       /* the failure was a lost node, so a retry may work */
+    uint64_t doubted_ms; /* when the target fell into doubt; 0 after a successful drain */
     struct slot_batches batches;
 
-    struct footprint step; /* the current one; it has not claimed its slots yet */
+    struct footprint step; /* the current step; it has not claimed its slots yet */
     size_t step_lane;
     struct claim claims[SLOT_COUNT];
     struct claim claim_on_all;
@@ -82,8 +83,8 @@ static void note_refusal(struct target *target, bool is_doubt)
     target->refused = true;
 }
 
-/* For what a link to a node has returned. */
-static int watch(struct target *target, int result)
+/* Puts the target in doubt if `result` says that a link broke. Returns `result`. */
+static int note_link_result(struct target *target, int result)
 {
     if (link_is_broken(result)) {
         note_refusal(target, true);
@@ -102,7 +103,8 @@ static int open_link(struct target *target, const struct view_node *node, struct
 static int open_lane(struct target *target, struct lane *lane, size_t node)
 {
     lane->node = node;
-    return watch(target, open_link(target, &target->topology->view->nodes[node], &lane->link));
+    return note_link_result(target,
+                            open_link(target, &target->topology->view->nodes[node], &lane->link));
 }
 
 static int open_lanes(struct target *target)
@@ -130,10 +132,10 @@ static int open_lanes(struct target *target)
             result = open_lane(target, &target->lanes[target->first], target->first);
         }
     }
-    return result == TORC_OK ? target_open_link(target, &target->questions) : result;
+    return result == TORC_OK ? target_open_link(target, &target->queries) : result;
 }
 
-/* Forgets all requests. */
+/* Abandons all unanswered requests. */
 static void close_lanes(struct target *target)
 {
     for (size_t i = 0; i < target->lane_count; i++) {
@@ -141,7 +143,7 @@ static void close_lanes(struct target *target)
         pending(lane) > 0 ? link_abort(&lane->link) : link_close(&lane->link);
         buf_deinit(&lane->notes);
     }
-    link_close(&target->questions);
+    link_close(&target->queries);
     slot_batches_deinit(&target->batches);
     topology_destroy(target->topology);
     free(target->lanes);
@@ -180,7 +182,7 @@ void target_destroy(struct target *target)
 int target_open_link(struct target *target, struct link *out)
 {
     struct job *job = target->options.job;
-    const struct view *view = view_retain(target->newest); /* a tick may bring another */
+    const struct view *view = view_retain(target->newest); /* a tick may replace target->newest */
     uint16_t owners[COPIES_MAX] = {0};
     int result = TORC_ECONNECT;
     (void)view_owners(view, 0, owners);
@@ -188,7 +190,7 @@ int target_open_link(struct target *target, struct link *out)
     for (size_t i = 0; i < view->node_count && result == TORC_ECONNECT; i++) {
         const struct view_node *node = &view->nodes[(owners[0] + i) % view->node_count];
         if (node->status == NODE_UP) {
-            if (out->job != NULL) { /* another has failed */
+            if (out->job != NULL) { /* the previous node has failed */
                 job->failure[0] = '\0';
                 link_close(out);
             }
@@ -213,7 +215,7 @@ bool target_is_in_doubt(const struct target *target)
     return target->in_doubt;
 }
 
-/* A machine that has gone resets no connection. */
+/* A crashed machine sends no TCP reset, so the view must tell that the node is down. */
 static int check_silent_lane(struct target *target, struct lane *lane)
 {
     const struct view *view = target->topology->view;
@@ -227,8 +229,8 @@ static int check_silent_lane(struct target *target, struct lane *lane)
 static int ask_proxy_timeout(struct target *target, uint64_t *out_ms)
 {
     redisReply *reply = NULL;
-    link_put_words(&target->questions, "CONFIG GET proxy-timeout-ms", BYTES_LITERAL(""));
-    const int result = link_next(&target->questions, &reply);
+    link_put_words(&target->queries, "CONFIG GET proxy-timeout-ms", BYTES_LITERAL(""));
+    const int result = link_next(&target->queries, &reply);
     if (result != TORC_OK || reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 ||
         !aof_parse_number(reply_bytes(reply->element[1]), out_ms)) {
         *out_ms = PROXY_TIMEOUT_MS;
@@ -256,7 +258,7 @@ int target_reconnect(struct target *target)
     target->doubted_ms = target->doubted_ms != 0 ? target->doubted_ms : clock_now_ms();
     const uint64_t deadline_ms = target->doubted_ms + LINK_RETRY_MS;
     if (clock_now_ms() < deadline_ms) {
-        job_go_on(job, "connecting to the cluster again");
+        job_recover(job, "connecting to the cluster again");
     }
     while (link_is_broken(result) && clock_now_ms() < deadline_ms) {
         job->failure[0] = '\0';
@@ -271,16 +273,16 @@ int target_reconnect(struct target *target)
     return result;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
-/* The node may have closed a link that was idle, or have gone. */
-static int renew_questions(struct target *target)
+/* Reconnects if the link was idle: its node may have closed it, or may be down. */
+static int renew_queries(struct target *target)
 {
-    if (clock_now_ms() < target->questions.heard_ms + KEEP_ALIVE_MS) {
+    if (clock_now_ms() < target->queries.heard_ms + KEEP_ALIVE_MS) {
         return TORC_OK;
     }
-    link_close(&target->questions);
-    return target_open_link(target, &target->questions);
+    link_close(&target->queries);
+    return target_open_link(target, &target->queries);
 }
 
 const struct command_keys *target_find_command(const struct target *target,
@@ -303,9 +305,10 @@ int target_check_database(struct target *target, uint64_t database)
     }
     char text[DECIMAL_SIZE];
     redisReply *reply = NULL;
-    int result = renew_questions(target);
-    link_put_words(&target->questions, "SELECT ?", link_decimal(database, text));
-    result = watch(target, result == TORC_OK ? link_next(&target->questions, &reply) : result);
+    int result = renew_queries(target);
+    link_put_words(&target->queries, "SELECT ?", link_decimal(database, text));
+    result =
+        note_link_result(target, result == TORC_OK ? link_next(&target->queries, &reply) : result);
     if (result == TORC_OK && (reply->type == REDIS_REPLY_ERROR || database >= DATABASES_MAX)) {
         result = job_fail(target->options.job, TORC_EREPLY,
                           "the source uses database %" PRIu64 ", and the cluster refuses that: %s; "
@@ -331,28 +334,28 @@ size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX]
 
 int target_count_keys(struct target *target, uint64_t *out)
 {
-    const int result = renew_questions(target);
-    return result == TORC_OK ? key_count(&target->questions, out) : result;
+    const int result = renew_queries(target);
+    return result == TORC_OK ? key_count(&target->queries, out) : result;
 }
 
 int target_empty(struct target *target)
 {
-    int result = renew_questions(target);
-    result = result == TORC_OK ? link_call(&target->questions, NULL, "FLUSHALL") : result;
-    return result == TORC_OK ? link_call(&target->questions, NULL, "FUNCTION FLUSH") : result;
+    int result = renew_queries(target);
+    result = result == TORC_OK ? link_call(&target->queries, NULL, "FLUSHALL") : result;
+    return result == TORC_OK ? link_call(&target->queries, NULL, "FUNCTION FLUSH") : result;
 }
 
 /* ---- replies ---- */
 
-/* True if the error speaks of the cluster, and not of the request. */
-static bool is_passing(const redisReply *reply)
+/* True if the error is about the cluster's state, not about the request. */
+static bool is_transient(const redisReply *reply)
 {
     return link_is_error(reply, "UNCERTAIN") || link_is_error(reply, "CLUSTERDOWN") ||
            link_is_error(reply, "TRYAGAIN");
 }
 
-static void judge_value(struct target *target, const struct lane *lane, const struct note *note,
-                        const redisReply *reply)
+static void handle_value_reply(struct target *target, const struct lane *lane,
+                               const struct note *note, const redisReply *reply)
 {
     const bool key = note->kind == NOTE_KEY;
     const struct tally_place place = {note->database, {key ? note->name : NULL, note->name_size}};
@@ -365,7 +368,7 @@ static void judge_value(struct target *target, const struct lane *lane, const st
     } else if (link_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
         tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
     } else {
-        note_refusal(target, is_passing(reply));
+        note_refusal(target, is_transient(reply));
         (void)job_fail(target->options.job, TORC_EREPLY,
                        "%s refuses %s in database %" PRIu64 ": %.300s", lane->link.name,
                        key ? job_quote(place.key, quoted) : "a library", note->database,
@@ -373,7 +376,8 @@ static void judge_value(struct target *target, const struct lane *lane, const st
     }
 }
 
-static void judge_command(struct target *target, const struct note *note, const redisReply *reply)
+static void handle_command_reply(struct target *target, const struct note *note,
+                                 const redisReply *reply)
 {
     const struct bytes name = {note->name, note->name_size};
     const bool many = reply->type == REDIS_REPLY_ARRAY && bytes_equal_nocase(name, "exec");
@@ -381,7 +385,7 @@ static void judge_command(struct target *target, const struct note *note, const 
     for (size_t i = 0; i < (many ? reply->elements : 1); i++) {
         const redisReply *part = many ? reply->element[i] : reply;
         if (part->type == REDIS_REPLY_ERROR) {
-            note_refusal(target, is_passing(part));
+            note_refusal(target, is_transient(part));
             (void)job_fail(target->options.job, TORC_EREPLY,
                            "%s, byte %" PRIu64 ": the cluster refuses %s: %.300s", note->origin,
                            note->offset, job_quote(name, quoted), part->str);
@@ -391,7 +395,7 @@ static void judge_command(struct target *target, const struct note *note, const 
     target->options.tally->commands += note->kind == NOTE_COMMAND;
 }
 
-/* Sends and receives what can be, without waiting. */
+/* Sends and receives as much as possible without waiting. */
 static int serve(struct target *target, struct lane *lane)
 {
     int result = link_send(&lane->link);
@@ -406,13 +410,13 @@ static int serve(struct target *target, struct lane *lane)
         buf_consume(&lane->notes, sizeof(note));
         lane->answered++;
         if (note.kind == NOTE_KEY || note.kind == NOTE_LIBRARY) {
-            judge_value(target, lane, &note, reply);
+            handle_value_reply(target, lane, &note, reply);
         } else {
-            judge_command(target, &note, reply);
+            handle_command_reply(target, &note, reply);
         }
         torc_reply_free(reply);
     }
-    return watch(target, result);
+    return note_link_result(target, result);
 }
 
 static bool is_busy(const struct lane *lane)
@@ -420,8 +424,9 @@ static bool is_busy(const struct lane *lane)
     return pending(lane) > 0 || lane->link.borrowed.size > 0;
 }
 
-/* Waits for a moment, and serves all lanes: no node is to be idle while one is slow. */
-static int turn(struct target *target)
+/* Waits for at most LINK_POLL_MS, and serves all lanes, so that a slow node leaves no other node
+ * idle. */
+static int poll_lanes(struct target *target)
 {
     const size_t count = target->lane_count;
     int result = TORC_OK;
@@ -434,7 +439,7 @@ static int turn(struct target *target)
         if (target->events[i].revents != 0) {
             result = serve(target, &target->lanes[i]);
         } else if (target->events[i].fd >= 0) {
-            result = watch(target, check_silent_lane(target, &target->lanes[i]));
+            result = note_link_result(target, check_silent_lane(target, &target->lanes[i]));
         }
     }
     return result == TORC_OK ? job_check(target->options.job) : result;
@@ -445,7 +450,7 @@ int target_drain(struct target *target)
     int result = TORC_OK;
     for (size_t i = 0; i < target->lane_count; i++) {
         while (result == TORC_OK && pending(&target->lanes[i]) > 0) {
-            result = turn(target);
+            result = poll_lanes(target);
         }
     }
     result = result == TORC_OK && target->refused ? TORC_EREPLY : result;
@@ -474,7 +479,7 @@ static void put_head(struct buf *out, char kind, uint64_t number)
     }
 }
 
-/* If this fails, the request stays torn. It has no note, and the node never executes it. */
+/* After a failure the request stays incomplete: it has no note, and the node never executes it. */
 static int put_bytes(struct target *target, struct lane *lane, struct bytes bytes)
 {
     struct link *link = &lane->link;
@@ -485,7 +490,7 @@ static int put_bytes(struct target *target, struct lane *lane, struct bytes byte
     }
     link->borrowed = bytes;
     while (result == TORC_OK && link->borrowed.size > 0) {
-        result = turn(target);
+        result = poll_lanes(target);
     }
     link->borrowed.size = 0;
     return result;
@@ -520,10 +525,10 @@ static int begin_request(struct target *target, struct lane *lane, uint64_t data
         return TORC_EREPLY;
     }
     if (pending(lane) == 0) {
-        lane->link.heard_ms = clock_now_ms(); /* nothing was due so far */
+        lane->link.heard_ms = clock_now_ms(); /* the silence so far does not count */
     }
     if (database != lane->database) {
-        /* Were SELECT to fail in the pipeline, the keys behind it would be in the wrong place. */
+        /* If SELECT failed in the pipeline, the keys after it would go to the wrong database. */
         const int result = target_check_database(target, database);
         char text[DECIMAL_SIZE];
         if (result != TORC_OK) {
@@ -551,13 +556,14 @@ static int end_request(struct target *target, struct lane *lane, struct note *no
     int result = serve(target, lane);
     while (result == TORC_OK &&
            (pending(lane) > PENDING_MAX || buf_size(&lane->link.out) >= SEND_SIZE)) {
-        result = turn(target);
+        result = poll_lanes(target);
     }
     return result;
 }
 
-/* A value of a file becomes a dump by its type before it, and an end. The file's checksum has been
- * verified, so the dump gets none: that spares the node and this program a pass over it. */
+/* A DUMP payload is the type byte, the value as the file has it, the version and a checksum. The
+ * file's checksum has been verified, so the payload's checksum is 0, which saves both sides a pass
+ * over the value. */
 static int put_dump(struct target *target, struct lane *lane, const struct dumped_key *key)
 {
     struct buf *out = &lane->link.out;
@@ -678,7 +684,8 @@ static void end_step(struct target *target)
     target->step.count = 0;
 }
 
-/* False if the claim is still open, on another lane than *lane. */
+/* If the claim's step is unanswered, the next step must use its lane: sets *lane. False if *lane is
+ * already set to another lane. */
 static bool follow_claim(const struct target *target, struct claim claim, size_t *lane)
 {
     if (target->lanes[claim.lane].answered >= claim.until) {
@@ -688,8 +695,8 @@ static bool follow_claim(const struct target *target, struct claim claim, size_t
     return *lane == claim.lane;
 }
 
-/* Finds the lane with the unanswered steps that this one must follow, or NO_LANE. False if they
- * are on several. */
+/* Finds the lane with the unanswered steps that share a slot with the footprint, or NO_LANE. False
+ * if such steps are on several lanes. */
 static bool find_earlier_steps(const struct target *target, const struct footprint *footprint,
                                size_t *lane)
 {
@@ -705,7 +712,7 @@ static bool find_earlier_steps(const struct target *target, const struct footpri
     return one;
 }
 
-/* The least busy one. The side lanes are spread over the nodes. */
+/* Chooses the least busy side lane. The side lanes are spread over the nodes. */
 static int choose_side_lane(struct target *target, size_t *out)
 {
     const size_t first = *out = target->topology->node_count;
@@ -724,7 +731,7 @@ int target_begin_step(struct target *target, const struct footprint *footprint)
     int result = TORC_OK;
     end_step(target);
     while (result == TORC_OK && !find_earlier_steps(target, footprint, &lane)) {
-        result = turn(target);
+        result = poll_lanes(target);
     }
     if (result == TORC_OK && lane == NO_LANE) {
         if (footprint->is_everything || footprint->count == 0) {

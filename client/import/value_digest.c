@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* The first piece is small, because those of many keys are asked for at once. */
+/* The first piece is small, because the first pieces of many keys are requested at once. */
 #define FIRST_ELEMENTS 128
 #define LATER_ELEMENTS 2048
 #define BYTES_PER_ELEMENT 512 /* for the pieces of a string */
@@ -32,7 +32,7 @@ static uint64_t add_number(uint64_t digest, uint64_t number)
     return add_bytes(digest, (struct bytes){(const char *)&number, sizeof(number)});
 }
 
-/* Of a reply that may be anything. */
+/* 0 if the reply is not an array. */
 static size_t count_of(const redisReply *reply)
 {
     return reply->type == REDIS_REPLY_ARRAY ? reply->elements : 0;
@@ -74,7 +74,8 @@ static void advance(struct value_reading *reading, uint64_t got)
     }
 }
 
-/* A HyperLogLog's head has a cached count, which reading it changes. */
+/* The header of a HyperLogLog caches the count, which PFCOUNT changes, so the digest skips that
+ * part. */
 static void take_string(struct value_reading *reading, const redisReply *reply)
 {
     enum { CACHE_AT = 8, HEAD_SIZE = 16 };
@@ -125,8 +126,9 @@ static void ask_zset(struct value_reading *reading)
     reading->step = take_zset;
 }
 
-/* ---- by cursor. Members come in any order, so their digests are summed. One comes twice only if
- * its table shrinks meanwhile; the caller then sees a difference, and reads again. ---- */
+/* ---- by cursor. Members arrive in any order, so their digests are summed. A member arrives twice
+ * only if its table shrinks meanwhile; the caller then sees a difference, and reads the key again.
+ * ---- */
 
 static void ask_page(struct value_reading *reading, const char *command)
 {
@@ -160,14 +162,14 @@ static void ask_set(struct value_reading *reading)
     reading->step = take_set;
 }
 
-/* `at_ms` is as HPEXPIRETIME says it. */
+/* `at_ms` is a result of HPEXPIRETIME: -1 = no expiry, -2 = no such field. */
 static void add_field(struct value_reading *reading, uint64_t digest, long long at_ms)
 {
     if (at_ms != -1 && (at_ms < 0 || (uint64_t)at_ms < reading->horizon_ms)) {
         return;
     }
     reading->digest += digest;
-    reading->fleeting = false;
+    reading->expires_soon = false;
     if (at_ms != -1) {
         const bool too_late = (uint64_t)at_ms > RDB_FIELD_EXPIRY_MS_MAX;
         reading->field_expiries +=
@@ -212,15 +214,15 @@ static void take_hash(struct value_reading *reading, const redisReply *reply)
 
 static void ask_hash(struct value_reading *reading)
 {
-    reading->fleeting = reading->fleeting || reading->wanted == 0;
+    reading->expires_soon = reading->expires_soon || reading->wanted == 0;
     ask_page(reading, "HSCAN");
     reading->step = take_hash;
 }
 
-/* ---- streams: the last id, the entries, the groups, and what is pending in each. Without times
- * and numbers of deliveries: a source does not tell its replicas all of those. ---- */
+/* ---- streams: the last ID, the entries, the groups, and their pending entries. Delivery times and
+ * counts are left out, because a source does not replicate all of them. ---- */
 
-/* Of names and values in turn. Empty: there is none. */
+/* Looks up a name in an array of alternating names and values. Empty if the name is missing. */
 static struct bytes property(const redisReply *map, const char *name)
 {
     for (size_t i = 0; i + 1 < count_of(map); i += 2) {
@@ -231,7 +233,8 @@ static struct bytes property(const redisReply *map, const char *name)
     return BYTES_LITERAL("");
 }
 
-/* Where the piece behind this one begins; Redis 6.0 has no "(id". Empty: this was the last one. */
+/* The ID at which the next piece begins; empty after the last piece. It is computed, because Redis
+ * 6.0 has no exclusive range "(id". */
 static struct bytes next_id(const struct value_reading *reading, const redisReply *rows,
                             char text[ID_TEXT_SIZE])
 {
@@ -252,7 +255,7 @@ static struct bytes next_id(const struct value_reading *reading, const redisRepl
 
 static reading_step take_pending, take_entries;
 
-/* The oldest of the kept names, each of which has its size before it. */
+/* The name of the next group to read. Each name in `kept` is preceded by its size. */
 static struct bytes first_group(const struct value_reading *reading)
 {
     struct bytes name = {.data = buf_head(&reading->kept) + sizeof(name.size)};
@@ -345,7 +348,7 @@ static void ask_stream(struct value_reading *reading)
     reading->step = take_stream;
 }
 
-/* ---- the whole ---- */
+/* ---- all types ---- */
 
 const struct value_type *value_type_of(struct bytes name)
 {

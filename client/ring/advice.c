@@ -25,7 +25,7 @@ static bool next_word(struct bytes *text, struct bytes *word)
     return word->size > 0;
 }
 
-/* True if `word` begins with one of the words; with `or_equal`, also if it is one. */
+/* True if one of `words` is a proper prefix of `word`, or, with `or_equal`, equal to it. */
 static bool is_covered(struct bytes words, struct bytes word, bool or_equal)
 {
     for (struct bytes other; next_word(&words, &other);) {
@@ -67,7 +67,8 @@ void advice_read(struct advice *advice, struct bytes info)
         if (group == NULL) {
             continue;
         }
-        /* The node that knows most has recognized the program. */
+        /* The node that reports the most prefixes is the likeliest to have recognized the
+         * application, so its name for the group is used. */
         if (line.prefixes.size >= buf_size(&group->prefixes)) {
             memcpy(group->name, line.name.data, line.name.size);
             group->name[line.name.size] = '\0';

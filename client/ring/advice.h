@@ -1,6 +1,6 @@
 /*
- * The key groups that nodes advise, in `INFO advice`. Each node has seen only the transactions that
- * it coordinates, so groups with a common prefix are joined. Pure.
+ * Collects the key groups that the nodes suggest in `INFO advice`. Each node sees only the
+ * transactions that it coordinates, so suggestions that share a prefix are merged. Pure.
  */
 #ifndef TORC_CLIENT_RING_ADVICE_H
 #define TORC_CLIENT_RING_ADVICE_H
@@ -19,12 +19,12 @@ struct advice {
     struct advised_group {
         char name[ADVICE_NAME_SIZE];
         uint64_t per_minute; /* transactions that cross slots */
-        struct buf prefixes; /* words for a shell, each after a blank */
+        struct buf prefixes; /* quoted for a shell, each preceded by a space */
     } groups[ADVICE_GROUPS_MAX];
 };
 
 void advice_deinit(struct advice *advice);
-/* Adds what a node's reply to INFO has. Lines that are malformed are left out. */
+/* Adds the suggestions in a node's reply to INFO. Skips malformed lines. */
 void advice_read(struct advice *advice, struct bytes info);
 /* Appends the command that adds the group. It names a node of the view, because the operator's own
  * -s may hold a password. */

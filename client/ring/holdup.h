@@ -8,7 +8,7 @@
 
 #define HOLDUP_SIZE 128
 
-/* True if a voter holds a ring change back for lack of memory; then `out` says where it lacks. */
+/* True if a voter delays a ring change because a node lacks memory; `out` then names that node. */
 bool holdup_describe_shortage(const struct summary *summary, char out[HOLDUP_SIZE]);
 /* Names the first obstacle that shows in a summary whose nodes were asked; "" if none does. */
 void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE]);

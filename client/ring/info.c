@@ -150,7 +150,7 @@ bool info_next_replica(struct bytes *text, struct replica_lag *out)
     return false;
 }
 
-/* Takes off what comes before the next comma, and the comma. */
+/* Removes the text up to the next comma, and the comma. Returns that text. */
 static struct bytes take_item(struct bytes *text)
 {
     const char *comma = memchr(text->data, ',', text->size);

@@ -31,8 +31,8 @@ struct node_info {
     uint64_t memory_bytes;            /* never unknown */
     uint64_t memory_limit;            /* 0 = none */
     uint64_t evicted_keys;
-    uint64_t lacking_bytes; /* of memory, for a ring change that it holds back as a voter */
-    char lacking_node[INFO_NAME_SIZE]; /* the node that lacks them */
+    uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
+    char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
     uint64_t ops_per_second;
     uint64_t evicted_queues; /* lists and streams without an expiry */
     uint64_t sent_bytes;     /* by migrations, since the node began */
@@ -42,7 +42,7 @@ struct node_info {
     uint64_t pause_us_max;
     uint64_t rate_limit; /* bytes a second of its migrations; 0 = none */
 
-    uint64_t persist_age_ms, overdue_ms; /* of what the cluster has on disk */
+    uint64_t persist_age_ms, overdue_ms; /* as in INFO persistence */
     uint64_t disk_bytes, disk_busy_ms, damaged_files;
     char disk_error[INFO_ERROR_SIZE]; /* "" = none */
     uint64_t loaded_percent;          /* unknown unless it is recovering */
@@ -66,10 +66,10 @@ bool info_next_replica(struct bytes *text, struct replica_lag *out);
 struct info_advice {
     struct bytes name;
     uint64_t per_minute;
-    struct bytes prefixes; /* words for a shell */
+    struct bytes prefixes; /* quoted for a shell */
 };
 
-/* The same for the next line of `INFO advice`. */
+/* Reads the next suggestion from the text of `INFO advice`. False if there is no more. */
 bool info_next_advice(struct bytes *text, struct info_advice *out);
 
 #endif

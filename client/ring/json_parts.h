@@ -20,7 +20,7 @@ json_t *json_parts_text(const char *bytes);
 json_t *json_parts_lines(struct bytes lines);
 /* id, host, port, direct_port. */
 json_t *json_parts_identity(const struct view_node *node);
-/* slot, primary, replicas. */
+/* An object with the members slot, primary and replicas. */
 json_t *json_parts_place(const struct view *view, uint16_t slot);
 /* A weight as people write it. */
 json_t *json_parts_weight(uint32_t weight);

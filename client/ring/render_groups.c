@@ -14,7 +14,8 @@ double group_plan_wait_seconds(const struct group_plan *plan)
     if (plan->next == NULL || key_groups_moving(plan->next) == NULL) {
         return 0;
     }
-    /* The keys of a group that is removed lie in one slot. Others have to be found. */
+    /* The keys of a removed group are all in one slot. Adding a group needs a scan to find its
+     * keys. */
     const double scan = plan->proposal->prefix_count == 0
                             ? 0
                             : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
@@ -166,7 +167,7 @@ static void render_wait(struct buf *out, const struct group_plan *plan)
                       keys, bytes, duration);
 }
 
-/* A prefix of the group as it is once the change has begun. */
+/* A prefix of the planned group, as it will be once the change has begun. */
 static const struct group_prefix *planned_group(const struct group_plan *plan)
 {
     const struct key_groups *groups = plan->next != NULL ? plan->next : plan->view->groups;
@@ -198,7 +199,8 @@ void render_group_plan(struct buf *out, const struct group_plan *plan)
     }
 }
 
-/* With the prefixes in force, or with the moving ones. `groups` may be NULL. */
+/* Lists the group's prefixes that are in force, or with `moving` the prefixes whose keys are being
+ * moved. `groups` may be NULL. */
 static json_t *group_json(const struct view *view, const struct key_groups *groups,
                           const struct group_prefix *group, bool moving)
 {

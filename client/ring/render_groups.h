@@ -13,14 +13,14 @@ struct group_plan {
     const struct view *view;               /* borrowed, like the next two */
     const struct group_proposal *proposal; /* not the removal of a group that does not exist */
     const struct key_groups *next;         /* from key_groups_begin; NULL = nothing to do */
-    struct group_size moved;               /* `scanned`: by the node that has the most keys */
+    struct group_size moved;               /* `scanned` is that of the node with the most keys */
     bool is_measured;                      /* all nodes that are up have added to `moved` */
 };
 
 /* How long requests for the moving keys wait; negative = unknown. */
 double group_plan_wait_seconds(const struct group_plan *plan);
 
-/* These append; no memory shows in out->failed. */
+/* These append to `out`, and set out->failed if memory runs out. */
 void render_groups(struct buf *out, const struct view *view, struct look look);
 /* For `status`: only the names and the change under way; nothing if there is neither. */
 void render_group_names(struct buf *out, const struct view *view, struct look look);

@@ -198,7 +198,7 @@ static void render_warnings(struct buf *out, const struct summary *summary, stru
     }
 }
 
-/* The command is never broken, so that it can be copied. */
+/* The command is not wrapped, so that it can be copied. */
 static void render_advice(struct buf *out, const struct summary *summary, struct look look)
 {
     const struct advice *advice = &summary->advice;

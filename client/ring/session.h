@@ -90,7 +90,7 @@ int session_ask_slots(struct session *session, struct measure *out, unsigned ops
 #define TELL_TIMEOUT_MS 2000 /* for a command that is answered at once */
 int session_tell(struct session *session, const struct bytes *argv, size_t argc,
                  unsigned timeout_ms, char answer[SESSION_ANSWER_SIZE]) TORC_MUST_USE;
-/* "ERR", the code of errors that have none of their own, tells people nothing. */
+/* Removes the prefix "ERR ", which tells the operator nothing. */
 const char *session_without_code(const char *answer);
 
 #endif

@@ -158,7 +158,7 @@ static void add_up(struct summary *summary)
         summary->keys += known(info->keys);
         summary->memory_bytes += known(info->memory_bytes);
         summary->disk_bytes += known(info->disk_bytes);
-        if (info->persist_age_ms < summary->persist_age_ms) { /* news of it spreads */
+        if (info->persist_age_ms < summary->persist_age_ms) { /* some nodes learn of a save late */
             summary->persist_age_ms = info->persist_age_ms;
         }
         if (info->ops_per_second != INFO_UNKNOWN) {

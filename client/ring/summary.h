@@ -27,8 +27,7 @@ struct node_summary {
     double due_bytes;   /* memory, of what those that answer have; by summary_judge */
     struct waits waits; /* slots that wait for it to be up */
     struct node_info info;
-    uint64_t lag_bytes; /* what it still has to be told by those whose replica it is; INFO_UNKNOWN
-                           if nobody says */
+    uint64_t lag_bytes; /* its replication backlog at its primaries, or INFO_UNKNOWN */
 };
 
 /* The most that a node has over its due: 0.1 = 10 %. Of what is unknown it is 0. */
@@ -61,7 +60,7 @@ struct summary {
     uint64_t ops_per_second; /* INFO_UNKNOWN if nobody says */
     uint64_t clock_us;       /* what the clock in the middle shows; 0 if nobody says */
     uint64_t disk_bytes;
-    uint64_t persist_age_ms; /* of what is on disk; INFO_UNKNOWN if nobody says */
+    uint64_t persist_age_ms; /* age of the data on disk; INFO_UNKNOWN if no node reports it */
     struct imbalance imbalance;
     struct buf warnings;  /* lines, each with its '\n' */
     size_t warning_count; /* of those that make status fail */

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #define INFO_TIMEOUT_MS 3000
-#define LOG_LINE_MS 5000 /* between two lines of progress, where that is no terminal */
+#define LOG_LINE_MS 5000 /* between two progress lines, if the output is not a terminal */
 
 static void clear_line(const struct transfer *transfer)
 {
@@ -110,7 +110,7 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     return TORC_OK;
 }
 
-/* Fails unless each slot has a copy that was in sync in the watched view, and is still up. */
+/* Fails unless each slot still has a live copy that was in sync in the previous view. */
 static int check_slots(struct transfer *transfer, const struct view *now)
 {
     const struct view *before = transfer->watched;

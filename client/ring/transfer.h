@@ -11,21 +11,21 @@
 struct transfer {
     struct session *session;
     struct job job;
-    struct credentials credentials; /* for the cluster */
+    struct credentials credentials; /* for the cluster, not the source */
     struct target *target;
-    struct tally tally;   /* of what the target has answered */
+    struct tally tally;   /* counts the cluster's replies */
     struct source source; /* closed if a file is imported */
     struct follower follower;
-    bool following;    /* the progress is a lag */
+    bool following;    /* the progress line shows the replication lag */
     uint64_t shown_ms; /* when the progress was last shown */
     uint64_t begun_ms;
     const struct view *watched; /* retained; NULL = the cluster is not watched */
-    uint64_t *evicted;          /* by node of that view: its counter of evicted keys */
+    uint64_t *evicted;          /* for each node of `watched`: its evicted_keys at the last check */
     bool acks_early;            /* a node runs with --acks primary */
 };
 
-/* Holds signals, and connects to the cluster and to a source that is a URL. EXIT_WELL, or after a
- * message why not. Call transfer_deinit in any case. */
+/* Blocks signals (job_hold_signals), and connects to the cluster and, for a URL, to the source.
+ * Prints a message unless it returns EXIT_WELL. Call transfer_deinit in any case. */
 enum exit_code transfer_init(struct transfer *transfer, struct session *session);
 void transfer_deinit(struct transfer *transfer);
 
@@ -39,13 +39,13 @@ struct cluster_memory {
 int transfer_watch(struct transfer *transfer, struct cluster_memory *memory) TORC_MUST_USE;
 void transfer_stop_watching(struct transfer *transfer);
 
-/* To standard output, in place of the line of progress. */
+/* Prints to standard output, replacing the progress line. */
 void transfer_say(struct transfer *transfer, const char *format, ...) TORC_PRINTF(2, 3);
-/* The same for a text, which is freed. */
+/* Like transfer_say, for a buffer, which is freed. */
 void transfer_print(struct transfer *transfer, struct buf *text);
-/* Forgets the job's failure and the signals so far, so that cleaning up can begin. */
+/* Clears the job's failure and pending signals, so that cleaning up can begin. */
 void transfer_forget_failure(struct transfer *transfer);
-/* Prints the failure, then forgets it. Returns `code`, or after Ctrl-C EXIT_UNFINISHED. */
+/* Prints the job's failure, and clears it. Returns `code`, or EXIT_UNFINISHED after Ctrl-C. */
 enum exit_code transfer_fail(struct transfer *transfer, enum exit_code code);
 
 /* Compares, and prints the result. *equal is set if it returns 0. */

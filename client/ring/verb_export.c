@@ -1,5 +1,5 @@
-/* export: asks one node for the whole cluster as redis-cli --rdb does, and writes it to a file that
- * gets its name only when it is whole. */
+/* The verb export: asks one node for the whole cluster as redis-cli --rdb does. Writes to a
+ * temporary file, and renames it when it is complete. */
 #include "base/codec.h"
 #include "client/engine/clock.h"
 #include "client/ring/transfer.h"
@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAIL_SIZE 512 /* held back: the mark and the checksum, or why the export has failed */
+#define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end mark, or an error */
 #define WRITE_SIZE (256u * 1024)
 #define CHECKSUM_SIZE 8
 #define ATTEMPTS_MAX 3
@@ -32,7 +32,7 @@ struct download {
     char mark[RDB_SYNC_MARK_SIZE];
     char temporary[PATH_MAX]; /* "" = there is no such file */
     int fd;
-    uint64_t crc; /* of what is written */
+    uint64_t crc; /* of the bytes written so far */
 };
 
 /* ---- the file ---- */
@@ -69,7 +69,7 @@ static int create_file(struct download *download)
     return TORC_OK;
 }
 
-/* From the front of the input. */
+/* Moves `size` bytes from download->in to the file. */
 static int write_some(struct download *download, size_t size)
 {
     download->crc = rdb_crc_continue(download->crc, (struct bytes){buf_head(&download->in), size});
@@ -87,7 +87,7 @@ static int write_some(struct download *download, size_t size)
     return TORC_OK;
 }
 
-/* So that the new name outlives a loss of power. Not every file system can. */
+/* Makes the rename survive a power failure, on file systems that support this. */
 static void sync_folder(const char *path)
 {
     char copy[PATH_MAX];
@@ -132,7 +132,7 @@ static int receive_more(struct download *download)
     return buf_size(&download->in) > before ? job_check(download->job) : link_wait(&download->link);
 }
 
-/* Asks for the file, and reads the line before it. */
+/* Sends SYNC, and reads the line with the end mark that precedes the file. */
 static int begin(struct download *download)
 {
     struct link *link = &download->link;
@@ -180,7 +180,7 @@ static bool has_ended(const struct download *download)
            memcmp(buf_tail(in) - RDB_SYNC_MARK_SIZE, download->mark, RDB_SYNC_MARK_SIZE) == 0;
 }
 
-/* The connection has ended before the file. The node's last line may say why. */
+/* The connection closed before the end of the file. The node's last line may say why. */
 static void explain_end(struct download *download)
 {
     const struct buf *in = &download->in;
@@ -231,12 +231,12 @@ static int connect_and_begin(struct transfer *transfer, struct download *downloa
     return result == TORC_OK ? begin(download) : result;
 }
 
-/* The cluster refuses an export until its slots have settled. */
+/* Retries for a while, because the cluster refuses an export until its slots have settled. */
 static int begin_again(struct transfer *transfer, struct download *download)
 {
     const uint64_t deadline_ms = clock_now_ms() + LINK_RETRY_MS;
     int result = TORC_EREPLY;
-    job_go_on(download->job, "beginning again");
+    job_recover(download->job, "beginning again");
     link_close(&download->link);
     download->crc = 0;
     if (ftruncate(download->fd, 0) != 0 || lseek(download->fd, 0, SEEK_SET) != 0) {
@@ -288,7 +288,7 @@ enum exit_code verb_export(struct session *session)
     struct transfer transfer;
     struct download download = {
         .request = &session->options->export, .job = &transfer.job, .fd = -1};
-    (void)signal(SIGXFSZ, SIG_IGN); /* a limit on the size of files is then an error like others */
+    (void)signal(SIGXFSZ, SIG_IGN); /* write then reports the file size limit as an error */
     enum exit_code code = transfer_init(&transfer, session);
     code = code == EXIT_WELL ? run(&transfer, &download) : code;
     link_close(&download.link);

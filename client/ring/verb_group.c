@@ -1,4 +1,5 @@
-/* group add, list and remove. The node that is asked answers when the keys have moved. */
+/* The verbs group add, list and remove. The node that gets the change replies once the keys have
+ * moved. */
 #include "base/error.h"
 #include "client/ring/render_groups.h"
 #include "client/ring/verb.h"
@@ -6,8 +7,8 @@
 
 #include <string.h>
 
-#define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked: repeating is safe */
-#define SIZE_TIMEOUT_MS 60000         /* a node looks at all its keys */
+#define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked; a retry is safe */
+#define SIZE_TIMEOUT_MS 60000         /* each node scans all its keys */
 #define WORDS_OF_SIZE 3               /* TORC.GROUP SIZE name */
 #define WORDS_BEFORE_PREFIXES 5       /* TORC.GROUP ADD name KEEP PREFIXES */
 
@@ -96,7 +97,7 @@ static enum exit_code carry_out(struct session *session, const struct group_plan
     return print(&done);
 }
 
-/* False: the node has given no such reply. */
+/* False if the node has not sent a valid reply to TORC.GROUP SIZE. */
 static bool read_size(const redisReply *reply, struct group_size *out)
 {
     if (reply == NULL || reply->type != REDIS_REPLY_ARRAY || reply->elements != GROUP_SIZE_FIELDS) {
@@ -109,7 +110,8 @@ static bool read_size(const redisReply *reply, struct group_size *out)
     return true;
 }
 
-/* The cluster checks that too, but can name neither the node nor the sizes to its client. */
+/* Refuses if an owner of the group's slot lacks memory for the keys. The cluster checks this too,
+ * but its error names neither the node nor the sizes. */
 static enum exit_code refuse_without_room(const struct group_plan *plan,
                                           const struct answers *answers)
 {

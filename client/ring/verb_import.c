@@ -1,4 +1,5 @@
-/* Reads or fetches the source and checks it, shows the plan, copies, follows, switches. */
+/* The verb import: reads and checks the source, shows the plan, copies the keys, and then
+ * optionally follows the source's writes and switches over. */
 #include "client/engine/clock.h"
 #include "client/import/expiry_release.h"
 #include "client/import/load.h"
@@ -23,9 +24,9 @@ struct import {
     struct tally plan;
     bool exceeds_memory; /* the plan would not fit even into the empty cluster */
     struct group_hints hints;
-    struct pass pass; /* the one that copies */
+    struct pass pass; /* the pass that copies */
     bool scans;       /* the source forbids PSYNC */
-    bool replays;     /* commands, so the cluster must have no other keys */
+    bool replays;     /* commands are replayed, so the cluster must start empty */
     bool switched;
 };
 
@@ -36,8 +37,8 @@ static enum share share_of(const struct import *import, size_t input)
 
 /* ---- before anything is written ---- */
 
-/* Commands must meet the keys that they met at the source. On others INCR would count twice, and
- * FLUSHALL would take too much. */
+/* Replayed commands must find the same keys as at the source. With other keys in the cluster, INCR
+ * could count twice, and FLUSHALL would delete too much. */
 static enum exit_code refuse_if_in_use(struct import *import, uint64_t *keys)
 {
     struct transfer *transfer = &import->transfer;
@@ -108,7 +109,7 @@ static int make_plan(struct import *import)
 static int show_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
-    const struct view *view = session_view(transfer->session); /* until the watch below */
+    const struct view *view = session_view(transfer->session); /* valid until transfer_watch */
     const size_t copies = view->copies < view->node_count ? view->copies : view->node_count;
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
@@ -145,7 +146,8 @@ static bool plan_has_keys(const struct import *import)
     return tally_keys(&import->plan) > 0 || import->plan.commands > 0;
 }
 
-/* Refuses to delete the cluster's keys for an import that cannot replace them. Asks otherwise. */
+/* Refuses to delete the cluster's keys for an import that cannot replace them. Otherwise asks the
+ * operator. */
 static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
@@ -188,8 +190,8 @@ static enum exit_code empty_cluster(struct import *import)
 
 /* ---- writing ---- */
 
-/* A snapshot can be copied once more after a lost node, if its keys may replace those that exist.
- */
+/* After a lost node the snapshot is copied again, provided that its keys may overwrite existing
+ * keys. */
 static int copy_input(struct import *import, size_t index, struct load_facts *facts)
 {
     struct transfer *transfer = &import->transfer;
@@ -221,7 +223,7 @@ static int copy(struct import *import)
         result = copy_input(import, i, &facts);
         if (import->request->follow) {
             follower_attach(&transfer->follower, i, &import->pass, facts.stream_database);
-            (void)!ftruncate(import->inputs.items[i].fd, 0); /* the disk is for the stream now */
+            (void)!ftruncate(import->inputs.items[i].fd, 0); /* frees disk space for the stream */
         }
     }
     return import->scans ? scan_copy(&import->pass, &transfer->source) : result;
@@ -294,8 +296,8 @@ static int switch_over(struct import *import)
     return result;
 }
 
-/* After a failure or Ctrl-C. The source comes first. Another Ctrl-C ends each step. True if the
- * cluster has taken all that was sent, and has the true expiries. */
+/* Cleans up after a failure or Ctrl-C, starting with the source's pause. Another Ctrl-C skips the
+ * current step. True if the cluster has accepted every request, and its expiries are restored. */
 static bool clean_up(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -309,7 +311,7 @@ static bool clean_up(struct import *import)
         transfer_say(transfer, "the source takes writes again\n");
     }
     const bool drained = target_drain(transfer->target) == TORC_OK;
-    transfer_forget_failure(transfer); /* most likely the same again */
+    transfer_forget_failure(transfer); /* most likely a repeat of the first failure */
     if (release_expiries(import) != TORC_OK) {
         (void)transfer_fail(transfer, EXIT_UNFINISHED);
         (void)session_refuse(EXIT_UNFINISHED, "some keys will not expire until imported again");
@@ -348,8 +350,9 @@ static enum exit_code write_all(struct import *import)
     bool finished = false;
     if (result == TORC_OK && request->follow) {
         result = follow(import);
-        /* That is how --follow ends. */
-        finished = result == JOB_INTERRUPTED && !request->switches && transfer->follower.is_whole;
+        /* Ctrl-C is the normal end of --follow. */
+        finished =
+            result == JOB_INTERRUPTED && !request->switches && transfer->follower.is_consistent;
     }
     if (result == TORC_OK) {
         result = request->switches ? switch_over(import) : release_expiries(import);
@@ -402,7 +405,7 @@ enum exit_code verb_import(struct session *session)
         return code;
     }
     if (import.request->follow) {
-        /* A reader of the output that goes away must not keep the import from cleaning up. */
+        /* A closed output pipe must not kill the import before it has cleaned up. */
         (void)signal(SIGPIPE, SIG_IGN);
     }
     code = transfer_init(&import.transfer, session);

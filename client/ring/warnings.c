@@ -171,7 +171,7 @@ static void warn_of_twins(struct summary *summary)
     }
 }
 
-/* It is not counted as a problem: the cluster does as it was told. */
+/* This warning does not make status fail, because the cluster evicts as it was configured to. */
 static void warn_of_evicted_queues(struct summary *summary)
 {
     uint64_t count = 0;
@@ -186,7 +186,7 @@ static void warn_of_evicted_queues(struct summary *summary)
     }
 }
 
-/* The first node that knows of it speaks for all. */
+/* Warns about the data files of the whole cluster, using the first node that reports a problem. */
 static void warn_of_files(struct summary *summary)
 {
     const size_t before = buf_size(&summary->warnings);
