@@ -20,8 +20,8 @@
 /* True if the weights in the two rings differ: there is something to change. */
 bool view_weights_differ(const struct view *view);
 
-/* Takes the node out of the target ring. If it is up again it is as if it asked for a share for the
- * first time. */
+/* Takes the node out of the target ring. If the node comes back, it asks for its weight as a new
+ * node does. */
 void absent_lose_share(struct view_node *node);
 /* If a change begins, takes all nodes that are down out of the target ring. */
 void absent_lose_shares(struct view *next);
@@ -35,8 +35,8 @@ void absent_leave_ring(struct view *next);
 bool absent_holds_up_change(const struct view *view, const struct member_state *state,
                             size_t index);
 
-/* True if all slots that have not moved yet are to have a copy on nodes that are lost, and that had
- * the time to come back. */
+/* True if every slot that has not moved yet waits for a lost node, and those nodes have had enough
+ * time to come back. */
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states);
 
 /* True if persistence is on, and a slot without a live owner needs this node's data files. Only the

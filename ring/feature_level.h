@@ -28,12 +28,12 @@ enum feature {
     FEATURE_KEEPS_OLDER,        /* the view's flag keeps_older */
     FEATURE_SHARED_SETTINGS,    /* users, functions and parameters of the whole cluster */
     FEATURE_DATABASES,          /* databases other than 0 */
-    FEATURE_TRUNKS,             /* replication streams share a connection: see bus/trunks.h */
+    FEATURE_TRUNKS,             /* requests and streams share a connection: bus/trunks.h */
     FEATURE_PARTS,              /* large frames and operations travel in parts */
     FEATURE_WORKING_FRAMES,     /* FRAME_WORKING: a node reports that a request takes long */
     FEATURE_WRITER_ID,          /* FRAME_FLAG_WRITER: a forwarded write names its client */
     FEATURE_MANY_ARGUMENTS,     /* more than REQUEST_ARGUMENTS_LEVEL_0 in a request */
-    FEATURE_ROOM,               /* torc.room: replicas reserve memory for a large write */
+    FEATURE_ROOM,               /* torc.room: a full replica asks its primaries to evict */
     FEATURE_DEFERRED_FLUSH,     /* a client's next write waits for FLUSHALL on a helper thread */
     FEATURE_BATCHES,            /* MULTI and EXEC in one slot */
     FEATURE_TRANSACTIONS,       /* transactions and commands over several slots */

@@ -1,7 +1,8 @@
 /*
- * The bytes of gossip: datagrams, and the members of the full state. docs/internals/protocol.md,
- * "Gossip", is normative. A decoder refuses any byte that it does not know. It checks the shape of
- * a message only; whether its content is true is for the caller to judge.
+ * Encodes and decodes gossip's datagrams, and the full list of members that nodes exchange.
+ * docs/internals/protocol.md, "Gossip", is normative. A decoder refuses any byte that it does not
+ * know. It checks the shape of a message only; whether its content is true is for the caller to
+ * judge.
  */
 #ifndef TORC_RING_GOSSIP_MESSAGE_H
 #define TORC_RING_GOSSIP_MESSAGE_H

@@ -1,7 +1,8 @@
 /*
- * How long a suspicion lasts, after Lifeguard (section IV-B, "Local Health Aware Suspicion"). It
- * starts long, and shrinks logarithmically with each further member that suspects the same member
- * on its own. Values only: the caller owns them.
+ * Computes how long a silent member stays suspect before gossip declares it dead, after Lifeguard
+ * (section IV-B, "Local Health Aware Suspicion"). The time starts long, and shrinks logarithmically
+ * with each further member that suspects the same member on its own. Values only: the caller owns
+ * them.
  */
 #ifndef TORC_RING_GOSSIP_SUSPICION_H
 #define TORC_RING_GOSSIP_SUSPICION_H

@@ -1,8 +1,8 @@
 /*
  * A compact summary of the channels to which a node's clients subscribe, so that other nodes send a
- * published message only to nodes that may have a subscriber. A channel's hash chooses one of
- * 65 536 places. So the summary has a fixed size, however many channels there are. Two channels
- * with the same place cause a needless message now and then.
+ * published message only to nodes that may have a subscriber. It has 2^16 bits, called *places*,
+ * and a channel's hash chooses one. So the summary has a fixed size, however many channels there
+ * are. Two channels with the same place cause a needless message now and then.
  *
  *      subscriber's node  struct interest  counts subscribers by place, and numbers the changes
  *      publisher's node   struct heard     a copy of the places, and its newest change's number
@@ -43,11 +43,11 @@ struct interest {
     uint32_t changed[INTEREST_CHANGES];  /* the place of each change, by version */
 };
 
-/* Another listener for the channel or pattern; one less. */
+/* Count one subscriber more, or one fewer, for the channel or pattern. */
 void interest_add(struct interest *interest, enum listen_kind kind, struct bytes name);
 void interest_remove(struct interest *interest, enum listen_kind kind, struct bytes name);
-/* Takes places out of the set that had no listener for a whole round. So a channel that is used
- * for a moment again and again is told once. Call it every few seconds. */
+/* Clears the places that have had no subscriber since the previous sweep. The delay spares other
+ * nodes an update for each brief subscription. Call it every few seconds. */
 void interest_sweep(struct interest *interest);
 /* Appends what has changed after that version, for heard_read. */
 void interest_write(const struct interest *interest, uint64_t after, struct buf *out);
@@ -76,10 +76,11 @@ void channel_places_find(struct channel_places *places, enum listen_kind kind, s
 /* True if that node may have a listener. Any thread. */
 bool heard_has(const struct heard *heard, const struct channel_places *places);
 
-/* The beginning of a pattern by which it is found: the longest one of the lengths above that has no
- * special characters. */
+/* The prefix under which a pattern is filed: the longest that has no special characters, and one of
+ * the INTEREST_LENGTHS lengths. */
 struct bytes pattern_beginning(struct bytes pattern);
-/* Calls `visit` for each beginning of a channel's name that a pattern may have. */
+/* Writes each prefix of the channel's name under which a pattern may be filed, and returns their
+ * number. */
 size_t channel_beginnings(struct bytes name, struct bytes out[INTEREST_LENGTHS]);
 
 #endif

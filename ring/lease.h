@@ -5,9 +5,9 @@
  *              for the length of a lease from when the holder *asked*
  *      voter:  supports a node that asks, for the length of a lease from when the request *arrived*
  *
- * A voter accepts no view that takes something from a node that it supports. So while a node has a
- * lease, no majority can have accepted such a view, and no other node has become primary of its
- * slots.
+ * To *support* a node is to promise not to depose it: a voter accepts no view that takes such a
+ * node out of service (supports_forbid). So while a node has a lease, no majority can have accepted
+ * such a view, and no other node has become primary of its slots.
  *
  * Clocks: each side uses its own. It must never jump, and must go on while the process or the
  * machine is stopped (CLOCK_BOOTTIME). The holder counts only LEASE_HOLDER_PERMILLE of the length.

@@ -4,16 +4,17 @@
  * Members have tokens on a 64-bit circle, PLACEMENT_TOKENS_PER_UNIT for each unit of weight, at
  * places drawn from XXH3 of the node id and the number of the token. Slot s lies at s << 50, so
  * that neighbours mostly have the same owners. Each slot walks clockwise from its place to the
- * first member that has room. A member that too many slots ask keeps the nearest ones. (Consistent
- * hashing with bounded loads, Mirrokni, Thorup and Zadimoghaddam 2018; the rounds are ours.) The
- * result is a value: no clock, no globals, nothing left allocated. It uses whole numbers only, so
- * every machine computes the same.
+ * first member that has room. This runs in rounds: if more slots reach a member than it has room
+ * for, it keeps the nearest ones, and the others walk on. (Consistent hashing with bounded loads,
+ * Mirrokni, Thorup and Zadimoghaddam 2018; the rounds are ours.) The result is a value: no clock,
+ * no globals, nothing left allocated. It uses whole numbers only, so every machine computes the
+ * same.
  *
  * Bounds: no member is primary of more than ceil(1.05 x its share by weight), and the same holds at
  * each replica rank. A member cannot own a slot twice. So its share at a rank is at most what its
  * shares at the ranks before leave; the other members share the rest.
  *
- * When not everything is possible, these give way, in this order: the order of the walk, distinct
+ * If the constraints conflict, they are relaxed in this order: the order of the walk, distinct
  * zones, the bounds (all of them together, by a twentieth at a time). A slot always has distinct
  * owners, and as many as `copies` and the number of members with weight allow.
  */

@@ -1,6 +1,6 @@
 /*
- * A plan: what a change of the ring would move, before it is made. It compares what two sealed
- * views place, whatever the status of their nodes. Pure; one owner.
+ * A plan: what a change of the ring would move, before it is made. It compares where two sealed
+ * views place the slots, whatever the status of their nodes. Pure; one owner.
  *
  *      from:  what the first view places now (slots that have moved: by its target ring)
  *      to:    what the second view places in the end (by its target ring, if it has one)

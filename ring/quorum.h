@@ -1,7 +1,8 @@
 /*
- * One node's part in governing the cluster. It agrees with the other voters on views, grants and
- * holds leases, and proposes the views that membership.h calls for. Pure: messages, facts and the
- * time go in; messages and views come out. One owner: the control thread, or the simulator.
+ * One node's part in deciding the cluster's membership. It agrees with the other voters on views
+ * (view.h), grants and holds leases (lease.h), and proposes the views that membership.h calls for.
+ * Pure: messages, facts and the time go in; messages and views come out. One owner: the control
+ * thread, or the simulator.
  *
  *      receive, tick, consider ─► [ must write: encode, write, written ] ─► take messages, view
  *
@@ -35,9 +36,9 @@ struct quorum_options {
     uint64_t seed;
     uint64_t replace_after_ms; /* 0 = never */
     uint16_t level;            /* of this software: see ring/feature_level.h */
-    uint32_t vote_wait_ms;     /* a voter that remembers votes gives none for so long after a start.
-                                  By then the others have heard of it, and if somebody has copied its
-                                  state directory, of its twin: of the two they heed the later run */
+    /* After a start, a voter with stored votes gives none for so long. If its state directory was
+     * copied, the others have heard both processes by then, and heed only the later one. */
+    uint32_t vote_wait_ms;
     /* Deliberate mistakes, for the simulator to prove that it sees them. */
     bool break_lease_wait;       /* accepts views without waiting for leases to run out */
     bool break_promise_not_kept; /* forgets promises and acceptances at a restart: see must_write */
@@ -64,13 +65,14 @@ struct quorum_report {
 };
 
 /* NULL without memory. `view`: the first, or the remembered one; retained. `durable`: what
- * quorum_encode gave before the restart, or empty. Other errors are reported by NULL as well: check
- * it first. `now_ms`: of a clock that never jumps and goes on while the machine sleeps. */
+ * quorum_encode gave before the restart, or empty. An invalid `durable` also gives NULL, so call
+ * quorum_check_durable first. `now_ms`: of a clock that never jumps and goes on while the machine
+ * sleeps. */
 struct quorum *quorum_create(const struct quorum_options *options, const struct view *view,
                              struct bytes durable, uint64_t now_ms);
 void quorum_destroy(struct quorum *quorum);
-/* Whether software of that level can go on from there. 0, TORC_ECORRUPT, TORC_EVERSION,
- * TORC_ENOMEM. */
+/* Checks whether software of that level can read these stored votes. 0, TORC_ECORRUPT,
+ * TORC_EVERSION, TORC_ENOMEM. */
 int quorum_check_durable(struct bytes durable, uint16_t level) TORC_MUST_USE;
 
 /* True if the stored votes include an accepted view with several nodes, or cannot be decoded. */

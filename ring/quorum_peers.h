@@ -1,6 +1,6 @@
 /*
- * What a quorum has heard from each other node, except for their leases (see lease.h). Internal to
- * the quorum.
+ * What this node's quorum (quorum.h) has heard from each other node, except for their leases (see
+ * lease.h). Internal to the quorum.
  */
 #ifndef TORC_RING_QUORUM_PEERS_H
 #define TORC_RING_QUORUM_PEERS_H

@@ -1,6 +1,7 @@
 /*
- * One node's part in agreeing on the cluster-wide settings. Pure: views, messages, requests and the
- * time go in; messages, the newest set and the outcomes of requests come out. One owner: the
+ * One node's part in agreeing on the cluster-wide settings. A *set* is one version of all settings,
+ * and a *reign* is one leader's time in office (settings.h). Pure: views, messages, requests and
+ * the time go in; messages, the newest set and the outcomes of requests come out. One owner: the
  * control thread, or the simulator.
  *
  *      any node ──request──► leader ──offer: the whole set──► every member that is not down

@@ -1,6 +1,6 @@
 /*
- * Inside settings_agreement: the one struct and what its files offer each other. Nothing outside
- * ring/settings*.c includes this.
+ * The inside of settings_agreement.h: its struct, and the functions that its files share. Nothing
+ * outside ring/settings*.c includes this.
  *
  *   settings_agreement.c   life, views, following the leader, what leaves the node
  *   settings_lead.c        taking the lead, making sets, having the members take them

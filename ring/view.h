@@ -1,6 +1,8 @@
 /*
- * The view: the agreed, numbered description of the cluster. The owners of every slot are a pure
- * function of it. One owner builds a view (view_create, view_put_node, view_seal). A sealed view
+ * The view: the agreed, numbered description of the cluster. The owners of every slot (its primary
+ * and replicas) are a pure function of it. A *ring* is the placement of all slots by the nodes'
+ * weights (placement.h). When weights change, slots move one by one from the *current* to the
+ * *target* ring. One thread builds a view (view_create, view_put_node, view_seal). A sealed view
  * never changes; any number of threads share it through view_retain and view_release.
  *
  *      nodes[]   sorted by id; an index into it is good for this view only
@@ -156,8 +158,8 @@ static inline bool view_node_is_given_up(const struct view_node *node)
 {
     return node->removing && node->lost;
 }
-/* True if what a ring places on the node has to go elsewhere, as far as anybody knows: it holds
- * nothing, and is not there or must not come back. */
+/* True if the node's slots have to go elsewhere: its data is lost, and it is down or being
+ * removed. */
 static inline bool view_node_is_missing(const struct view_node *node)
 {
     return node->lost && (node->status == NODE_DOWN || node->removing);

@@ -42,8 +42,8 @@ void places_forget_gaps(struct view *view);
 /* True if one of the nodes that are to have the slot, by the target ring, is missing. */
 bool places_await_missing(const struct view *view, uint16_t slot);
 /* Leaves out all nodes that are missing and have a share. `next` is an unsealed clone of the sealed
- * `view`, and has the same nodes, rings and moved bits. True if that changed anything. False also
- * if a slot would go on without what was acknowledged; then it changed nothing. */
+ * `view`, and has the same nodes, rings and moved bits. True if that changed anything. Changes
+ * nothing if a slot would lose acknowledged writes by it. */
 bool places_leave_out_missing(struct view *next, const struct view *view);
 
 #endif

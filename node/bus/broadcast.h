@@ -1,8 +1,7 @@
 /*
- * Sends requests to all other nodes. `struct recipients` iterates over the nodes. A client's
- * command goes to each node once, as a child of a join (requests/fanout/gather.h). `struct
- * broadcast` is for modules that send to them repeatedly: subscriptions, messages, MONITOR,
- * tracking.
+ * Sends requests to all other nodes. `struct broadcast` is for modules that do so repeatedly:
+ * subscriptions, messages, MONITOR, tracking. A client's command on all nodes
+ * (requests/fanout/gather.h) uses only `struct recipients`, which iterates over the nodes.
  *
  *      joins ──► idle ── write ──► in flight ── reply, error or timeout ──► take_reply ──► idle
  *

@@ -1,9 +1,9 @@
 /*
- * Frames on the bus, which is the TCP connections between nodes. The side that connects sends a
- * hello, and the other answers with a welcome or a refusal. On a request connection, requests then
- * go one way and responses the other; responses are matched by id and come in any order. On a
- * stream connection, replication operations go one way and acknowledgements the other.
- * docs/internals/protocol.md, "Bus", is normative.
+ * Encodes and decodes the frames that nodes exchange on the *bus*: their TCP connections to each
+ * other. The side that connects sends a hello, and the other answers with a welcome or a refusal.
+ * On a request connection, requests then go one way and responses the other; responses are matched
+ * by id and come in any order. On a stream connection, replication operations go one way and
+ * acknowledgements the other. docs/internals/protocol.md, "Bus", is normative.
  *
  *      size u32 | kind u8 | flags u8 | slot u16 | id u64 | payload of `size` bytes
  */

@@ -1,6 +1,6 @@
 /*
- * The links of one thread: one to each peer, created when first needed. Each worker has such a set,
- * and so has the control thread.
+ * A thread's links (link.h), its connections for requests: one to each peer, created when first
+ * needed. Each worker has such a set, and so has the control thread.
  */
 #ifndef TORC_NODE_BUS_LINKS_H
 #define TORC_NODE_BUS_LINKS_H

@@ -64,11 +64,11 @@ struct call_wait {
     uint16_t ticket;
 };
 
-/* What a call on a helper thread knows about large values. The replicas are sent one of them from
- * where it lies, not from a copy. */
+/* Lets a call on a helper thread avoid copying a large value: one argument of its effects can be
+ * sent to the replicas straight from the request, or from the store. */
 struct large_value {
-    struct bytes request; /* stays as it is until the replicas are told; size 0 = nothing does */
-    struct bytes stays;   /* a stored value that does too; an argument of the next call_effect */
+    struct bytes request; /* unchanged until the effects are sent; size 0 = none */
+    struct bytes stays;   /* a stored value, likewise unchanged; for the next call_effect */
     struct bytes effect;  /* set by call_effect: bytes that call->effects lacks, ... */
     size_t effect_at;     /* ... and where they belong in it: see struct effects */
     /* Waits for room for a copy; false: there is none. NULL: there always is. See headroom.h. */
@@ -278,10 +278,10 @@ void call_effect_delete(struct call *call, struct bytes key);
 void call_wait(struct call *call, size_t first, size_t count, enum object_type type);
 
 /*
- * A handler says how much it is about to do before it does anything: `steps` are members that it
- * looks at, or CALL_STEP_BYTES of a string. True: that would keep other clients waiting. The
- * handler returns at once, without a change, and is called again on another thread. What it has
- * replied so far is dropped.
+ * Moves long work to a helper thread. A handler calls this before it changes anything. Each of the
+ * `steps` is one member to look at, or CALL_STEP_BYTES of a string. True: the work would keep other
+ * clients waiting. The handler must return at once, without a change, and is called again on
+ * another thread. What it has replied so far is dropped.
  */
 #ifndef CALL_STEPS_MAX      /* the simulator lowers the limit, so that helpers run more commands */
 #define CALL_STEPS_MAX 8192 /* about a millisecond */

@@ -40,14 +40,14 @@ enum command_flag {
     COMMAND_LONG = 1 << 17,        /* without a slot: a helper executes it */
     COMMAND_TOGETHER = 1 << 18,    /* executes a command whose keys are in several slots */
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */
-    COMMAND_KEY_STREAMS = 1 << 20, /* the keys follow the word STREAMS, and are half of what does */
+    COMMAND_KEY_STREAMS = 1 << 20, /* the keys are the first half of what follows STREAMS */
     COMMAND_ECHOES = 1 << 21,      /* without a slot: a helper executes it if it is large */
     COMMAND_SPREADS = 1 << 22,     /* changes no key, but CLIENT PAUSE WRITE holds it: PUBLISH */
 
     COMMAND_ALL_ACKS = 1 << 23,   /* its reply waits for the replicas also with --acks primary */
     COMMAND_AT_PRIMARY = 1 << 24, /* a read whose reply may differ between copies */
 
-    /* See key_options.h. */
+    /* See key_options.h. A *form* is a variant of a command's row, for one position of its keys. */
     COMMAND_KEY_STORE = 1 << 25,    /* a second key may follow the word STORE */
     COMMAND_KEY_PATTERNS = 1 << 26, /* patterns may name keys; of a form: they do */
     COMMAND_ANY_SLOT = 1 << 27,     /* of a form: those keys may be in any slot */

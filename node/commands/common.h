@@ -67,11 +67,12 @@ static inline void reply_undo(struct call *call, size_t mark)
     }
 }
 
-/* Moves the header that was written after `end` to the front of what was written between `mark` and
- * `end`: for one that is known only afterwards. It has REPLY_HEADER_SIZE_MAX bytes at most. */
+/* For a reply whose header is known only after its body. The body lies between `mark` and `end`,
+ * and the header, of at most REPLY_HEADER_SIZE_MAX bytes, follows it. Moves the header to the
+ * front. */
 #define REPLY_HEADER_SIZE_MAX 128u
 void reply_header_before(struct call *call, size_t mark, size_t end);
-/* The same for that of an array, which is yet to be written. */
+/* Inserts the header of an array of `count` elements at `mark`. */
 void reply_array_before(struct call *call, size_t mark, size_t count);
 
 /* True if a string of `size` bytes may grow by `more`. Otherwise replies with an error. */
@@ -106,7 +107,7 @@ void reply_stored_nothing(struct call *call, struct bytes key);
  * `count`. */
 void reply_stored_value(struct call *call, struct bytes key, size_t count);
 
-/* Lines for people, as what HELP replies. */
+/* Replies with an array of text lines, as HELP does. */
 void reply_lines(struct call *call, const char *const *lines, size_t count);
 
 #endif

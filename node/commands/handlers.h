@@ -1,7 +1,8 @@
 /*
  * Every command handler by name: `<command>_command`, and `<container>_<subcommand>_command` for
- * subcommands. Two lists, so that a program that serves only keys can say what it does without:
- * those that work on keys alone, and those that know about connections, the node and the cluster.
+ * subcommands. There are two lists: handlers that work only on keys, and handlers that know about
+ * connections, the node or the cluster. Unit tests of the first kind replace the second list with
+ * stubs.
  */
 #ifndef TORC_NODE_COMMANDS_HANDLERS_H
 #define TORC_NODE_COMMANDS_HANDLERS_H

@@ -30,7 +30,7 @@ struct key_events {
 /* Something has happened to a key of that database. */
 void key_event_add(const struct key_events *events, unsigned database, enum event_class class,
                    const char *event, struct bytes key);
-/* The same for a command, which has events. */
+/* As key_event_add, for a call whose `events` is not NULL. */
 void key_event_of(const struct call *call, enum event_class class, const char *event,
                   struct bytes key);
 /* Reports that the command has read a key that does not exist. */

@@ -1,7 +1,8 @@
 /*
- * Keys that options name: STORE of SORT and GEORADIUS, and the patterns of SORT. The command table
- * has a form of these commands for each outcome, so that routing, access rules and tracking find
- * their keys as they do for any other command. Pure.
+ * Finds the keys that a command names in its options: STORE of SORT and GEORADIUS, and the patterns
+ * of SORT. The command table has a variant of the row (a *form*) for each position and kind of
+ * these keys, so that routing, access rules and tracking find their keys as they do for any other
+ * command. Pure.
  */
 #ifndef TORC_NODE_COMMANDS_KEY_OPTIONS_H
 #define TORC_NODE_COMMANDS_KEY_OPTIONS_H

@@ -16,7 +16,7 @@
 struct pop_options {
     size_t keys;     /* index of the first key */
     size_t keys_end; /* index after the last key */
-    bool other_end;  /* the second word was given, not the first */
+    bool other_end;  /* the word `other_end` was given, not `first_end` */
     int64_t limit;   /* at least 1 */
 };
 

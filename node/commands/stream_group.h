@@ -28,7 +28,7 @@ bool group_require(struct call *call, size_t key_index, struct bytes group, cons
 /* Replies "NOGROUP No such consumer group ... for key name ...". */
 void group_reply_absent(struct call *call, struct bytes key, struct bytes group);
 
-/* A few ids, as arguments are, or many. */
+/* A growing list of ids, which needs no allocation while it is short. */
 struct id_list {
     struct stream_id *items;
     size_t count, room;
@@ -48,13 +48,13 @@ struct delivery {
     struct bytes consumer;
     const struct stream_id *ids;
     size_t count;             /* 0: the consumer was only seen */
-    uint64_t delivered_ms;    /* that is noted of each */
-    uint32_t deliveries;      /* likewise, ... */
-    bool counts_on;           /* ... or so many more than before; a new entry has had one */
-    bool is_new;              /* the ids are above the group's last_id, which follows them */
+    uint64_t delivered_ms;    /* the delivery time to record for each */
+    uint32_t deliveries;      /* the delivery count to record for each */
+    bool counts_on;           /* add `deliveries` to the old count; that is 1 for a new entry */
+    bool is_new;              /* the ids are above the group's last_id, which advances */
     bool no_ack;              /* they do not become pending */
     bool again;               /* the consumer has had them, which does not count as activity */
-    struct stream_id last_id; /* the group's, if it is above that */
+    struct stream_id last_id; /* the group's last_id is raised to at least this */
 };
 /* Delivers entries, and records the effect. Creates the consumer if it is absent. False if there is
  * no memory for all of them. Then the reply from `mark` on is replaced by that error. */

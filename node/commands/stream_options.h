@@ -18,7 +18,8 @@ bool stream_id_parse(struct bytes text, uint64_t seq, struct stream_id *out) TOR
 /* The same for argument `index`. Otherwise replies with an error. */
 bool stream_id_argument(struct call *call, size_t index, uint64_t seq,
                         struct stream_id *out) TORC_MUST_USE;
-/* The first or the last id of a range: also -, + and, for one that is not part of it, (id. */
+/* Parse the first or the last id of a range. They also accept -, +, and "(id" for an exclusive
+ * bound. */
 bool stream_range_first(struct call *call, size_t index, struct stream_id *out) TORC_MUST_USE;
 bool stream_range_last(struct call *call, size_t index, struct stream_id *out) TORC_MUST_USE;
 

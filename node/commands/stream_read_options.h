@@ -1,6 +1,8 @@
 /*
- * XREAD and XREADGROUP name their keys behind their options: [GROUP group consumer] [COUNT count]
- * [BLOCK ms] [NOACK] STREAMS key ... id ... Pure, but for what replies with an error.
+ * Parses the arguments of XREAD and XREADGROUP, whose keys follow their options. Functions that
+ * take no call are pure.
+ *
+ *     [GROUP group consumer] [COUNT count] [BLOCK ms] [NOACK] STREAMS key ... id ...
  */
 #ifndef TORC_NODE_COMMANDS_STREAM_READ_OPTIONS_H
 #define TORC_NODE_COMMANDS_STREAM_READ_OPTIONS_H
@@ -37,8 +39,8 @@ void awaited_group_write(struct buf *out, const struct awaited_group *awaited);
 /* The result borrows from `word`. */
 struct awaited_group awaited_group_read(struct bytes word);
 
-/* False: XREADGROUP has something to reply about that key, as new entries, or that there is no such
- * group. `object` may be NULL. */
+/* True if XREADGROUP would block on this key. False: there are new entries, or the group does not
+ * exist. `object` may be NULL. */
 bool group_read_waits(const struct object *object, struct bytes group);
 /* Updates the consumer as an XREADGROUP that finds nothing does; that needs no effect. The group
  * must exist. False: the consumer does not exist, so XREADGROUP has to create it. */

@@ -37,9 +37,9 @@ bool trim_defer(struct call *call, const struct object *object, const struct tri
 uint64_t trim_by_rule(struct call *call, struct stream *stream, const struct trim *trim,
                       uint64_t count);
 
-/* The options that have the same effect everywhere, whatever else a copy holds yet: up to which
- * entry the stream was trimmed. Call it afterwards. Appends to argv; returns the number of words.
- */
+/* Call this after a trim. Writes the options for its effect: the id up to which the stream was
+ * trimmed, which gives the same result even at a copy that is still incomplete. Appends to argv;
+ * returns the number of words. */
 #define TRIM_EFFECT_WORDS 3
 size_t trim_effect(const struct stream *stream, struct bytes argv[TRIM_EFFECT_WORDS],
                    char text[STREAM_ID_TEXT_SIZE]);

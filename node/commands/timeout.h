@@ -1,6 +1,6 @@
 /*
- * The timeout of a blocking command: seconds, with any fraction, or after BLOCK whole milliseconds;
- * 0 = for ever.
+ * Parses the timeout of a blocking command: seconds with any fraction, or whole milliseconds after
+ * BLOCK; 0 = for ever.
  */
 #ifndef TORC_NODE_COMMANDS_TIMEOUT_H
 #define TORC_NODE_COMMANDS_TIMEOUT_H

@@ -1,6 +1,6 @@
 /*
- * What a worker or helper is doing: for the watchdog, which looks for progress, and for the crash
- * handler, which names the request. Only the thread itself writes it.
+ * Records what a worker or helper thread is doing: for the watchdog, which looks for progress, and
+ * for the crash handler, which names the request. Only the thread itself writes it.
  */
 #ifndef TORC_NODE_CORE_ACTIVITY_H
 #define TORC_NODE_CORE_ACTIVITY_H

@@ -1,8 +1,9 @@
 /*
- * Filters on what a session may do. A filter sees each command of a session before it is executed.
- * It may answer the command itself, replace it, or ask that the keys it reads are noted. Only
- * sessions with a bit set in session->modes are filtered, so that a plain client costs one test.
- * The list of filters is set before the threads start.
+ * Hooks by which features such as MULTI, ACLs and CLIENT TRACKING intercept a client's commands. A
+ * filter sees each command of a session before it is executed. It may answer the command itself,
+ * replace it, or ask that the keys it reads are tracked. Only sessions with a bit set in
+ * session->modes are filtered, so that a plain client costs one test. The list of filters is set
+ * before the threads start.
  */
 #ifndef TORC_NODE_CORE_FILTER_H
 #define TORC_NODE_CORE_FILTER_H

@@ -31,7 +31,8 @@ struct reply_waiter {
     bool starves; /* has waited long, and counts in ledger.starving */
 };
 
-/* One link's or helper's claim to memory for copies. Zeroed = none. */
+/* A claim to memory for copies, by a helper thread or by a link (bus/link.h) that receives a large
+ * response. Zeroed = none. */
 struct headroom {
     struct reservation reservation; /* held while it is this claim's turn */
     struct ledger_waiter waiter;

@@ -1,7 +1,8 @@
 /*
- * The keys that a client watches or is blocked on, only so that CLIENT LIST and INFO can count
- * them. Just hashes are kept, and duplicates are removed only when counting, so that the client
- * pays little. The worker that owns the session writes; any thread may read. Zeroed = none.
+ * Counts the keys that a client watches or is blocked on, for CLIENT LIST and INFO. Neither WATCH
+ * nor blocking depends on this module. Just hashes are kept, and duplicates are removed only when
+ * counting, so that the client pays little. The worker that owns the session writes; any thread may
+ * read. Zeroed = none.
  */
 #ifndef TORC_NODE_CORE_NOTED_KEYS_H
 #define TORC_NODE_CORE_NOTED_KEYS_H

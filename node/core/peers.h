@@ -1,7 +1,7 @@
 /*
- * Every node that this node has ever dealt with: its address, the streams that go to it, and the
- * positions of the streams that come from it. A peer keeps its index for as long as the process
- * runs.
+ * Every node that this node has ever dealt with: its address, the replication streams that go to
+ * it, and the positions of the streams that come from it. A peer keeps its index for as long as the
+ * process runs.
  */
 #ifndef TORC_NODE_CORE_PEERS_H
 #define TORC_NODE_CORE_PEERS_H

@@ -1,8 +1,8 @@
 /*
  * Pulls the memory that commands will need into the CPU's cache: the slot, then the bucket of its
  * hash table, then the object. Each step needs the result of the previous one, so a caller does
- * each step for a whole batch before the next. These are hints: a wrong key only costs time.
- * Workers.
+ * each step for a whole batch before the next. These are hints: a wrong key only costs time. Runs
+ * on workers.
  */
 #ifndef TORC_NODE_CORE_PREFETCH_H
 #define TORC_NODE_CORE_PREFETCH_H

@@ -1,8 +1,8 @@
 /*
  * A slot on this node: the unit of locking, ordering and replication. Only the slot itself, under
- * its lock, says whether this node may serve it; views and routes are hints. Code that holds a
- * slot's lock never blocks. A thread that holds several slots' locks takes them in the order of the
- * slots.
+ * its lock, says whether this node may serve it; views and routes are hints. A worker or the
+ * control thread never blocks while it holds a slot's lock; only a helper may keep the lock for
+ * long. A thread that holds several slots' locks takes them in the order of the slots.
  */
 #ifndef TORC_NODE_CORE_SLOT_H
 #define TORC_NODE_CORE_SLOT_H

@@ -1,7 +1,7 @@
 /*
  * One worker thread: an event loop with its own listening sockets, clients, links to peers, and the
  * streams that it sends. Workers share the slots (under their locks), and no other data that
- * changes. Modules that come after core/ keep their part of a worker behind a pointer here;
+ * changes. Modules in the layers above core/ keep their part of a worker behind a pointer here;
  * node/loop.c creates the worker and runs the loop.
  */
 #ifndef TORC_NODE_CORE_WORKER_H

@@ -1,5 +1,5 @@
-/* Counts this node's slots and their sizes for the ledger: the slots that it leads, copies, awaits
- * and gives away. */
+/* Counts this node's slots and their sizes for the ledger: the slots of which it is the primary or
+ * a replica, and those that are moving to or from it. */
 #ifndef TORC_NODE_MEMORY_STOCK_H
 #define TORC_NODE_MEMORY_STOCK_H
 

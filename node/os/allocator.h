@@ -1,5 +1,6 @@
 /*
- * Statistics of the allocator, if the program is linked with jemalloc. Any thread.
+ * Measures the process's memory, and makes the allocator give memory back. The allocator's
+ * statistics need jemalloc. Any thread.
  */
 #ifndef TORC_NODE_OS_ALLOCATOR_H
 #define TORC_NODE_OS_ALLOCATOR_H
@@ -25,8 +26,8 @@ void allocator_purge(void);
 uint64_t allocator_resident_bytes(void);
 /* The size at which a block of so many bytes is counted: up to a quarter more. */
 uint64_t allocator_block_size(uint64_t size);
-/* Returns the blocks in this thread's cache to their pages, which they may keep from being freed.
- */
+/* Returns the blocks in this thread's cache to their pages. Cached blocks may keep a page from
+ * being freed. */
 void allocator_flush_thread(void);
 /* Zeroed memory for a large table that is all in use, in huge pages where the system has them: they
  * save a TLB miss on each random access. For free(); NULL if there is no memory. */

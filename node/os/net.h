@@ -22,8 +22,8 @@
 /* Opens a listening TCP socket, with SO_REUSEPORT if `shared`. Sets *fd on success. TORC_EIO,
  * TORC_ERESOLVE. */
 int net_listen(const char *address, uint16_t port, bool shared, int *fd) TORC_MUST_USE;
-/* True if nobody listens on the port yet. Without this check, SO_REUSEPORT would let a second node
- * silently share the first one's port. */
+/* 0 if nobody listens on the port yet; otherwise an error of net_listen. Without this check,
+ * SO_REUSEPORT would let a second node silently share the first one's port. */
 int net_probe_free(const char *address, uint16_t port) TORC_MUST_USE;
 int net_udp(const char *address, uint16_t port, int *fd) TORC_MUST_USE;
 /* Starts to connect, without blocking. A later failure shows in the first send or receive. */
@@ -40,10 +40,10 @@ void net_tune_bus(int fd);
  * and close the connection if that is not answered for as long again. 0: never. */
 void net_keep_alive(int fd, unsigned seconds);
 
-/* Reads a literal IPv4 or IPv6 address. TORC_ERESOLVE: it is none; for a host name see resolver.h.
- */
+/* Reads a literal IPv4 or IPv6 address. TORC_ERESOLVE: the text is not one; for a host name see
+ * resolver.h. */
 int net_parse_address(const char *text, uint16_t port, struct gossip_address *out) TORC_MUST_USE;
-/* True if only processes on this machine can mean this one by the address. */
+/* True for a loopback address, which only processes on this machine can reach. */
 bool net_is_loopback(const struct gossip_address *address);
 /* "1.2.3.4:5" or "[::1]:5". */
 void net_format(const struct gossip_address *address, char *out, size_t size);

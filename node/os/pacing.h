@@ -3,8 +3,8 @@
  * loop, each bears a large share of the round's system calls and wake-ups. Pure; one thread.
  *
  * With many busy clients, the worker sleeps for the rest of a short interval, like interrupt
- * coalescing in a network card. It does not while other nodes take part, because a request then
- * passes through several rounds.
+ * coalescing in a network card. It does not sleep while there is much traffic from other nodes,
+ * because a forwarded request passes through several rounds, and would be delayed in each.
  */
 #ifndef TORC_NODE_OS_PACING_H
 #define TORC_NODE_OS_PACING_H

@@ -4,7 +4,7 @@
  *
  * Some sections take long all the same, such as a command on millions of members. The holder says
  * so (spin_is_long). Threads that must not wait for that use spin_try_lock. One of them may *claim*
- * the lock: then it is the next to have it, and does something else meanwhile.
+ * the lock: that thread gets the lock next, and can do other work until then.
  */
 #ifndef TORC_NODE_OS_SPINLOCK_H
 #define TORC_NODE_OS_SPINLOCK_H

@@ -55,7 +55,8 @@ struct transport_owner {
     bool urgent; /* its output is sent before that of other transports */
 };
 
-/* Stands between the socket and the owner, as TLS does. It works on memory alone. */
+/* Stands between the socket and the owner, as TLS does. It only transforms buffers, and does no
+ * I/O. */
 struct transport_codec {
     struct buf wire_in;        /* received, for `decode` to consume */
     struct buf wire_out;       /* to be sent; both functions may append */

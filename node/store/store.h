@@ -57,8 +57,8 @@ struct object;   /* a key with its value; borrowed until its keyspace changes */
 
 /* Any thread may use a store. NULL if there is no memory. */
 struct store *store_create(void);
-/* Creates a second store beside the first: a slot's keys may be in either, and both evict as one.
- * Destroy it before the first. NULL if there is no memory. */
+/* Creates a second store, in which a slot can be rebuilt while the first has its old keys. The two
+ * stores share their eviction state. Destroy it before the first. NULL if there is no memory. */
 struct store *store_create_beside(struct store *first);
 void store_destroy(struct store *store);
 /* Sets what is remembered of accesses: what the policy needs, or, if nothing limits the memory and
@@ -210,8 +210,7 @@ int keyspace_copy(struct keyspace *from, struct bytes key, uint64_t hash, struct
 int keyspace_rename(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes to_key,
                     uint64_t to_hash) TORC_MUST_USE;
 void keyspace_clear(struct keyspace *keys);
-/* The same in no time, however many keys there are, and however large they are: see
- * store_free_some. */
+/* As keyspace_clear, but in constant time: store_free_some frees the memory later. */
 void keyspace_discard(struct keyspace *keys);
 /*
  * Big values that were deleted or replaced, and keyspaces that were discarded, are only taken out

@@ -1,4 +1,5 @@
-/* Bounds what a client can make the node buffer before it has logged in. The client's worker. */
+/* Bounds what a client can make the node buffer before it has logged in. One thread: the client's
+ * worker. */
 #ifndef TORC_NODE_REQUESTS_CLIENT_ANONYMOUS_INPUT_H
 #define TORC_NODE_REQUESTS_CLIENT_ANONYMOUS_INPUT_H
 

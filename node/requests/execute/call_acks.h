@@ -37,7 +37,7 @@ static inline void collect_acks_of_keys(const struct slot *slot, const struct ca
 }
 
 /* A read waits for the last writes of its keys. Any other command waits for everything that the
- * slot's members were sent. So does a read during CLIENT PAUSE, which may treat a key as expired
+ * slot's replicas were sent. So does a read during CLIENT PAUSE, which may treat a key as expired
  * without deleting it. */
 static inline __attribute__((always_inline)) void
 call_collect_acks(const struct slot *slot, const struct execution *execution,

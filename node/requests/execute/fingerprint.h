@@ -1,8 +1,8 @@
 /*
- * Keeps a request that has crashed one node from crashing the next. A client that talks to the
- * primary directly retries after a crash, and cannot be told not to: its connection belongs to the
- * crashed thread. So the other nodes get a fingerprint of the request
- * (control/health/crash_notice.h), and refuse the first request that matches. Any thread.
+ * Keeps a request that has crashed one node from crashing the next. A client that is connected to
+ * the primary retries the request at another node. The crashing node cannot warn it, because the
+ * client's connection belongs to the crashed thread. So the other nodes get a fingerprint of the
+ * request (control/health/crash_notice.h), and refuse the first request that matches. Any thread.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H
 #define TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H

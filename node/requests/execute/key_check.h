@@ -1,7 +1,8 @@
 /*
- * Checks under the slot's lock that a command's keys belong to the slot and are not frozen, since
- * the command may have been routed by outdated key groups (ring/key_groups.h). After a refusal the
- * client's node makes the request wait: see moving_keys.h. Pure.
+ * Checks under the slot's lock that a command's keys belong to the slot and are not frozen (being
+ * moved to or from a key group), since the command may have been routed by outdated key groups
+ * (ring/key_groups.h). After a refusal the client's node makes the request wait: see moving_keys.h.
+ * Pure.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H
 #define TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H

@@ -1,7 +1,7 @@
 /*
- * Which commands may run in a slot that a transaction has locked: see replication/copy_lock.h. Such
- * a call changes nothing. If it meets an expired key, or one that it must not read, it
- * sets *must_wait, and its reply is dropped. Slot lock held.
+ * Decides which reads may run in a slot that a transaction has locked: see replication/copy_lock.h.
+ * Such a call changes nothing. If it meets an expired key, or one that it must not read, it sets
+ * *must_wait, and its reply is dropped. Slot lock held.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_LOCKED_READ_H
 #define TORC_NODE_REQUESTS_EXECUTE_LOCKED_READ_H

@@ -15,9 +15,9 @@ struct node;
  * its request ID. True if it has replied. */
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer);
-/* For a retried transaction over slots whose home slot has no outcome for it. If the home slot may
- * have lost data since the first attempt, other slots may have committed that attempt. Then this
- * replies UNCERTAIN, and returns true. */
+/* For a retried transaction over slots whose home slot (that of its first key) has no outcome for
+ * it. If the home slot may have lost data since the first attempt, other slots may have committed
+ * that attempt. Then this replies UNCERTAIN, and returns true. */
 bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
 /* For the reply of a transaction over slots that was undone. It leaves no outcome, so an earlier
  * attempt may still commit. The error of a retry is therefore changed to UNCERTAIN. */

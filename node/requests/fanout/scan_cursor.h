@@ -1,8 +1,8 @@
 /*
- * A position in a scan over all keys: a slot, and a place in it as keyspace_scan knows it. As a
- * SCAN cursor it is a single number: 0 is the start, and in a reply the end. Positions are ordered
- * by slot, then by place. So the answers of several nodes can be cut at the lowest position that
- * any of them reached. Pure.
+ * A position in a scan over all keys: a slot, and a *place* in it, which is a cursor of
+ * keyspace_scan. As a SCAN cursor it is a single number: 0 is the start, and in a reply the end.
+ * Positions are ordered by slot, then by place. So the answers of several nodes can be cut at the
+ * lowest position that any of them reached. Pure.
  *
  *      bit  52                    15   14   13     0
  *           | upper bits of the place | 1 |  slot  |     within a slot

@@ -35,9 +35,9 @@ void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
 /* Ends the pauses that would expire by `until_ms`. Any thread. */
 void pause_end(struct node *node, uint64_t until_ms);
 
-/* The command as which a pause treats a script call. While writes are paused, a script with the
- * flag `no-writes` counts as EVAL_RO, EVALSHA_RO or FCALL_RO, so that it may run. `script` is the
- * first argument. Workers only. */
+/* Returns the command whose flags decide whether a pause holds this script call. While writes are
+ * paused, a script with the flag `no-writes` counts as EVAL_RO, EVALSHA_RO or FCALL_RO, so that it
+ * may run. `script` is the first argument. Workers only. */
 const struct command *pause_script_form(struct worker *worker, const struct command *command,
                                         struct bytes script);
 

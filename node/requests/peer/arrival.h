@@ -1,6 +1,7 @@
 /*
- * Hands a socket to a worker, from a handshaker thread or from another worker. accepted_socket.h
- * receives it there. The worker that has the socket calls these functions.
+ * Hands a socket to a worker, from a handshaker (a thread for TLS handshakes) or from another
+ * worker. accepted_socket.h receives it there. The worker that has the socket calls these
+ * functions.
  */
 #ifndef TORC_NODE_REQUESTS_PEER_ARRIVAL_H
 #define TORC_NODE_REQUESTS_PEER_ARRIVAL_H

@@ -1,5 +1,5 @@
-/* Checks the hello with which a peer opens a bus connection, and answers it. The connection's
- * worker. */
+/* Checks the hello with which a peer opens a bus connection, and answers it. One thread: the
+ * connection's worker. */
 #ifndef TORC_NODE_REQUESTS_PEER_BUS_GREETING_H
 #define TORC_NODE_REQUESTS_PEER_BUS_GREETING_H
 

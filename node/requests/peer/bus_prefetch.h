@@ -1,4 +1,4 @@
-/* Prefetches the keys of a peer's requests: see core/prefetch.h. Workers. */
+/* Prefetches the keys of a peer's requests: see core/prefetch.h. Runs on workers. */
 #ifndef TORC_NODE_REQUESTS_PEER_BUS_PREFETCH_H
 #define TORC_NODE_REQUESTS_PEER_BUS_PREFETCH_H
 

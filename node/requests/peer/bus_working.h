@@ -1,6 +1,5 @@
-/* Tells a peer which of its requests take long, so that it goes on waiting. The connection's
- * worker.
- */
+/* Tells a peer which of its requests take long, so that it goes on waiting. One thread: the
+ * connection's worker. */
 #ifndef TORC_NODE_REQUESTS_PEER_BUS_WORKING_H
 #define TORC_NODE_REQUESTS_PEER_BUS_WORKING_H
 

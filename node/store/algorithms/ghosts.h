@@ -1,7 +1,7 @@
 /*
  * Remembers which keys were evicted recently: a set of fingerprints, about two bytes for each key,
- * that drops the oldest ones. It may forget keys early, and takes one key in four thousand for
- * another. Internal to the store. Any thread, without a lock; two threads at once may lose a
+ * that drops the oldest ones. It may forget keys early, and has one false positive in four thousand
+ * lookups. Internal to the store. Any thread, without a lock; two threads at once may lose a
  * fingerprint.
  *
  *      bucket (by the hash's upper half)   [ next | print | print | ... 15 of them ]

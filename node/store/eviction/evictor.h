@@ -10,7 +10,8 @@
  *              lock the slot that evictor_choose says;  evictor_claim(e, its keys): delete what it
  *              returns, or go on
  *
- * The keys of a slot are its keyspace of database 0, which stands for all (see databases.h).
+ * For the keys of a slot, pass its keyspace of database 0. The evictor reaches the other databases
+ * from there (see databases.h).
  */
 #ifndef TORC_NODE_STORE_EVICTION_EVICTOR_H
 #define TORC_NODE_STORE_EVICTION_EVICTOR_H

@@ -1,8 +1,8 @@
 /*
- * Numbered databases. A slot has a keyspace in each, and the same lock for all. That of database 0
- * is always there, and stands for the slot: store_keyspace returns it. The others are created when
- * a database is first used, for all slots together, and stay. Pure; as for every function that
- * takes a keyspace, the caller holds the slot's lock.
+ * Numbered databases. A slot has a keyspace in each, and the same lock for all. The keyspace of
+ * database 0 always exists, and is the handle for the whole slot: store_keyspace returns it. The
+ * others are created when a database is first used, for all slots together, and stay. Pure; as for
+ * every function that takes a keyspace, the caller holds the slot's lock.
  *
  *      for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys))
  *

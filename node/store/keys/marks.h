@@ -1,12 +1,12 @@
 /*
  * What the store remembers about accesses, to evict the right objects: a mark of 24 bits in each
- * object, and what all marks of a node have in common. Internal to the store. The policies are in
- * store.h; evictor.h chooses what to evict. Any thread, without a lock; but a mark belongs to its
- * slot's lock.
+ * object, and the node-wide state by which marks are read. Internal to the store. The policies are
+ * in store.h; evictor.h chooses what to evict. Any thread, without a lock; but a mark belongs to
+ * its slot's lock.
  *
  *      policy            mark
  *      s3fifo            main: 1 bit, hits: 2, time: 21, of the queues' clock
- *      lru               time of the last access: 24, in 64 ms (it comes round in 12 days)
+ *      lru               time of the last access: 24, in 64 ms (wraps after 12 days)
  *      lfu               minute of the last decay: 16, logarithm of the hits: 8, as in Redis
  *      any other, none   time of the last access: 24, in seconds (194 days)
  *

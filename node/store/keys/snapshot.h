@@ -1,7 +1,7 @@
 /*
- * The keys of a keyspace as they were at one moment, while it goes on changing. Each key of that
- * moment reaches a sink exactly once: when the scan comes to it, or just before its first change.
- * Pure; the caller holds the slot's lock.
+ * Saves the keys of a keyspace as they were at one moment, while the keyspace goes on changing.
+ * Each key of that moment reaches a sink exactly once: when the scan comes to it, or just before
+ * its first change. Pure; the caller holds the slot's lock.
  *
  *      hashes    0 ──── saved ────► cursor ──── pending, except for those in `handled` ────► end
  *

@@ -2,7 +2,8 @@
  * The pieces of a very large table: segments, found by the high bits of the hash (extendible
  * hashing: Fagin, Nievergelt, Pippenger and Strong 1979). A full segment is split in two, so that a
  * table of ten million keys grows by a few kilobytes at a time. Two neighbours that have become
- * nearly empty are joined again. Internal to the store; the caller holds the slot's lock.
+ * nearly empty are joined again. A *slot* in this file is an entry of the directory, not one of the
+ * cluster's slots. Internal to the store; the caller holds the lock that guards the table.
  *
  *      high bits   000  001  010  011  100  101  110  111      depth 3
  *      slots        A    B    C    C    D    D    D    D       A, B: depth 3; C: 2; D: 1

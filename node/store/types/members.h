@@ -1,6 +1,6 @@
 /*
- * What a large hash, set or sorted set keeps outside its object. Members are unique byte strings,
- * and each has a value: that of the field in a hash, none in a set, the score in a sorted set. A
+ * The hash table in which a large hash or set keeps its members, outside its object. Members are
+ * unique byte strings, and each has a value: the field's value in a hash, and none in a set. A
  * member and its value are one object in a table, just as a key of the keyspace and its string are.
  * Internal to the store. The caller holds the slot's lock, and accounts for members_memory, which
  * may change even when a function fails.

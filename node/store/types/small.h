@@ -1,7 +1,8 @@
 /*
- * The two forms of a container, as far as they are the same for all types. A small container has
- * its values inside its object: a count and a packed run. A large one has them in a structure
- * outside (see value_type.h). Internal to the store; the caller holds the slot's lock.
+ * What lists, hashes, sets and sorted sets (*containers*) share in handling their small and their
+ * large form. A small container has its values inside its object: a count and a packed run. A large
+ * one has them in a structure outside (see value_type.h). Internal to the store; the caller holds
+ * the slot's lock.
  *
  *      small    object { header | key | count u16 | packed run }
  *      large    object { header | key | pointer } ──► structure

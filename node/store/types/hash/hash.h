@@ -1,9 +1,9 @@
 /*
  * Hashes: fields with values, under one key of a keyspace. A hash of up to 512 fields, where no
  * field or value is longer than 64 bytes, is stored inside its object as one packed run. A larger
- * hash keeps its fields outside the object (see members.h), and does so from then on. A hash is
- * never empty: removing the last field deletes the key. Like everything in the store this is pure;
- * the caller holds the slot's lock.
+ * hash keeps its fields outside the object (see members.h), and never becomes small again. A hash
+ * is never empty: removing the last field deletes the key. Like everything in the store this is
+ * pure; the caller holds the slot's lock.
  *
  *      small    object { header | key | count u16 | field, value, field, value ... }    listpack
  *      large    object { header | key | pointer } ──► members                          hashtable

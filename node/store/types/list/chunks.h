@@ -1,9 +1,9 @@
 /*
  * A large list: packed runs of up to 8 KiB each, and an index of them. Adding and removing is cheap
- * at both ends. To find a place in the middle, the counts in the index are added up. They are next
- * to each other, so that half a gigabyte is searched in some tens of microseconds, and only the
- * chunk with the value is touched. Internal to the store. The caller holds the slot's lock, and
- * accounts for `memory`, which may change even when a function fails.
+ * at both ends. To find a place in the middle, the counts in the index are added up. The counts are
+ * adjacent in memory, so that a list of half a gigabyte is searched in some tens of microseconds,
+ * and only the chunk with the value is touched. Internal to the store. The caller holds the slot's
+ * lock, and accounts for `memory`, which may change even when a function fails.
  *
  *      index    |  free  | run, run, run, ... , run |  free  |         24 bytes each
  *                           │    │

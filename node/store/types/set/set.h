@@ -1,8 +1,8 @@
 /*
  * Sets of unique members under one key of a keyspace. A set of up to 512 integers is stored inside
  * its object, sorted. A set of up to 128 members of up to 64 bytes is stored there as a packed run.
- * A larger one keeps its members outside the object (see members.h), and does so from then on. A
- * set is never empty: removing the last member deletes the key. Like everything in the store this
+ * A larger one keeps its members outside the object (see members.h), and never becomes small again.
+ * A set is never empty: removing the last member deletes the key. Like everything in the store this
  * is pure; the caller holds the slot's lock.
  *
  *      integers    object { header | key | width, count u16 | sorted integers }           intset

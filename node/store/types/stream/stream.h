@@ -59,7 +59,7 @@ struct stream_cursor {
 /* Begins at that id, or else at the nearest one that lies in the direction of the walk. */
 void stream_cursor_init(struct stream_cursor *cursor, const struct stream *stream,
                         struct stream_id from, bool back);
-/* The same for the entry before which there are `index` others; forward. */
+/* Begins a forward walk at the entry with this index, counted from 0. */
 void stream_cursor_seek(struct stream_cursor *cursor, const struct stream *stream, uint64_t index);
 /* False after the last entry. */
 bool stream_next(struct stream_cursor *cursor, struct stream_entry *entry);

@@ -1,8 +1,8 @@
 /*
- * The entries of a stream without its object: blocks of entries, and an index of them that is
- * searched by id. A block keeps the fields of its first entry once; entries with the same fields
- * have only values. Internal to the store. The caller holds the slot's lock, and accounts for
- * `memory`, which may change even when a function fails.
+ * How a stream stores its entries: blocks of entries, and an index of them that is searched by id.
+ * A block keeps the fields of its first entry once; entries with the same fields have only values.
+ * Internal to the store. The caller holds the slot's lock, and accounts for `memory`, which may
+ * change even when a function fails.
  *
  *      index    |  free  | block, block, block, ... |  free  |         56 bytes each
  *                            │
@@ -51,7 +51,7 @@ struct stream *stream_clone(const struct stream *stream);              /* NULL w
 /* Bytes allocated, with the groups. In constant time. */
 size_t stream_memory(const struct stream *stream);
 
-/* These change neither last_id nor what else may be set. */
+/* The next three functions leave last_id, max_deleted_id and entries_added unchanged. */
 /* Puts an entry at its place. 0; TORC_EEXIST: there is one with that id; TORC_ETOOBIG; TORC_ENOMEM.
  * On failure no entry changed. */
 int stream_put(struct stream *stream, const struct entry_draft *draft) TORC_MUST_USE;
@@ -60,7 +60,7 @@ bool stream_remove(struct stream *stream, struct stream_id id);
 /* Removes the first `count` entries; there must be so many. */
 void stream_remove_first(struct stream *stream, uint64_t count);
 
-/* The first block from that number on, counted from the first one. */
+/* The index of the first block whose `number` is at least this one. */
 size_t stream_block_from(const struct stream *stream, uint64_t number);
 
 /* The form of a block in dumps and pieces; docs/internals/protocol.md, "Stream blocks". */

@@ -1,5 +1,5 @@
 /*
- * The bytes of an entry in a block of a stream. They are also those of dumps and pieces: see
+ * Encodes and decodes an entry in a block of a stream. Dumps and pieces use the same encoding: see
  * docs/internals/protocol.md, "Stream blocks". Pure. Internal to the store.
  *
  *      entry    head  rest

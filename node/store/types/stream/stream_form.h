@@ -1,6 +1,5 @@
 /*
- * What the store itself does with the streams of a keyspace, beside what stream.h has. Internal to
- * the store.
+ * What the files of the stream type share: dumps, pieces and undo notes. Internal to the store.
  */
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_FORM_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_FORM_H
@@ -8,8 +7,8 @@
 #include "node/store/keys/keyspace.h"
 #include "node/store/types/stream/stream_blocks.h"
 
-/* Puts an entry that was there before, or that a piece has, at its place. The key must hold a
- * stream. 0, TORC_EEXIST, TORC_ETOOBIG, TORC_ENOMEM. */
+/* Inserts an entry by its id, to undo a deletion or to add a piece. The key must hold a stream. 0,
+ * TORC_EEXIST, TORC_ETOOBIG, TORC_ENOMEM. */
 int keyspace_stream_put(struct keyspace *keys, struct bytes key, uint64_t hash,
                         const struct entry_draft *draft) TORC_MUST_USE;
 /* Removes an entry as if it had never been there. The key must hold a stream. */
@@ -34,7 +33,7 @@ int stream_add_piece(struct keyspace *keys, struct bytes key, uint64_t hash,
 
 /* ---- before a change: see journal.h ---- */
 
-/* Entries of a stream, which must exist, and what is said of it as a whole. */
+/* For all of these, the key must hold a stream. */
 void journal_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct stream_id id);
 void journal_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,

@@ -1,14 +1,15 @@
 /*
- * The consumer groups of a stream: who reads it together, how far they are, and which entries were
- * delivered and not yet acknowledged (pending). It knows ids and no entries. Pure, as all of the
- * store; the caller holds the slot's lock, and accounts for groups_memory, which may change even
- * when a function fails.
+ * The consumer groups of a stream: their consumers, their positions, and the entries that were
+ * delivered but not yet acknowledged (pending). This module knows entries only by their ids. Pure;
+ * the caller holds the slot's lock, and accounts for groups_memory, which may change even when a
+ * function fails.
  *
  *      groups ── group "mail" ── pending    id ─► consumer, time, deliveries     all of the group
  *                     │
  *                     └── consumer "a" ── pending    id, id, id ...              its own alone
  *
- * A change, and a look at one entry, take logarithmic time. A walk takes time for what it visits.
+ * Changes and lookups take logarithmic time. A walk takes time in proportion to the entries that it
+ * visits.
  */
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_GROUPS_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_GROUPS_H
@@ -46,7 +47,7 @@ struct stream_group {
     /* internal */
     uint32_t number_count;
     uint32_t number_room; /* of both arrays */
-    uint32_t number_free; /* none below this is */
+    uint32_t number_free; /* no lower number is free */
     struct stream_consumer **by_name;
     struct stream_consumer **by_number; /* NULL = free */
     struct groups *owner;
@@ -73,8 +74,8 @@ int groups_clone(const struct groups *groups, struct groups **out) TORC_MUST_USE
 
 /* Appends all groups, as a part of a dump. Source of the format: docs/internals/protocol.md. */
 void groups_dump(const struct groups *groups, struct buf *out);
-/* The same without pending entries; and those with ids from `first` to `last`, for what is sent in
- * pieces. */
+/* For a stream that is sent in pieces: the first function appends the groups without their pending
+ * entries, the second the pending entries with ids from `first` to `last`. */
 void groups_dump_heads(const struct groups *groups, struct buf *out);
 void groups_dump_pending(const struct groups *groups, struct stream_id first, struct stream_id last,
                          struct buf *out);
@@ -117,8 +118,8 @@ static inline struct bytes consumer_name(const struct stream_consumer *consumer)
 /* In the order of their names. */
 struct stream_consumer *group_consumer_at(const struct stream_group *group, size_t index);
 struct stream_consumer *group_find_consumer(const struct stream_group *group, struct bytes name);
-/* Finds a consumer, or adds one that was never active. *added may be NULL. 0 or TORC_ENOMEM. Only
- * of a consumer that comes from here may the times be set. */
+/* Finds a consumer, or adds one that was never active. *added may be NULL. 0 or TORC_ENOMEM. Call
+ * this before setting a consumer's times, so that the change can be undone. */
 int group_put_consumer(struct stream_group *group, struct bytes name, uint64_t seen_ms,
                        struct stream_consumer **out, bool *added) TORC_MUST_USE;
 /* Removes a consumer; its entries are no longer pending. */
@@ -151,7 +152,8 @@ struct group_cursor group_pending_from(const struct stream_group *group,
                                        const struct stream_consumer *consumer,
                                        struct stream_id from);
 bool group_next_pending(struct group_cursor *cursor, struct group_pending *out);
-/* The same for those alone that were delivered at that time or before; others take no time. */
+/* The same walk over only the entries delivered at `latest_ms` or before. It skips the others
+ * cheaply. */
 struct group_cursor group_idle_from(const struct stream_group *group,
                                     const struct stream_consumer *consumer, struct stream_id from,
                                     uint64_t latest_ms);

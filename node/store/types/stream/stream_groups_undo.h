@@ -1,6 +1,6 @@
 /*
- * How to undo changes of consumer groups, for the journal of a transaction. Where a copy of all
- * groups would be large, what each change came to is noted instead. Internal to the store.
+ * How to undo changes of consumer groups, for the journal of a transaction. If a copy of all groups
+ * would be large, each change records the state that it overwrites instead. Internal to the store.
  *
  *      groups_note_undo(groups, &notes) ──► changes ──► groups_note_undo(groups, NULL)
  *                                                  └─► groups_undo: all is as before
@@ -10,8 +10,8 @@
 
 #include "node/store/types/stream/stream_groups.h"
 
-/* From now on whatever changes the groups first appends to `undo` how they were; NULL ends that. If
- * there is no memory, undo->failed is set. `groups` may be NULL: then nothing is noted. */
+/* From now on whatever changes the groups first appends their old state to `undo`; NULL ends that.
+ * If there is no memory, undo->failed is set. `groups` may be NULL: then nothing is noted. */
 void groups_note_undo(struct groups *groups, struct buf *undo);
 /* Undoes what was noted, the last change first. 0 or TORC_ENOMEM. */
 int groups_undo(struct groups **groups, const struct buf *undo) TORC_MUST_USE;

@@ -1,7 +1,6 @@
 /*
- * How many entries of a stream a group has read, and how many are left, as far as that can be told:
- * entries that were deleted in between are not counted anywhere. With the same results as Redis
- * 7.2, which clients show as the group's lag. Pure.
+ * Computes a consumer group's entries-read and lag, with the same results as Redis 7.2. Both may be
+ * unknown after entries were deleted from the middle of the stream. Pure.
  */
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_LAG_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_LAG_H
@@ -14,7 +13,7 @@
 int64_t stream_entry_number(const struct stream *stream, struct stream_id id);
 /* The group has read the entry with that id, which is above its last_id. The entry still exists. */
 void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id);
-/* Entries that the group has yet to read. False: nobody knows. */
+/* Entries that the group has yet to read. False: that cannot be computed. */
 bool group_lag(const struct stream_group *group, const struct stream *stream, uint64_t *lag);
 
 #endif

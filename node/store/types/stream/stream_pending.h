@@ -1,7 +1,7 @@
 /*
- * Ids of pending entries, in order: a B+tree. The tree of a group also holds what is known of each
- * entry; that of a consumer holds ids alone. Internal to stream_groups.c. The caller holds the
- * slot's lock.
+ * Ids of pending entries, in order: a B+tree. This is Redis's pending entries list. A group's tree
+ * also holds each entry's *details*: consumer, delivery time and count. A consumer's tree holds
+ * only ids. Internal to stream_groups.c. The caller holds the slot's lock.
  *
  *      node      firsts   |      | 17-0 | 80-3 |       no id below a child is less than its first
  *                oldest   |  t1  |  t2  |  t3  |       nothing below it was delivered earlier
@@ -11,8 +11,8 @@
  *                details  [ .        ]                       of a group's tree alone
  *
  * The only leaf of a small tree grows with it, because most groups have few entries pending. A
- * search for what was delivered long ago passes over all that was not. What it finds to be newer
- * than noted it notes.
+ * search for idle entries skips subtrees whose `oldest` time is too recent. That time is only a
+ * lower bound, which the search corrects as it goes.
  */
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_PENDING_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_PENDING_H
@@ -57,9 +57,9 @@ void pending_tree_init(struct pending_tree *tree, bool has_details, size_t *memo
 /* Frees all that the tree holds, in steps: see freeing.h. `*memory` stays as it was. */
 bool pending_tree_free_some(struct pending_tree *tree, struct freeing *freeing);
 
-/* Finds an id, or adds it. *added says which. It is delivered now, at that time. *out is where its
- * details are, which the caller writes. Borrowed until the tree changes. `out` may be NULL. 0 or
- * TORC_ENOMEM (the ids are as before). */
+/* Finds an id, or adds it. *added says which. `delivered_ms` is the time of this delivery. *out is
+ * where its details are, which the caller writes. Borrowed until the tree changes. `out` may be
+ * NULL. 0 or TORC_ENOMEM (the ids are as before). */
 int pending_tree_put(struct pending_tree *tree, struct stream_id id, uint64_t delivered_ms,
                      bool *added, struct pending_details **out) TORC_MUST_USE;
 /* False if the id is absent. *out gets its details; NULL: they are not wanted, or there are none.
@@ -71,8 +71,9 @@ struct pending_details *pending_tree_find(const struct pending_tree *tree, struc
 
 /* The first id that is not less than this one. */
 struct pending_place pending_tree_seek(const struct pending_tree *tree, struct stream_id id);
-/* The same for an id that was perhaps delivered at that time or before; none in between was.
- * `details` has those of all ids, and may be the same tree. */
+/* As pending_tree_seek, but may skip ids that were delivered after `latest_ms`. The caller must
+ * still check the time of the id found. `details` is the group's tree, which may be `tree`
+ * itself. */
 struct pending_place pending_tree_seek_idle(const struct pending_tree *tree,
                                             const struct pending_tree *details, struct stream_id id,
                                             uint64_t latest_ms);
@@ -80,8 +81,8 @@ void pending_place_next(struct pending_place *place);
 /* The greatest id; there must be one. */
 struct stream_id pending_tree_last(const struct pending_tree *tree);
 const struct pending_details *pending_place_details(struct pending_place place);
-/* The details of an id that is there. *near is where the last one was, which must be less; zeroed
- * for the first. For walks over some of the ids. */
+/* As pending_tree_find, for ids that exist and are looked up in ascending order. *near remembers
+ * the previous position; zero it before the first call. */
 const struct pending_details *pending_tree_find_next(const struct pending_tree *tree,
                                                      struct stream_id id,
                                                      struct pending_place *near);

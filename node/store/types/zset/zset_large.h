@@ -1,8 +1,8 @@
 /*
- * A sorted set without an object: what a large sorted set keeps outside its object, and where
- * results are collected. A member and its score are one object, which a table finds by member and a
- * tree by rank. Internal to the store. The caller holds the slot's lock, and accounts for
- * zset_large_memory, which may change even when a function fails.
+ * The hash table and the tree that hold a large sorted set. Commands such as ZUNION also collect
+ * their results in one, without a key. A member and its score are one object, which a table finds
+ * by member and a tree by rank. Internal to the store. The caller holds the slot's lock, and
+ * accounts for zset_large_memory, which may change even when a function fails.
  *
  *      zset_large ── table ──► object { header | member | score }
  *                 └─ order ── leaf ──┘
