@@ -51,8 +51,8 @@ static inline size_t buf_size(const struct buf *buf)
 {
     return buf->end - buf->start;
 }
-/* Before anything is allocated both are NULL. To that not even zero may be added, hence the choice,
- * of which the compiler makes a plain addition. */
+/* `data` is NULL until something is allocated, and C forbids adding even zero to NULL. The compiler
+ * turns the condition into a plain addition. */
 static inline char *buf_head(const struct buf *buf)
 {
     return buf->start == 0 ? buf->data : buf->data + buf->start;
@@ -65,7 +65,7 @@ static inline size_t buf_room(const struct buf *buf)
 {
     return buf->capacity - buf->end;
 }
-/* True if it is one of the readable bytes. */
+/* True if `byte` points into the readable bytes. */
 static inline bool buf_contains(const struct buf *buf, const char *byte)
 {
     return (uintptr_t)byte - (uintptr_t)buf_head(buf) < buf_size(buf);

@@ -18,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The thing that contains a link. */
+/* The element that contains a link. */
 #define CHAINED_IN(link, type, member) ((type *)(void *)((char *)(link)-offsetof(type, member)))
 
 struct chained {
@@ -36,7 +36,7 @@ void chains_deinit(struct chains *chains);
 /* 0 or TORC_ENOMEM (only if the table is empty). */
 int chains_add(struct chains *chains, struct chained *item, uint64_t hash) TORC_MUST_USE;
 void chains_remove(struct chains *chains, struct chained *item);
-/* Things with that hash, one after the other; NULL = no more. */
+/* These two visit the elements with that hash; NULL = no more. */
 struct chained *chains_first(const struct chains *chains, uint64_t hash);
 struct chained *chains_next(const struct chained *item);
 

@@ -29,8 +29,8 @@ void histogram_init(struct histogram *histogram);
 void histogram_record(struct histogram *histogram, uint64_t value);
 void histogram_record_many(struct histogram *histogram, uint64_t value, uint64_t count);
 void histogram_merge(struct histogram *into, const struct histogram *from);
-/* Smallest recorded bucket value with at least `quantile` (0..1) of all values at or below it;
- * 0 when empty, never above max. */
+/* The upper bound of the bucket in which `quantile` (0..1) of all values is reached, but at most
+ * `max`. 0 if the histogram is empty. */
 uint64_t histogram_quantile(const struct histogram *histogram, double quantile);
 double histogram_mean(const struct histogram *histogram);
 

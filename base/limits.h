@@ -1,6 +1,6 @@
 /*
- * Every limit of the system, with its reason. A build with -DTORC_TINY_LIMITS runs the tests with
- * limits so small that every one of them is hit.
+ * The limits that several modules share, each with its reason. A build with -DTORC_TINY_LIMITS runs
+ * the tests with limits so small that every one of them is hit.
  */
 #ifndef TORC_BASE_LIMITS_H
 #define TORC_BASE_LIMITS_H
@@ -14,7 +14,7 @@
 #define SLOT_COUNT (1 << SLOT_BITS) /* 16384 as in Redis Cluster, whose clients route by them */
 #define COPIES_MAX 4   /* owners of a slot; more copies cost more than they save in a cache */
 #define WORKERS_MAX 64 /* threads of a node: one bit each in the masks of who waits */
-/* Of a channel's name, which other nodes get, and every message to a subscriber has. */
+/* A pub/sub channel's name is sent to other nodes, and with every message to a subscriber. */
 #define CHANNEL_SIZE_MAX (1u << 20)
 #define NODES_MAX 4096   /* members of one view; a view stays under 2 MiB */
 #define VOTERS_MAX 5     /* two may fail; more voters only slow a decision down */
@@ -55,7 +55,7 @@
 #define REQUEST_BULK_SIZE_MAX (512u * 1024 * 1024) /* proto-max-bulk-len of Redis */
 /* The multibulk length limit of Redis 7. The size of a request bounds its arguments long before. */
 #define REQUEST_ARGUMENTS_MAX 0x7fffffff
-/* The same of nodes whose feature level is 0: they close a connection that sends more. */
+/* The argument limit of nodes at feature level 0: they close a connection that sends more. */
 #define REQUEST_ARGUMENTS_LEVEL_0 (1024 * 1024)
 #define REQUEST_INLINE_SIZE_MAX (64u * 1024) /* inline request limit of Redis */
 /* A request of so many bytes takes a millisecond and more: see requests/machine/long_command.h. */
@@ -63,26 +63,28 @@
 #define CONNECTION_BATCH_MAX 32 /* requests parsed, hashed and prefetched together */
 #define CONNECTION_PENDING_MAX                                                                     \
     1024 /* replies a connection may wait for before it is read no further */
-/* What the replies awaited may come to, by the size of late ones. */
+/* Bytes of replies that a connection may wait for, estimated from the size of its recent
+ * replies. */
 #define CONNECTION_PENDING_BYTES (2u * 1024 * 1024)
-/* Unread replies from which on nothing more is executed for a client. The last reply may be longer.
- */
+/* Bytes of unread replies at which a client's requests stop being executed. The last reply may
+ * exceed the limit. */
 #define CONNECTION_OUTPUT_PAUSE (1024u * 1024)
-/* The same for all clients of a node without --memory; with it, a quarter of that. From there on
- * each client has to read everything before its next request is executed. */
+/* Unread replies of all clients together; with --memory, the limit is a quarter of --memory
+ * instead. Above the limit, each client must read all its replies before its next request is
+ * executed. */
 #define CONNECTION_OUTPUT_TOTAL (256u * 1024 * 1024)
 /* Bytes of replies after which a client has to let others have their turn. */
 #define CONNECTION_TURN_BYTES (256u * 1024)
-/* Unread requests of a client that waits for values; it is read so that its end is noticed. */
+/* Input that is buffered for a blocked client. The node keeps reading, to notice a disconnect. */
 #define CONNECTION_BLOCKED_INPUT (1024u * 1024)
-/* Unsent bytes at which a client that is told of changes, and does not read, is closed. */
+/* Unsent bytes at which a client that gets invalidations, and does not read them, is closed. */
 #define CONNECTION_INVALIDATIONS_MAX (64u * 1024 * 1024)
 #define CONNECTION_READ_SIZE (16u * 1024)    /* bytes asked of the kernel at a time */
-/* Unacknowledged bytes towards one replica. */
 #define CONNECTION_READ_TRUST (1024u * 1024) /* of a bulk's claimed size, allocated ahead */
 #define CONNECTION_INPUT_MAX                                                                       \
     (1024u * 1024 * 1024) /* of one request; Redis's query buffer limit                            \
                            */
+/* Unacknowledged bytes towards one replica. */
 #define STREAM_BACKLOG_SIZE_MAX (256u * 1024 * 1024)
 /* Bytes of a container's values with their sizes: its dump, which is a few bytes more, is one
  * argument of RESTORE and one operation of a refill. */
@@ -90,8 +92,8 @@
 #define ZSET_STEP_MARKS 0xffffffu /* see store/types/zset/zset_large.c: they fill three bytes */
 #endif
 
-/* A command that waits is asked for again by a node that forwarded it after so long. The name under
- * which it is asked for is good for a minute; this leaves half of that for repeating. */
+/* A node that has forwarded a blocking command sends it again after this time. The command's
+ * request ID is valid for a minute, which leaves half a minute for retries. */
 #ifdef TORC_TINY_LIMITS
 #define BLOCKING_TURN_MS 50u
 #else
@@ -123,8 +125,7 @@
 #define ANONYMOUS_INPUT_MAX (16u * 1024)
 #define ANONYMOUS_REQUESTS_MAX 64
 
-/* Draws with repetition in one reply, which a client could ask for without end: SRANDMEMBER key -N.
- */
+/* Members in one reply to SRANDMEMBER key -N and the like, whose size the key does not bound. */
 #define DRAW_COUNT_MAX (1024 * 1024)
 
 /* The product of the sizes of the strings of LCS, as in Redis. */
@@ -135,8 +136,8 @@
 #define SORT_LOOKUPS_MAX 100000u
 
 /* Between nodes */
-/* Sent to one connection before others have their turn: a reader may be as fast as the sender, and
- * a large reply would keep a worker for as long as it is. */
+/* Bytes sent to one connection before others have their turn. Otherwise a large reply to a fast
+ * reader would occupy the worker until all of it is sent. */
 #define SEND_TURN_BYTES (512u * 1024)
 /* The same for reading, where the kernel also has to find memory for what was sent. */
 #define READ_TURN_BYTES (256u * 1024)
@@ -160,13 +161,14 @@ static_assert(REQUEST_ARGUMENTS_LEVEL_0 <= REQUEST_ARGUMENTS_MAX, "limits only r
  * microsecond on each, and serves nobody else meanwhile. */
 #define WAITED_KEYS_MAX 100000
 
-/* Scripts that EVALSHA can name: so many that only EVAL has brought, as in Redis 7.4; and the size
- * of all texts together. */
+/* The script cache: how many scripts it keeps that came only by EVAL, as in Redis 7.4; and the
+ * total size of all scripts. */
 #define SCRIPTS_OF_EVAL_MAX 500
 #define SCRIPT_CACHE_BYTES_MAX (64u * 1024 * 1024)
 /* What a script may use beside the keys it works on. */
 #define SCRIPT_MEMORY_MAX (256u * 1024 * 1024)
-/* The same while it runs where other clients wait: beyond that a helper executes it. */
+/* A script's memory on a worker, where other clients wait. A helper executes a script that needs
+ * more. */
 #define SCRIPT_MEMORY_SHORT (1024u * 1024)
 /* What the libraries of a thread may keep in their local variables from one call to the next.
  * Beyond that they are loaded anew. */

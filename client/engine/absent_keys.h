@@ -1,7 +1,7 @@
 /*
- * Keys for which a loader found no value (torc_get_or_load), until a time. They are remembered in
- * this process alone: the cache has no entry for them, so other clients see that there is none.
- * Hashes of 128 bits stand for the keys. Pure but for its memory; under the handle's lock.
+ * A negative cache: the keys for which a loader (torc_get_or_load) found no value, each with an
+ * expiry. Only this process remembers them; nothing is written to the cluster. A key is stored as a
+ * hash of 128 bits. Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_ABSENT_KEYS_H
 #define TORC_CLIENT_ENGINE_ABSENT_KEYS_H
@@ -18,14 +18,14 @@ struct absent_keys {
     struct absent_key *items; /* owned; NULL until the first one is added */
 };
 
-/* If there is no room the one that ends first is forgotten; without memory nothing is added. */
+/* If the table is full, the entry that expires first is dropped. Without memory nothing is
+ * added. */
 void absent_keys_add(struct absent_keys *keys, struct bytes key, uint64_t now_ms,
                      uint64_t until_ms);
 bool absent_keys_has(const struct absent_keys *keys, struct bytes key, uint64_t now_ms);
-/* The key may have been written. */
+/* Call this when the key may have been written. */
 void absent_keys_forget(struct absent_keys *keys, struct bytes key);
-/* The same for all arguments of an encoded request, and for all keys if it is FLUSHALL or FLUSHDB.
- */
+/* Forgets every argument of an encoded request as a key, or all keys for FLUSHALL and FLUSHDB. */
 void absent_keys_forget_written(struct absent_keys *keys, struct bytes request);
 void absent_keys_deinit(struct absent_keys *keys);
 

@@ -72,7 +72,7 @@ struct call {
     bool redirected; /* the last attempt was answered with MOVED or ASK */
     bool completed;
     bool in_engine;      /* the engine has a reference */
-    bool named;          /* it is sent with a name: see named_writes.h */
+    bool named;          /* it is sent with a request ID: see named_writes.h */
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
     bool admitted;       /* read_order.h has let it through; a read has marks now */
@@ -81,7 +81,8 @@ struct call {
     uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_mark marks[READ_MARKS];
 
-    /* A name is a prefix, which is sent before the request, and replaces its first bytes. */
+    /* The request ID (*name*) travels in a prefix, which is sent in place of the request's first
+     * `prefix_replaces` bytes. */
     uint16_t prefix_size;
     uint16_t prefix_replaces;
     uint64_t name_id;        /* 0 = it has no name yet */
@@ -105,7 +106,7 @@ struct call {
     bool optional;        /* the program has another source: see outage.h */
     bool repeatable;      /* the program says that it may be executed twice */
     bool awaits_topology; /* it has no request, and completes when the topology is known */
-    bool long_lived;      /* it is that of a subscription or a consumer */
+    bool long_lived;      /* it belongs to a subscription or a consumer */
     bool routed;          /* `route` is set */
     struct request_route route;
 
@@ -140,7 +141,7 @@ void call_release_if_done(struct call *call);
 
 /* Gives the call timeout_ms from now on; 0: the timeout_ms of the handle's options. */
 void call_set_deadline(const struct torc *handle, struct call *call, int timeout_ms);
-/* `until_ms` 0: it is not. Else its deadline; see outage.h. */
+/* Makes the call optional (outage.h), with `until_ms` as its deadline. 0 changes nothing. */
 static inline void call_make_optional(struct call *call, uint64_t until_ms)
 {
     if (until_ms > 0) {

@@ -1,13 +1,13 @@
 /*
- * Runs callbacks: on the library's own thread, which the first asynchronous command starts, or in
- * the program's event loop, once that has asked for a descriptor (torc_fd). Callbacks run without
- * the lock and not on the leader, so they may use the handle, blocking calls included.
+ * Runs the program's callbacks. They run on the library's own thread, which the first asynchronous
+ * command starts, or in the program's event loop once the program has called torc_fd. Callbacks run
+ * without the lock and not on the leader (waiter.h), so they may use the handle, blocking calls
+ * included.
  *
- * The thread leads only while something may arrive that no thread waits for, and no other thread
- * leads. If only long-lived calls are left (subscriptions, nodes that report changes), it leaves
- * the lead to threads whose blocking calls follow each other closely, and takes it when there has
- * been none for LOOP_STAND_BY_US: otherwise each of these calls would cost two switches between
- * threads.
+ * The library's thread becomes the leader only if there is no leader, and a reply may arrive that
+ * no thread waits for. If only long-lived calls are left (subscriptions and tracking), the thread
+ * first waits until there has been no blocking call for LOOP_STAND_BY_US. Otherwise each blocking
+ * call would cost two thread switches.
  */
 #ifndef TORC_CLIENT_ENGINE_CALLBACKS_H
 #define TORC_CLIENT_ENGINE_CALLBACKS_H
@@ -43,18 +43,20 @@ struct callbacks {
 
 /* Starts the thread, unless it runs or the program has an event loop. 0 or TORC_ENOMEM. */
 int callbacks_start_thread(struct torc *handle) TORC_MUST_USE;
-/* The same, for a callback of the program: from now on the thread stays. */
+/* Like callbacks_start_thread, for a callback of the program. The thread then runs until the handle
+ * is closed. */
 int callbacks_promise_thread(struct torc *handle) TORC_MUST_USE;
-/* Leaves all to the program's event loop. A thread that runs for the library's own purposes is
- * ended, and the lock released meanwhile. False: it is promised to the program. */
+/* Switches to the program's event loop. If the thread runs only for the library's own purposes, it
+ * is ended, and the lock is released meanwhile. False: callbacks_promise_thread has been called, or
+ * the caller is a callback. */
 bool callbacks_use_loop(struct torc *handle) TORC_MUST_USE;
 /* Wakes whoever runs callbacks. */
 void callbacks_wake(struct torc *handle);
 /* There is no leader: makes the thread lead if it has to. */
 void callbacks_offer_lead(struct torc *handle);
-/* Runs this one after those that were enqueued before. */
+/* Queues a callback. Callbacks run in the order of the queue. */
 void callbacks_enqueue(struct torc *handle, struct delivery *delivery);
-/* True if the calling thread is running callbacks. What these submit is sent when they are done. */
+/* True if the calling thread is running callbacks. Calls that they submit are sent afterwards. */
 bool callbacks_is_running_here(const struct torc *handle);
 /* Runs the callbacks in the queue, and releases the lock meanwhile. */
 void callbacks_run(struct torc *handle);

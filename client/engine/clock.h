@@ -1,5 +1,5 @@
-/* The clock of deadlines: milliseconds that never go back. It is some milliseconds behind the exact
- * clock, which costs several times as much, and every command reads it. Any thread. */
+/* The monotonic clock for deadlines, in milliseconds. Every command reads it, so it is the coarse
+ * clock: a few milliseconds behind the exact one, and several times cheaper. Any thread. */
 #ifndef TORC_CLIENT_ENGINE_CLOCK_H
 #define TORC_CLIENT_ENGINE_CLOCK_H
 

@@ -17,10 +17,10 @@ void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t unti
 int engine_submit(struct torc *handle, struct call *call) TORC_MUST_USE;
 /* Sends what has been submitted, unless a batch of blocking calls is being gathered. */
 void engine_flush(struct torc *handle);
-/* Sends it even then. */
+/* Sends what has been submitted, even while a batch is being gathered. */
 void engine_flush_now(struct torc *handle);
-/* For a blocking call: waits for others that were answered together with its thread's last call,
- * and sends them together. See struct gather. */
+/* For a blocking call: waits briefly for the next calls of the threads that were answered together
+ * with this thread, and sends all calls at once. See struct gather. */
 void engine_flush_gathered(struct torc *handle);
 /* For an asynchronous call: sends it if nothing else is in flight to its node, or if enough calls
  * are queued there. Otherwise it is sent in the next turn, after a reply has arrived. */
@@ -33,7 +33,7 @@ void engine_wake(struct torc *handle);
 
 /* Completes a call that is in no list: with call->reply, or with call->error and its text. */
 void engine_complete(struct torc *handle, struct call *call);
-/* The same, with this error. */
+/* Like engine_complete, with this error. */
 void engine_fail(struct torc *handle, struct call *call, int error, const struct endpoint *endpoint,
                  const char *reason);
 /* For torc_close, when no other thread uses the handle: fails all calls, closes all connections. */

@@ -27,7 +27,7 @@ struct greeting {
 int greeting_init(struct greeting *greeting, const struct client_options *options,
                   enum node_use use) TORC_MUST_USE;
 void greeting_deinit(struct greeting *greeting);
-/* Takes note of its next reply. NULL, or why the connection is of no use. */
+/* Handles the next reply to the greeting. Returns NULL, or why the connection cannot be used. */
 const char *greeting_reply(struct greeting *greeting, const redisReply *reply);
 
 #endif

@@ -19,8 +19,8 @@
  *      slot_order      keeps the order of one slot's calls while some are retried
  *      read_order      keeps a write behind the unanswered reads of its key
  *      group_order     keeps the order of calls on keys that change their slot
- *      named_writes    names writes, so that a retried write is executed once
- *      outage          spares calls that have another source the wait for a dead node
+ *      named_writes    attaches request IDs, so that a retried write is executed once
+ *      outage          keeps torc_get_or_load from waiting for a dead node
  *      discovery       finds the cluster's topology and its table of commands
  *      subscription    SUBSCRIBE, and making it again after a failure
  *      near_cache      near_table: the values; tracking: nodes that report changes

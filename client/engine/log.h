@@ -20,7 +20,7 @@ struct log {
 /* Delivers "<endpoint>: <text>"; `node` may be NULL. Without memory the line is lost. */
 void log_line(struct torc *handle, const struct node *node, const char *format, ...)
     TORC_PRINTF(3, 4);
-/* The node's circuit breaker was `before`: if it has opened or closed since, says so. */
+/* Logs a line if the node's circuit breaker has opened or closed, compared with `before`. */
 void log_breaker(struct torc *handle, const struct node *node, const struct breaker *before,
                  const char *reason);
 

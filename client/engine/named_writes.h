@@ -34,7 +34,8 @@ int named_writes_init(struct named_writes *writes) TORC_MUST_USE;
 bool named_write_wanted(const struct torc *handle, const struct call *call);
 /* Writes the prefix of such a call, before each attempt. */
 void named_write_encode_prefix(struct torc *handle, struct call *call);
-/* The call is answered, or is not sent again. Later writes tell the node so, and it may forget. */
+/* Call this when the write is answered or given up. Later writes tell the node that it may forget
+ * the request ID. */
 void named_write_end(struct torc *handle, struct call *call);
 /* The node has no room for the name: from now on the call is sent without one. */
 void named_write_refused(struct torc *handle, struct call *call);

@@ -1,8 +1,8 @@
 /*
- * The near cache of a handle. It keeps values that were read (near_table.h); the nodes report when
- * these change (tracking.h). A value is not served once near_stale_ms have passed since the
- * last ping that its node has answered was sent. What belongs to a node that does not report
- * changes is read from the server each time.
+ * The near cache: a handle's client-side cache. It keeps values that were read (near_table.h), and
+ * the nodes report when those values change (tracking.h). A node's values are served only for
+ * near_stale_ms after the last answered ping was sent to that node. The keys of a node that does
+ * not report changes are read from the server each time.
  */
 #ifndef TORC_CLIENT_ENGINE_NEAR_CACHE_H
 #define TORC_CLIENT_ENGINE_NEAR_CACHE_H

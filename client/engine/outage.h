@@ -1,9 +1,9 @@
 /*
- * Nodes that are known not to answer, for optional calls: those of torc_get_or_load, which has
- * another source. The first of them waits until its deadline. After that none waits for the node
- * until a read in the background, on the callback thread, has been answered. The circuit breaker is
- * no substitute: it opens after several failures, and tests the node with a call of the program,
- * which waits. Requires the handle's lock.
+ * Keeps torc_get_or_load from waiting for a dead node. Its calls are *optional*, because the loader
+ * can supply the value instead. The first optional call waits until its deadline. Later ones fail
+ * at once, until the node has answered a probe from the callback thread. The circuit breaker is no
+ * substitute: it opens only after several failures, and its probe is a call that the program waits
+ * for. Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_OUTAGE_H
 #define TORC_CLIENT_ENGINE_OUTAGE_H
@@ -18,8 +18,8 @@ struct torc;
 /* Of one node; or of the handle, for calls that find no node. */
 struct outage {
     bool known;
-    bool probing;      /* a read in the background is on its way */
-    uint64_t probe_ms; /* not before this is there another one */
+    bool probing;      /* a probe, which is a read, is in flight */
+    uint64_t probe_ms; /* the earliest time of the next probe */
 };
 
 /* An optional call is about to go to `node`, NULL if there is none for it. True: the node is known

@@ -20,7 +20,7 @@ struct resolution *resolver_start(const struct endpoint *endpoint, int event_fd)
 /* True: it is done, and the resolution is freed. *failed is the error of getaddrinfo; if that is 0,
  * the caller frees *out. */
 bool resolver_take(struct resolution *resolution, int *failed, struct addrinfo **out);
-/* Cancels it; event_fd is not written to after this. */
+/* Cancels the resolution. Nothing is written to event_fd afterwards. */
 void resolver_abandon(struct resolution *resolution);
 
 #endif

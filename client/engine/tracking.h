@@ -48,15 +48,16 @@ struct tracking {
     uint64_t change_count; /* reports so far */
 };
 
-/* OFF; may be started at once. The caller frees it when it is OFF. NULL without memory. */
+/* The new tracking is OFF, and may be started at once. The caller frees it, but only while it is
+ * OFF. NULL without memory. */
 struct tracking *tracking_create(const struct endpoint *endpoint, struct near_table *table);
 
-/* It is OFF: asks the node to report changes. Some replies later it is ON, or OFF again. Until it
- * is OFF some thread polls, even if no thread waits. */
+/* In state OFF: asks the node to report changes. A few replies later the state is ON, or OFF again.
+ * While the state is not OFF, some thread polls even if no thread waits for a reply. */
 void tracking_start(struct torc *handle, struct tracking *tracking);
-/* It is ON, and something is about to be read from the node. */
+/* In state ON: call this before reading from the node. */
 void tracking_touch(struct torc *handle, struct tracking *tracking, uint64_t now_ms);
-/* It is ON: pings the node if a ping is due. */
+/* In state ON: pings the node if a ping is due. */
 void tracking_run(struct torc *handle, struct tracking *tracking, uint64_t now_ms);
 /* Turns it OFF; it may be started again after delay_ms. */
 void tracking_stop(struct torc *handle, struct tracking *tracking, uint64_t delay_ms);

@@ -1,7 +1,7 @@
 /*
- * Acts as a replica of each shard of a source: fetches the snapshots, applies the replication
- * streams to the cluster, and pauses the source's writes for a switch. One thread, besides those of
- * sync.h.
+ * Acts as a replica of each shard of a source: fetches the snapshots, and applies the replication
+ * streams to the cluster. It also pauses the source's writes for a *switch*, in which the
+ * applications move over to Torc. One thread, besides those of sync.h.
  */
 #ifndef TORC_CLIENT_IMPORT_FOLLOW_H
 #define TORC_CLIENT_IMPORT_FOLLOW_H

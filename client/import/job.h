@@ -1,6 +1,8 @@
 /*
- * What all parts of an import share: its progress, its error message, and whether the operator has
- * interrupted it. A function of this folder that fails has put its message in the job. One thread.
+ * An import copies a *source* (a Redis, a Valkey, or their files) into the *target*, a Torc
+ * cluster. The job is what all parts of an import share: its progress, its error message, and
+ * whether the operator has interrupted it. A function of this folder that fails has put its message
+ * in the job. One thread.
  *
  *      source          a running server or cluster
  *      sentinel        asks a sentinel for the address of the source

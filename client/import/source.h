@@ -1,6 +1,6 @@
 /*
- * A running Redis or Valkey that is copied or compared: one server, or the primaries of a cluster,
- * found from the address of one of them or of a sentinel. One thread.
+ * A running Redis or Valkey that is copied or compared: one server, or the primaries of a cluster.
+ * They are found from the address of any one server, or of a sentinel. One thread.
  */
 #ifndef TORC_CLIENT_IMPORT_SOURCE_H
 #define TORC_CLIENT_IMPORT_SOURCE_H

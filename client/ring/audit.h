@@ -1,7 +1,7 @@
 /*
- * Whether a cluster is as it should be: every node knows the same view, each slot is led by exactly
- * one node, all copies are there, and each is equal to its primary's. Takes in what the nodes say,
- * and says in one line each what is wrong. Pure; one owner.
+ * The logic of `torc-ring check`. It checks that every node has the same view, that each slot has
+ * exactly one primary and all its replicas, and that each replica equals its primary. It reads the
+ * nodes' replies, and writes a line for each problem. Pure; one owner.
  *
  *      audit_read_view, audit_read_slots      one look at all nodes, judged by audit_judge_look
  *      audit_read_start                       each node begins to compare (TORC.CHECK)
@@ -22,25 +22,25 @@
 #include <stdint.h>
 
 #define AUDIT_TROUBLE_SIZE 40
-#define AUDIT_NAMED_MAX 20 /* copies that differ, with a line each; of more it is said how many */
+#define AUDIT_NAMED_MAX 20 /* differing copies that get a line; the rest are only counted */
 
 /* One node of the view. */
 struct audit_node {
-    bool answers;                     /* it has said which view it knows */
-    uint64_t epoch;                   /* of that; 0 = it is none that can be read */
-    bool same_view;                   /* it is the audit's */
+    bool answers;                     /* it has answered TORC.VIEW */
+    uint64_t epoch;                   /* of the node's view; 0 = the view cannot be decoded */
+    bool same_view;                   /* the node's view equals audit.view */
     char trouble[AUDIT_TROUBLE_SIZE]; /* why it does not compare, in 33 columns; "" = it does */
 
-    /* As a primary: its run. */
+    /* The node's *run*: as a primary, it has its replicas compare their slots with its own. */
     uint64_t run; /* 0 = not begun */
     bool running;
     uint64_t slots_to_check, slots_checked, slots_gone;
     uint64_t ranges_sent, ranges_unsent;
-    /* Of that run, what the others received. */
+    /* What the node's replicas report about that run. */
     uint64_t ranges_compared, ranges_passed, ranges_differing;
 };
 
-/* A copy that is not what its primary has; nodes of the view. */
+/* A replica of a slot that differs from its primary. The nodes are indexes into the view. */
 struct audit_difference {
     uint16_t slot, primary, replica;
 };
@@ -49,52 +49,53 @@ struct audit {
     const struct view *view;            /* one reference */
     struct buf view_bytes;              /* its encoding */
     struct audit_node *nodes;           /* owned; one for each of the view's */
-    uint16_t leader[SLOT_COUNT];        /* who says that it leads it, the last one of several */
-    uint8_t leader_count[SLOT_COUNT];   /* how many say so; no more than 255 are counted */
+    uint16_t leader[SLOT_COUNT];        /* the last node that has claimed to be the primary */
+    uint8_t leader_count[SLOT_COUNT];   /* how many nodes claim that; at most 255 */
     struct audit_difference *differing; /* owned; in the order of slots after the judgement */
     size_t differing_count;
     size_t differing_capacity;
-    uint32_t slots_changed; /* differed, and are not led or copied there any more */
+    uint32_t slots_changed; /* differed, but have other owners by now */
     struct buf problems;    /* lines, each with its '\n' */
     size_t problem_count;
-    struct buf notes; /* lines: what is not wrong, and could not be looked at */
+    struct buf notes; /* lines about what could not be checked, but is no problem */
 };
 
 /* Takes a reference. 0 or TORC_ENOMEM. */
 int audit_init(struct audit *out, const struct view *view) TORC_MUST_USE;
 void audit_deinit(struct audit *audit);
 
-/* Replies of node `index` of the view; NULL = it did not answer. */
+/* Each audit_read_ function takes a reply of node `index` of the view; NULL = no reply. */
 
-/* To TORC.VIEW; a later one counts instead of an earlier one. */
+/* Reads a reply to TORC.VIEW. A later reply replaces an earlier one. */
 void audit_read_view(struct audit *audit, size_t index, const redisReply *reply);
-/* To CLUSTER SLOT-STATS SLOTSRANGE 0 16383. */
+/* Reads a reply to CLUSTER SLOT-STATS SLOTSRANGE 0 16383. */
 void audit_read_slots(struct audit *audit, size_t index, const redisReply *reply);
-/* Every node that answers knows the audit's view. While views change that may be so only now and
- * then. */
+/* True if every node that answers has the audit's view. While views change, this may hold only now
+ * and then. */
 bool audit_agrees(const struct audit *audit);
-/* Each slot is led by its first owner alone. After a new view that takes a moment: the nodes are
- * asked one after the other, and the old leader serves until the new one asks it to stop. */
+/* True if each slot is led only by the primary that the view names. After a new view this takes a
+ * moment, because the old primary serves until the new one asks it to stop. */
 bool audit_leaders_fit(const struct audit *audit);
-/* What is wrong with views, leaders and numbers of copies. `since_epoch`: of the view that was
- * known some seconds ago. If it is not the audit's, views are changing: nobody has to know the
- * newest, and leaders are not judged. 0 or TORC_ENOMEM. */
+/* Records the problems with views, primaries and numbers of copies. `since_epoch` is the epoch of
+ * some seconds ago. If it differs from the audit's, views are changing: then a node may have an
+ * older view, and primaries are not checked. 0 or TORC_ENOMEM. */
 int audit_judge_look(struct audit *audit, uint64_t since_epoch) TORC_MUST_USE;
 
-/* To TORC.CHECK START. False: another check is under way there, ask again. */
+/* Reads a reply to TORC.CHECK START. False: another check is running at that node; ask again. */
 bool audit_read_start(struct audit *audit, size_t index, const redisReply *reply);
-/* To TORC.CHECK STATUS of a node that has begun a run. False if it did not answer. */
+/* Reads a reply to TORC.CHECK STATUS, from a node that has begun a run. False if there is no
+ * reply. */
 bool audit_read_status(struct audit *audit, size_t index, const redisReply *reply);
-/* Nodes that are to be asked for their status. */
+/* True while some node's run has not ended. */
 bool audit_is_running(const struct audit *audit);
-/* Of all slots that are to be checked, how many are. */
+/* Returns how many slots are done, and sets *total to the number of slots to check. */
 uint64_t audit_slots_done(const struct audit *audit, uint64_t *total);
-/* The node is not waited for any more. */
+/* Stops waiting for the node. `trouble` says why. */
 void audit_give_up(struct audit *audit, size_t index, const char *trouble);
-/* To TORC.CHECK STATUS, once no run is under way: what this node found as a replica. Once for each
- * node. 0 or TORC_ENOMEM. */
+/* Reads what the node found as a replica, from its reply to TORC.CHECK STATUS. Call it once for
+ * each node, after all runs have ended. 0 or TORC_ENOMEM. */
 int audit_read_received(struct audit *audit, size_t index, const redisReply *reply) TORC_MUST_USE;
-/* What is wrong with the copies. `now`: the view of the time after. 0 or TORC_ENOMEM. */
+/* Records the problems with the copies. `now` is the view after the runs. 0 or TORC_ENOMEM. */
 int audit_judge_copies(struct audit *audit, const struct view *now) TORC_MUST_USE;
 
 /* Sums over the nodes. */

@@ -1,5 +1,5 @@
 /*
- * What the tables of torc-ring are made of: numbers, addresses and bars of a known width. Pure.
+ * Formats the cells of torc-ring's tables: numbers, addresses and bars of a known width. Pure.
  */
 #ifndef TORC_CLIENT_RING_CELLS_H
 #define TORC_CLIENT_RING_CELLS_H
@@ -32,8 +32,8 @@ const char *cells_colour(struct look look, const char *escape);
 
 /* 5 columns at most: "999", "12.3k", "456M"; steps of 1000, or of 1024 for bytes. */
 void cells_number(char out[CELL_SIZE], double number, unsigned step);
-/* How much more than due, 5 columns at most: "+2.1%", "+37%", ">999%"; "-" for what has none (less
- * than -100 %, or no number). */
+/* A deviation from a fair share, in at most 5 columns: "+2.1%", "+37%", ">999%". "-" if `fraction`
+ * is below -1, or NaN. */
 void cells_excess(char out[CELL_SIZE], double fraction);
 /* "2.5 s", "12 s", "4 min", "2.5 h". */
 void cells_duration(char out[CELL_SIZE], double seconds);

@@ -1,6 +1,7 @@
 /*
- * A change of the ring: the weights that it wants, the view in which it is under way, and whether
- * the cluster has begun it. Pure; one owner.
+ * A ring change as torc-ring sees it: new weights for some nodes. This module computes the weights
+ * from the operator's request, previews the resulting view, and recognizes whether the cluster has
+ * begun the change. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_CHANGE_H
 #define TORC_CLIENT_RING_CHANGE_H
@@ -8,7 +9,7 @@
 #include "client/ring/options.h"
 #include "ring/view.h"
 
-/* What is wanted of one node. */
+/* The change for one node. */
 struct change_step {
     struct node_id id;
     uint32_t weight_before; /* thousandths */
@@ -17,11 +18,11 @@ struct change_step {
 };
 
 struct change {
-    struct change_step *steps; /* owned; only nodes of which something is wanted */
+    struct change_step *steps; /* owned; only for the nodes that change */
     size_t step_count;
 };
 
-/* How far a change has come that was proposed in view `before`. */
+/* The state of a change that was proposed in the view `before`. */
 enum change_state {
     CHANGE_WAITING, /* nothing has happened */
     CHANGE_BEGUN,   /* it is under way */
@@ -30,9 +31,10 @@ enum change_state {
 };
 
 /*
- * The change that the operator asks for, of a settled view; not CHANGE_REBALANCE. No steps: all is
- * as it is wanted already. 0, TORC_ENOMEM, TORC_ENOTFOUND or TORC_EINVAL (node_name_find; or it
- * cannot be, as when nobody would be left with weight), with one line in `error`.
+ * Computes the change that the operator asks for, except CHANGE_REBALANCE. No change may be under
+ * way in `view`. The result has no steps if there is nothing to do. 0, TORC_ENOMEM, an error of
+ * node_name_find, or TORC_EINVAL if the change is impossible, as when no node would keep a weight.
+ * `error` gets one line.
  */
 int change_create(struct change *out, const struct view *view, const struct change_request *request,
                   char error[RING_ERROR_SIZE]) TORC_MUST_USE;
@@ -41,17 +43,17 @@ int change_of_weights(struct change *out, const struct view *view,
                       const uint32_t *weights) TORC_MUST_USE;
 void change_deinit(struct change *change);
 
-/* A sealed view that follows `view`, in which the change is under way and nothing has moved; the
- * caller's. NULL without memory. */
+/* Returns the sealed successor of `view`, in which the change has begun and no slot has moved yet.
+ * The caller releases it. NULL without memory. */
 struct view *change_apply(const struct change *change, const struct view *view);
 
-/* By what `now` says of the nodes of which something is wanted: what others ask for themselves may
- * be part of the same change. */
+/* Looks in `now` only at the nodes that the change names, because the cluster may merge the
+ * requests of other nodes into the same change. */
 enum change_state change_look(const struct change *change, const struct view *before,
                               const struct view *now);
 
-/* A change was under way in `before`, and none is in `now`: true if it came to its end, false if it
- * was turned back after `before`. By then the next change may have been made, too: a node that was
+/* For a change that was under way in `before`, and is over in `now`. True if it was completed,
+ * false if it was rolled back. `now` may already contain a further change, as when a node that was
  * down gets its share back. */
 bool change_came_to_its_end(const struct view *before, const struct view *now);
 

@@ -1,5 +1,5 @@
 /*
- * What each node ought to have by its weight. Pure.
+ * Computes each node's *due*: its fair share of the slots, keys or bytes, by its weight. Pure.
  */
 #ifndef TORC_CLIENT_RING_DUE_H
 #define TORC_CLIENT_RING_DUE_H
@@ -10,32 +10,30 @@
 #include <stdint.h>
 
 /*
- * out[i]: the part of all slots of which node i is due a copy, when each slot has `copies`: by
- * weight, but never more than all of them, what a node cannot take being the others'. The sum is
- * the number of copies, or of nodes with weight if those are fewer; 0 for nodes without weight.
+ * Sets out[i] to the fraction of all slots that node i should own, if each slot has `copies`
+ * owners. The fractions follow the weights but are at most 1; the surplus goes to the other nodes.
+ * They add up to `copies`, or to the number of nodes with a weight if that is smaller.
  */
 void due_shares(const uint32_t *weights, size_t count, unsigned copies, double *out);
 
 /*
- * The weight that a node's operator intends it to have, in thousandths: the --weight that it was
- * started with, for the ring's may be one that rebalance has chosen. But 0 for a node that has been
- * drained, and the ring's for one that was started without any.
+ * The weight that the operator intends for a node, in thousandths. That is its --weight, because
+ * rebalance may have changed its weight in the ring. A drained node has 0, and a node that was
+ * started with weight 0 has its weight in the ring.
  */
 uint32_t due_intended(const struct view_node *node);
 
-/* By which shares something is due: by `shares` or by `others` (NULL: none), whichever gives more.
- * A weight that was chosen so as to even something out is as good a reason as one that was asked
- * for.
- */
+/* Two sets of shares; a node's due follows the set that gives it more. So a weight that rebalance
+ * has chosen justifies a load just as a configured weight does. `others` may be NULL. */
 struct due_by {
     const double *shares;
     const double *others;
 };
 
-/* The most that a node has over what it is due of the sum of has[]: 0.1 = 10 %. Nodes without share
- * do not count. 0 when there is nothing. */
+/* The largest excess of any has[i] over that node's due of the sum of has[]: 0.1 = 10 %. Nodes
+ * without a share do not count. 0 if the sum is 0. */
 double due_excess(const double *has, const struct due_by *by, size_t count);
-/* What each is due of `total`, into out[]. */
+/* Sets out[i] to node i's due of `total`. */
 void due_parts(double total, const struct due_by *by, size_t count, double *out);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * What a change of the ring will do: a plan, and what is in the slots that it moves. Pure; one
- * owner.
+ * Predicts the effect of a ring change: each node's load before and after, how much data moves, and
+ * how long that takes. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_FORECAST_H
 #define TORC_CLIENT_RING_FORECAST_H
@@ -13,7 +13,7 @@
 /* Bytes a second that a node is assumed to send when it has no limit of its own. */
 #define RATE_ASSUMED (100.0 * 1024 * 1024)
 
-/* What a node has, its replicas included in keys and bytes. */
+/* The load of a node. `keys` and `bytes` include the slots of which it is a replica. */
 struct load {
     double slots; /* that it leads */
     double keys;
@@ -27,10 +27,9 @@ struct forecast {
     struct load *after;  /* owned; likewise */
     double keys_moved;   /* copies of keys to be sent */
     double bytes_moved;
-    uint32_t primaries_least; /* the same of plan->primaries_moved */
-    uint32_t copies_least;    /* plan->copies_moved can be no less, for the nodes to hold as much as
-                                they  will */
-    uint32_t slots_unknown;   /* whose content is not known and counts as nothing */
+    uint32_t primaries_least; /* a lower bound for plan->primaries_moved */
+    uint32_t copies_least;    /* a lower bound for plan->copies_moved */
+    uint32_t slots_unknown;   /* slots of unknown size, which count as empty */
     bool has_ops;
     double seconds;    /* until the node that has most to send has sent it */
     double rate;       /* bytes a second, of that node */
@@ -45,7 +44,7 @@ struct forecast_input {
     const struct view *next; /* of change_apply */
     const struct measure *measure;
     const struct summary *summary; /* of `now`: the limits of its nodes */
-    bool by_intent; /* what is due goes by due_intended and not by the weights of the two rings */
+    bool by_intent; /* fair shares follow due_intended, not the weights in the ring */
 };
 
 /* 0 or TORC_ENOMEM. */

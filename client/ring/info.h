@@ -1,5 +1,5 @@
 /*
- * What a node says of itself: the fields of INFO that torc-ring shows. Pure.
+ * Parses the fields of a node's INFO that torc-ring shows. Pure.
  */
 #ifndef TORC_CLIENT_RING_INFO_H
 #define TORC_CLIENT_RING_INFO_H
@@ -17,13 +17,13 @@
 #define INFO_TWICE_SIZE 600 /* an id and two addresses */
 
 struct node_info {
-    bool answers;                     /* the rest is known: at least memory_bytes */
+    bool answers;                     /* the reply was valid; other fields may be INFO_UNKNOWN */
     struct node_id id;                /* of the node that has answered; zero = unknown */
     char version[INFO_VERSION_SIZE];  /* "" = unknown */
     char runs_twice[INFO_TWICE_SIZE]; /* ID,ADDRESS,ADDRESS: a node of which there are two
                                          processes; "" = none is known */
     uint64_t epoch;                   /* of the view that it knows */
-    uint64_t carried_out_epoch;       /* of the newest view that it has carried out */
+    uint64_t carried_out_epoch;       /* of the newest view that it has applied */
     uint64_t feature_level;           /* the cluster's, by that view */
     uint64_t lease_ms_left;           /* 0 = it has none */
     uint64_t clock_us;                /* Unix time */
@@ -37,7 +37,7 @@ struct node_info {
     uint64_t evicted_queues; /* lists and streams without an expiry */
     uint64_t sent_bytes;     /* by migrations, since the node began */
     uint64_t sent_keys;      /* likewise */
-    uint64_t slots_waiting;  /* it still has to give away */
+    uint64_t slots_waiting;  /* slots that it still has to hand over */
     uint64_t pause_us_p99;   /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
     uint64_t rate_limit; /* bytes a second of its migrations; 0 = none */
@@ -50,7 +50,8 @@ struct node_info {
     char awaited_node[INFO_NAME_SIZE];
 };
 
-/* Reads a reply to INFO. All is unknown, and `answers` false, if it is none. */
+/* Reads a reply to INFO. If the text is not such a reply, `answers` is false and all fields are
+ * unknown. */
 void info_read(struct node_info *out, struct bytes text);
 
 /* One replica of the node that answered, and how many bytes it is behind. */

@@ -1,6 +1,6 @@
 /*
- * What torc-ring's JSON is made of, on top of jansson. NULL is want of memory everywhere, and is
- * passed on: NULL in, NULL out. Pure.
+ * Building blocks for torc-ring's JSON, on top of jansson. NULL always means out of memory: a
+ * function that gets NULL returns NULL. Pure.
  */
 #ifndef TORC_CLIENT_RING_JSON_PARTS_H
 #define TORC_CLIENT_RING_JSON_PARTS_H
@@ -9,12 +9,11 @@
 
 #include <jansson.h>
 
-/* Appends to the array, whose reference is taken and given back; takes the element's. */
+/* Appends the element, and returns the array. Takes over both references. */
 json_t *json_parts_append(json_t *array, json_t *element);
-/* Adds the members of `more`, whose reference is taken, to `object`, whose is taken and given back.
- */
+/* Adds the members of `more` to `object`, and returns `object`. Takes over both references. */
 json_t *json_parts_join(json_t *object, json_t *more);
-/* A string that may not be UTF-8: then it is shown as torc-ring shows it to people. */
+/* A JSON string. A text that is not valid UTF-8 is escaped, as in torc-ring's text output. */
 json_t *json_parts_text(const char *bytes);
 /* An array of the lines, without their '\n'; they are UTF-8. */
 json_t *json_parts_lines(struct bytes lines);

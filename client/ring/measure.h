@@ -1,5 +1,5 @@
 /*
- * What is in each slot, and what is asked of it, by CLUSTER SLOT-STATS of the nodes that lead them.
+ * The keys, bytes and operations per second of each slot, from its primary's CLUSTER SLOT-STATS.
  * Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_MEASURE_H
@@ -25,15 +25,15 @@ struct measure {
     bool has_ops;
 };
 
-/* Takes a node's reply in; of a slot that two speak of, the later counts. An error (an older node
- * has no such command), or what is no such reply, leaves its slots unknown. */
+/* Adds a node's reply. If two nodes report the same slot, the later reply counts. After an error or
+ * a malformed reply the node's slots stay unknown; older nodes lack the command. */
 void measure_read(struct measure *measure, const redisReply *reply);
 
-/* Sets the ops of all slots from what they were `seconds` before. A slot that has changed hands
- * meanwhile counts as idle. */
+/* Computes each slot's `ops` from a measure that was taken `seconds` earlier. A slot whose primary
+ * has changed meanwhile counts as idle. */
 void measure_set_ops(struct measure *measure, const struct measure *before, double seconds);
 
-/* How many slots nothing is known of. */
+/* The number of slots that no node has reported. */
 uint32_t measure_unknown(const struct measure *measure);
 
 #endif

@@ -8,12 +8,12 @@
 #include "client/ring/options.h"
 #include "ring/view.h"
 
-#define NODE_PREFIX_MIN 4 /* characters of an id, so that a slip is not taken for a name */
+#define NODE_PREFIX_MIN 4 /* characters of an id, so that a typo does not match a node */
 
-/* Sets *index to the node of the view that `name` means: an id, a unique beginning of one, or an
- * address. An address means the node that answers there; if that is unknown (zero), the one that
- * announces the host, with any of its ports. 0, or TORC_ENOTFOUND (nobody, or several) or
- * TORC_EINVAL (it can be no name) with one line in `error`. */
+/* Sets *index to the node of the view that `name` means: an id, a unique prefix of an id, or an
+ * address. For an address, `answers` is the id of the node that answered there. If that id is zero,
+ * the address is compared with each node's announced host and ports. 0; TORC_ENOTFOUND: no node
+ * matches, or several do; TORC_EINVAL: `name` is malformed. `error` gets one line. */
 int node_name_find(const struct view *view, const char *name, const struct node_id *answers,
                    size_t *index, char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 

@@ -6,8 +6,8 @@
 
 #include "ring/view.h"
 
-/* Indexes into the view's nodes by zone, then by address, numbers in it counting as numbers: as
- * machines are numbered. The caller's to free(); NULL without memory. */
+/* Returns the indexes of the view's nodes, sorted by zone and then by address, in natural order:
+ * host2 comes before host10. The caller frees the array. NULL without memory. */
 size_t *node_order(const struct view *view);
 
 #endif

@@ -88,9 +88,9 @@ struct ring_options {
     struct export_request export; /* of RING_EXPORT */
 };
 
-/* Options may stand before and behind the verb; "--" ends them. Sorts argv. With help or version
- * nothing else is looked at. 0, or TORC_EINVAL with one line that names what is wrong and what is
- * accepted. */
+/* Options may come before or after the verb; "--" ends them. Reorders argv. With --help or
+ * --version the rest is not checked. 0, or TORC_EINVAL with one line that says what is wrong and
+ * what is accepted. */
 int ring_options_parse(struct ring_options *out, int argc, char **argv,
                        char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 

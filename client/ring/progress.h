@@ -1,6 +1,6 @@
 /*
- * How far the change under way has come, how fast it goes, and how long it will take. Pure; one
- * owner.
+ * Tracks a running ring change: how much has moved, at what rate, and how much time is left. Pure;
+ * one owner.
  *
  *      progress_begin    what there is to move, by the view and what is in the slots
  *      progress_step     again and again: a view, and what the nodes have sent by then
@@ -11,7 +11,7 @@
 #include "client/ring/measure.h"
 #include "client/ring/summary.h"
 
-#define PROGRESS_SAMPLES 16 /* what the rate is taken from: as many steps back */
+#define PROGRESS_SAMPLES 16 /* the rate is averaged over this many steps */
 
 struct progress_sample {
     uint64_t now_ms;
@@ -34,16 +34,16 @@ struct progress {
     bool waits;                 /* for `waits_for`, without which some slots cannot move */
     struct view_node waits_for; /* a copy */
     uint64_t moved_at_ms;       /* when something was sent or moved last */
-    uint64_t pause_us_p99;      /* the longest that a node says; INFO_UNKNOWN = nobody does */
+    uint64_t pause_us_p99;      /* the maximum over the nodes; INFO_UNKNOWN = not reported */
     uint64_t pause_us_max;
 
     struct slot_measure slots_at_first[SLOT_COUNT];
-    double sent_at_first;                             /* done when it began to be looked at */
-    struct progress_sample samples[PROGRESS_SAMPLES]; /* a ring */
+    double sent_at_first; /* offset between the nodes' counters and the bytes done */
+    struct progress_sample samples[PROGRESS_SAMPLES]; /* a ring buffer */
     size_t sample_count;                              /* ever */
 };
 
-/* One look at the cluster. `summary`: of `view`, its nodes asked. */
+/* One sample of the cluster. `summary` belongs to `view`, and has the nodes' INFO. */
 struct progress_look {
     const struct view *view;
     const struct summary *summary;
@@ -51,7 +51,7 @@ struct progress_look {
 };
 
 void progress_begin(struct progress *progress, const struct measure *measure);
-/* After a change is over, only what the nodes say is taken in: the rest stays as it was. */
+/* Once the change is over, only the figures from the nodes' INFO are updated. */
 void progress_step(struct progress *progress, const struct progress_look *look);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A change of the ring before it is made: what the operator asked for, the weights that follow from
- * it, and what they will do. Pure; one owner.
+ * A ring change before it is sent to the cluster: the operator's request, the resulting weights,
+ * and their forecast. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_PROPOSAL_H
 #define TORC_CLIENT_RING_PROPOSAL_H
@@ -31,8 +31,8 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void proposal_deinit(struct proposal *proposal);
 
-/* Appends the arguments of TORC.RING behind its name: CHANGE, the tag of the ring, and id and
- * weight of each step, each with a zero behind it. *count: how many. */
+/* Appends the arguments of TORC.RING: CHANGE, the ring's tag, and each step's id and weight. Each
+ * argument is zero-terminated. *count is their number. */
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * What torc-ring shows to people of the ring as it is: lines of at most 80 columns, cut where they
- * must be ("~" stands for what is missing; JSON has everything). Pure.
+ * The text output of `torc-ring status` and `torc-ring slots`. Lines have at most 80 columns; "~"
+ * marks text that was cut, which the JSON output has in full. Pure.
  */
 #ifndef TORC_CLIENT_RING_RENDER_H
 #define TORC_CLIENT_RING_RENDER_H
@@ -9,7 +9,7 @@
 #include "client/ring/cells.h"
 #include "client/ring/summary.h"
 
-/* All append; no memory shows in out->failed. */
+/* These append to `out`, and set out->failed if memory runs out. */
 
 /* After summary_judge. */
 void render_status(struct buf *out, const struct summary *summary, struct look look);

@@ -14,7 +14,7 @@
 /* All return a new reference, or NULL without memory. */
 json_t *render_status_json(const struct summary *summary);
 json_t *render_slots_json(const struct view *view, char *const *keys, int count);
-/* outcome: what has become of it, as in torc-ring(1). */
+/* `outcome` says what became of the proposal; torc-ring(1) lists the values. */
 json_t *render_plan_json(const struct proposal *proposal, const char *outcome);
 json_t *render_progress_json(const struct progress *progress);
 

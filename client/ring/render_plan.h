@@ -1,6 +1,6 @@
 /*
- * A proposal as text: who would have what before and after, what would move, and how long it would
- * take. Lines of at most 80 columns. Pure.
+ * A proposed ring change as text: each node's load before and after, what would move, and how long
+ * that would take. Lines have at most 80 columns. Pure.
  */
 #ifndef TORC_CLIENT_RING_RENDER_PLAN_H
 #define TORC_CLIENT_RING_RENDER_PLAN_H
@@ -8,7 +8,7 @@
 #include "client/ring/cells.h"
 #include "client/ring/proposal.h"
 
-/* Appends; no memory shows in out->failed. */
+/* Appends to `out`, and sets out->failed if memory runs out. */
 void render_plan(struct buf *out, const struct proposal *proposal, struct look look);
 /* What is to be done, or that there is nothing to do, and why; one line. */
 void render_plan_title(struct buf *out, const struct proposal *proposal);

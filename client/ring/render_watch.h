@@ -1,6 +1,6 @@
 /*
- * The change under way, as it is watched: one line of at most 80 columns, again and again, and what
- * there is to say when it is over. Pure.
+ * The text output of `torc-ring watch`: a progress line of at most 80 columns, and a summary when
+ * the ring change is over. Pure.
  */
 #ifndef TORC_CLIENT_RING_RENDER_WATCH_H
 #define TORC_CLIENT_RING_RENDER_WATCH_H
@@ -10,7 +10,7 @@
 
 /* Appends without a newline. */
 void render_progress(struct buf *out, const struct progress *progress, struct look look);
-/* Appends the last lines, after a change that took so long. */
+/* Appends the summary of a change that took `seconds`. */
 void render_end(struct buf *out, const struct progress *progress, double seconds);
 
 #endif

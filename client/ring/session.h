@@ -32,28 +32,30 @@ struct session {
     const struct view *view; /* retained */
     const struct ring_options *options;
     struct look look;
-    bool terminal; /* standard output is one */
+    bool terminal; /* standard output is a terminal */
 };
 
 /* The view that is known; borrowed until the next session_refresh. */
 const struct view *session_view(const struct session *session);
-/* Takes the view that the handle knows. False: it has none, for it is of no Torc cluster. */
+/* Adopts the handle's newest view. False: there is no view, because the server is not a Torc
+ * cluster. */
 bool session_read_view(struct session *session);
 /* Waits. */
 void session_sleep(uint64_t delay_ms);
-/* Asks for a newer view. False: nobody could be asked; what is known is as before. */
+/* Asks for a newer view. False: no node answered, and the view is unchanged. */
 bool session_refresh(struct session *session);
 
-/* The messages of a failure, on standard error; return what the program is to end with. */
+/* These two print a message to standard error, and return the program's exit code. */
 enum exit_code session_fail(int error);
 enum exit_code session_refuse(enum exit_code code, const char *format, ...) TORC_PRINTF(2, 3);
 
-/* To standard output. `text` is emptied. 0, TORC_ENOMEM or TORC_EIO. */
+/* Prints `text` to standard output, and empties it. 0, TORC_ENOMEM or TORC_EIO. */
 int session_print(struct buf *text) TORC_MUST_USE;
-/* The same; takes the reference, and NULL is TORC_ENOMEM. On one line, when more lines follow. */
+/* Like session_print. Takes over the reference; NULL gives TORC_ENOMEM. `one_line` is for output
+ * that has several JSON documents. */
 int session_print_json(json_t *json, bool one_line) TORC_MUST_USE;
 
-/* What is asked of nodes of a view, of all at the same time. */
+/* A command that is sent to several nodes of a view at the same time. */
 struct question {
     const struct view *view;
     const bool *wanted; /* by node of the view; NULL = all of them */
@@ -66,8 +68,8 @@ struct answers {
     redisReply **replies; /* owned */
     size_t count;         /* of the view's nodes */
 };
-/* 0, TORC_ENOMEM, or TORC_EREPLY after printing that the user lacks the right: nothing to be freed
- * then, but answers_deinit does no harm. */
+/* 0, TORC_ENOMEM, or TORC_EREPLY after printing that the user lacks the permission. After an error,
+ * answers_deinit is allowed but not needed. */
 int session_ask(struct session *session, const struct question *question,
                 struct answers *out) TORC_MUST_USE;
 void answers_deinit(struct answers *answers);
@@ -76,15 +78,15 @@ void answers_deinit(struct answers *answers);
  * that node is new to the view. */
 void session_identify(struct session *session, const char *address, struct node_id *out);
 
-/* Asks every node for INFO. A node that does not answer is part of the picture. 0, TORC_ENOMEM. */
+/* Asks every node for INFO. A node that does not answer is no error. 0 or TORC_ENOMEM. */
 int session_ask_info(struct session *session, struct summary *summary) TORC_MUST_USE;
-/* Asks every node what is in the slots that it leads, and again after so many milliseconds, so that
- * operations can be counted; 0 = only once. Zeroes *out first. 0, TORC_ENOMEM. */
+/* Zeroes *out, and asks every node for the statistics of the slots that it leads. Unless `ops_ms`
+ * is 0, asks again after that time, to compute operations per second. 0 or TORC_ENOMEM. */
 int session_ask_slots(struct session *session, struct measure *out, unsigned ops_ms) TORC_MUST_USE;
 
 /*
- * Sends a command to one node after the other until one of them answers, and says what it said: ""
- * for +OK, else its error. Each node has `timeout_ms`. 0, TORC_ENOMEM, or why nobody answered.
+ * Sends a command to one node after another, until a node answers within `timeout_ms`. `answer` is
+ * "" for +OK, or else the node's error. 0, TORC_ENOMEM, or why no node answered.
  */
 #define SESSION_ANSWER_SIZE 200
 #define TELL_TIMEOUT_MS 2000 /* for a command that is answered at once */

@@ -1,6 +1,6 @@
 /*
- * What there is to say about a cluster: a view, counted, with what its nodes say of themselves, and
- * what is wrong. Pure; one owner.
+ * The data behind `torc-ring status`: the slot counts of a view, each node's INFO, and the warnings
+ * that follow from both. Pure; one owner.
  *
  *      summary_init       counts the view
  *      summary_read_info  for each node that answers
@@ -18,19 +18,19 @@
 
 #include <stdbool.h>
 
-#define IMBALANCE_MAX 0.10 /* more than that over its due is worth a warning */
+#define IMBALANCE_MAX 0.10 /* a larger excess over a fair share causes a warning */
 
 struct node_summary {
     uint32_t primaries; /* slots that it leads now */
     uint32_t replicas;  /* slots of which it holds another copy that is up */
-    double due;         /* primaries it would lead by its weight, were all equal that are up */
-    double due_bytes;   /* memory, of what those that answer have; by summary_judge */
+    double due;         /* its fair share of the primaries, by weight */
+    double due_bytes;   /* its fair share of the used memory; set by summary_judge */
     struct waits waits; /* slots that wait for it to be up */
     struct node_info info;
     uint64_t lag_bytes; /* its replication backlog at its primaries, or INFO_UNKNOWN */
 };
 
-/* The most that a node has over its due: 0.1 = 10 %. Of what is unknown it is 0. */
+/* The largest excess of any node over its fair share (due.h): 0.1 = 10 %; 0 if unknown. */
 struct imbalance {
     double slots;
     double keys;
@@ -51,14 +51,14 @@ struct summary {
     uint32_t slots_short; /* with an owner, but fewer copies that are up than agreed */
     int waits_for; /* the node that keeps slots from being served, or from moving; -1 = none */
     struct change_progress progress; /* while changing */
-    uint64_t asked_ms; /* how long asking took: clocks were read within it. The caller's to set */
+    uint64_t asked_ms; /* set by the caller: the time span in which the clocks were read */
     struct advice advice;
 
     /* By summary_judge: sums over the nodes that answer, and what is wrong. */
     uint64_t keys;
     uint64_t memory_bytes;
     uint64_t ops_per_second; /* INFO_UNKNOWN if nobody says */
-    uint64_t clock_us;       /* what the clock in the middle shows; 0 if nobody says */
+    uint64_t clock_us;       /* the median of the nodes' clocks; 0 = not reported */
     uint64_t disk_bytes;
     uint64_t persist_age_ms; /* age of the data on disk; INFO_UNKNOWN if no node reports it */
     struct imbalance imbalance;
@@ -66,7 +66,7 @@ struct summary {
     size_t warning_count; /* of those that make status fail */
 };
 
-/* Counts. The view is sealed and must outlive *out. 0 or TORC_ENOMEM. */
+/* Counts each node's slots. The view must be sealed, and must outlive *out. 0 or TORC_ENOMEM. */
 int summary_init(struct summary *out, const struct view *view) TORC_MUST_USE;
 void summary_deinit(struct summary *summary);
 
@@ -76,8 +76,8 @@ void summary_read_info(struct summary *summary, size_t index, struct bytes info)
 /* After all nodes were asked. 0 or TORC_ENOMEM. */
 int summary_judge(struct summary *summary) TORC_MUST_USE;
 
-/* The slots that are placed differently by the two rings of a view, and how many of them are where
- * they are to be; zeros unless changing. */
+/* Counts the slots that the running ring change moves, and those that have moved already. Zeros if
+ * no change is under way. */
 struct change_progress summary_progress(const struct view *view);
 
 /* "up", "syncing", "down". */

@@ -1,6 +1,6 @@
 /*
- * The verbs of torc-ring, one a file: verb_<name>.c. Each does all of its work, messages included,
- * and says what the program is to end with. Not pure; one thread.
+ * The subcommands (*verbs*) of torc-ring, in the files verb_<name>.c. Each prints its own messages,
+ * and returns the program's exit code. Not pure; one thread.
  */
 #ifndef TORC_CLIENT_RING_VERB_H
 #define TORC_CLIENT_RING_VERB_H
@@ -21,11 +21,12 @@ enum exit_code verb_import(struct session *session);
 enum exit_code verb_compare(struct session *session);
 enum exit_code verb_export(struct session *session);
 
-/* Follows the change under way until none is. *turned_back: it ended where it had begun. */
+/* Shows the progress until no ring change is under way. *turned_back: the change was rolled
+ * back. */
 enum exit_code watch_to_the_end(struct session *session, bool *turned_back);
 
-/* Asks the nodes what is needed, and makes a proposal of what the operator wants, if no change is
- * under way. EXIT_WELL with *out, or after a message why not. */
+/* Gathers the nodes' figures, and builds a proposal from the operator's request. Returns EXIT_WELL
+ * and sets *out, or prints why not, as when another change is under way. */
 enum exit_code propose(struct session *session, struct proposal *out);
 
 /* Refuses, before anything else is done, if the operator cannot be asked and has not said --yes. */

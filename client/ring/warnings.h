@@ -7,7 +7,7 @@
 #include "base/attributes.h"
 #include "client/ring/summary.h"
 
-/* Fills summary->warnings and warning_count from all the rest of it. 0 or TORC_ENOMEM. */
+/* Fills summary->warnings and warning_count from the summary's other fields. 0 or TORC_ENOMEM. */
 int warnings_collect(struct summary *summary) TORC_MUST_USE;
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * Who may use the HTTP port: the users of the client ports, by Basic authentication (RFC 7617).
- * Probes need no login. A path that this file does not know needs the most permissions. HTTP
- * thread.
+ * /healthz and /readyz need no login, nor does /safe-to-stop from a loopback address. A path that
+ * this file does not know needs the most permissions. HTTP thread.
  */
 #ifndef TORC_NODE_ADMIN_HTTP_LOGIN_H
 #define TORC_NODE_ADMIN_HTTP_LOGIN_H

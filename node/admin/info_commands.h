@@ -1,4 +1,4 @@
-/* Sections of INFO that have files of their own. In Redis's format. */
+/* Writes the sections of INFO, in Redis's format. Declares what the files of INFO share. */
 #ifndef TORC_NODE_ADMIN_INFO_COMMANDS_H
 #define TORC_NODE_ADMIN_INFO_COMMANDS_H
 
@@ -14,7 +14,8 @@ struct command;
 struct command_total;
 struct node;
 
-/* The command with this number, and its figures. NULL if clients cannot send it, or have not. */
+/* Returns the command with this number, and sets *out to its statistics. NULL if the command is
+ * internal, or has never been called. */
 const struct command *info_find_used(struct node *node, size_t number, struct command_total *out);
 
 void info_write_commands(struct buf *out, struct node *node, const struct call *call);
@@ -30,7 +31,8 @@ void info_write_keyspace_sums(struct buf *out, struct bytes all);
 void info_write_size(struct buf *out, const char *name, uint64_t bytes);
 /* The sections that the call asks for, with or without the last one, which is keyspace. */
 void info_write_sections(struct buf *out, const struct call *call, bool keyspace);
-/* True if the other nodes are asked first, and the reply comes when they have answered. */
+/* True if this INFO needs totals over the cluster. The call is then rewritten to ask all nodes, and
+ * is answered when they have replied. */
 bool info_asks_others(struct call *call);
 
 #endif

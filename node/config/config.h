@@ -63,19 +63,19 @@ struct config {
     char bind[HOST_SIZE_MAX + 1];     /* an address; default 127.0.0.1 */
     char announce[HOST_SIZE_MAX + 1]; /* "" = use `bind`, or the address that others see */
     uint16_t announce_port;           /* where others reach `port`; default the same */
-    uint16_t announce_direct_port;    /* the same of `direct_port` */
-    uint16_t announce_bus_port;       /* the same of `bus_port`, TCP and UDP */
+    uint16_t announce_direct_port;    /* likewise for `direct_port` */
+    uint16_t announce_bus_port;       /* likewise for `bus_port`, TCP and UDP */
     uint16_t sentinel_port;           /* 0 = none */
     uint16_t announce_sentinel_port;
     char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
     bool clients_reach_nodes;                   /* at their announced addresses; default no */
     char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */
     char unix_socket_mode[sizeof("0777")];      /* octal; 0 = by the umask */
-    char join[CONFIG_JOIN_SIZE_MAX + 1];        /* HOST:PORT[,HOST:PORT...]; "" = found a cluster */
-    unsigned threads;                           /* default: the machine's cores, at most 16 */
-    unsigned io;                                /* enum io_choice */
-    unsigned copies;                            /* default 2; the cluster has its founder's value */
-    uint32_t weight;                            /* thousandths; default WEIGHT_UNIT */
+    char join[CONFIG_JOIN_SIZE_MAX + 1]; /* HOST:PORT[,HOST:PORT...]; "" = create a cluster */
+    unsigned threads;                    /* default: the machine's cores, at most 16 */
+    unsigned io;                         /* enum io_choice */
+    unsigned copies;                     /* default 2; the cluster has its founder's value */
+    uint32_t weight;                     /* thousandths; default WEIGHT_UNIT */
     char zone[ZONE_SIZE_MAX + 1];
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1]; /* default "torc" */
     char state_dir[CONFIG_PATH_SIZE_MAX + 1];     /* default ./torc-PORT */
@@ -87,13 +87,13 @@ struct config {
     enum config_acks acks;
     bool bootstrap;         /* the first node of `join` founds the cluster if there is none */
     bool auto_rebalance;    /* gets its share of the slots when it joins; default yes */
-    bool threads_given;     /* somebody has set --threads, */
-    bool memory_given;      /* or --memory: see config_machine.h */
+    bool threads_given;     /* the operator has set --threads */
+    bool memory_given;      /* the operator has set --memory: see config_machine.h */
     bool keeps_older;       /* --last-copy-lost older; the cluster has its founder's value */
     bool persist_given;     /* the operator has set --persist */
     unsigned persist_asked; /* its enum persist_mode, which the node proposes to the cluster */
 
-    uint16_t tls_port;        /* 0 = no TLS, as the next three */
+    uint16_t tls_port;        /* 0 = no TLS, and the next three are unused */
     uint16_t tls_direct_port; /* default tls_port + 1000 */
     uint16_t announce_tls_port;
     uint16_t announce_tls_direct_port;

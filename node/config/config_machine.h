@@ -13,7 +13,8 @@
  * counts beside the process, such as the buffers of its sockets. */
 #define CONFIG_MEMORY_PERCENT 80
 
-/* Lowers the defaults to the limits, and appends to `out` a line that says what counts and why. */
+/* Lowers the defaults to the container's limits. Appends a line to `out` that gives the resulting
+ * values and their reasons. */
 void config_fit_machine(struct config *config, const struct cgroup_limits *limits, struct buf *out);
 
 #endif

@@ -14,11 +14,11 @@
 
 #define CONFIG_SHARED_MAX 24
 
-/* One of them. The values are texts that CONFIG SET accepts. */
+/* One shared option. The values are texts that CONFIG SET accepts. */
 struct config_shared_option {
     const char *name;
-    struct buf start; /* as the node was started */
-    struct buf own;   /* without a setting of the cluster */
+    struct buf start; /* the value with which the node was started */
+    struct buf own;   /* the value that applies while the cluster has no setting */
     bool overruled;   /* the node was started with a value that the cluster has replaced */
 };
 
@@ -27,13 +27,14 @@ struct config_shared {
     struct config_shared_option options[CONFIG_SHARED_MAX];
 };
 
-/* Before the threads start: notes what is in force as the node's own. */
+/* Records the present values as the node's own. Call it before the threads start. */
 void config_shared_init(struct config_shared *shared, const struct config *config);
 void config_shared_deinit(struct config_shared *shared);
-/* Notes again what is in force as the node's own: CONFIG SET has changed it here alone. */
+/* Records the present values as the node's own again, after a CONFIG SET that applied to this node
+ * only. */
 void config_shared_keep(struct config_shared *shared, const struct config *config);
-/* Puts the cluster's value in force, or without one (data NULL) the node's own. True, once, if the
- * node was started with another value, which no longer counts. */
+/* Applies the cluster's value, or the node's own if value.data is NULL. Returns true the first time
+ * that the cluster's value overrides a different, non-default start value. */
 bool config_shared_apply(struct config_shared_option *option, struct config *config,
                          struct bytes value);
 

@@ -9,8 +9,8 @@
 
 enum redis_name {
     REDIS_NAME_UNKNOWN,
-    REDIS_NAME_IDLE,   /* it can be left out: it tunes or names what Torc does not have */
-    REDIS_NAME_NEEDED, /* a node without it would be open, or another one than was asked for */
+    REDIS_NAME_IDLE,   /* ignored: it tunes or names something that Torc does not have */
+    REDIS_NAME_NEEDED, /* refused: ignoring it would be unsafe, or change behaviour */
 };
 
 /* Case does not matter. */

@@ -1,5 +1,5 @@
 /* Writes any bytes as printable ASCII, with the escapes that redis-cli reads between double quotes.
- * For text of clients that goes into a line of ours. Pure. */
+ * Use it for a client's text that becomes part of a line that the node writes. Pure. */
 #ifndef TORC_NODE_RESP_ESCAPE_H
 #define TORC_NODE_RESP_ESCAPE_H
 

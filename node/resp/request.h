@@ -29,7 +29,7 @@ struct argument_list {
 };
 void argument_list_init(struct argument_list *list);
 void argument_list_deinit(struct argument_list *list);
-/* Frees the memory of a list that is not in use if it is much. */
+/* Frees the memory of an unused list, if the list has grown large. */
 void argument_list_trim(struct argument_list *list);
 
 /* The error for an HTTP request. Callers recognise it by its address, and then log a warning: a
@@ -65,8 +65,8 @@ struct request_parser {
     size_t scanned;              /* bytes after `offset` that are known not to end the line */
     int64_t arguments_left;      /* of the array; 0 = at the start of a request */
     int64_t bulk_size;           /* of the bulk that is being read; -1 = its header comes next */
-    struct argument_list parsed; /* its arguments so far, */
-    uintptr_t base;              /* which point into the input when that begins here */
+    struct argument_list parsed; /* the request's arguments so far */
+    uintptr_t base;              /* the input's address when those arguments were parsed */
     char error[128];
 };
 void request_parser_init(struct request_parser *parser);

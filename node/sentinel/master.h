@@ -10,9 +10,9 @@
 #include "ring/view.h"
 
 /* Spreads client hosts evenly over the nodes that are up, by rendezvous hashing: a host changes its
- * node only if that node goes, or if the new node has just joined. Nodes that are about to leave
- * are the last choice. `tls`: the client needs a port with TLS; otherwise a port without. NULL if
- * no node fits. */
+ * node only when that node goes away, or to a node that has just joined. Nodes that are about to
+ * leave are the last choice. `tls`: the client needs a port with TLS; otherwise a port without.
+ * NULL if no node fits. */
 const struct view_node *master_choose(const struct view *view, struct bytes host, bool tls);
 
 /* The client port of that kind; 0 if the node has none. */

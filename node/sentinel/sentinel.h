@@ -15,9 +15,9 @@
 #define SENTINEL_NAMES_MAX 16 /* of masters, for which +switch-master is sent */
 
 struct sentinel {
-    /* lock. The master names that clients have asked for, the most recent first. +switch-master is
-     * sent for each of them, because a subscriber does not say which name it uses, and ignores
-     * other names. */
+    /* Guarded by `lock`. The master names that clients have asked for, the most recent first.
+     * +switch-master is sent for each of them, because a subscriber does not say which name it
+     * uses, and ignores other names. */
     pthread_mutex_t lock;
     char names[SENTINEL_NAMES_MAX][CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
 

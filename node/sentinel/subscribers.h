@@ -1,7 +1,7 @@
 /*
- * Clients that wait at the Sentinel port for +switch-master. They are not those of pubsub/: each
- * one gets its own message, and none must get what applications publish. One thread: the client's
- * worker.
+ * Clients that subscribe to +switch-master at the Sentinel port. They are kept apart from pubsub/,
+ * because each client gets a message of its own, and must not get what applications publish. One
+ * thread: the client's worker.
  */
 #ifndef TORC_NODE_SENTINEL_SUBSCRIBERS_H
 #define TORC_NODE_SENTINEL_SUBSCRIBERS_H
@@ -20,7 +20,7 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
                          struct reply_writer *writer) TORC_MUST_USE;
 /* Ends the session's subscriptions, if it has any. */
 void subscribers_forget(struct session *session);
-/* After a newer view came: notifies those who have another master now. */
+/* Call it after each new view. Notifies the subscribers whose master has changed. */
 void subscribers_follow_view(struct worker *worker);
 
 #endif

@@ -27,7 +27,8 @@ void readiness_update(struct readiness *readiness, bool complete);
 bool readiness_look(const struct readiness *readiness);
 /* Any thread. During a recovery from files, appends a line on its progress. */
 void readiness_explain(struct node *node, struct buf *out);
-/* Any thread. Appends a line for each reason why no node of the cluster should be stopped now. */
+/* Any thread. Appends a line for each reason why it is not safe to stop a node of the cluster
+ * now. */
 void readiness_of_stop(struct node *node, struct buf *reasons);
 
 #endif

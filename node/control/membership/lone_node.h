@@ -1,8 +1,8 @@
 /*
  * A lone node has never had another member in its cluster, as after the first start of an installed
  * package. If such a node has no keys and is restarted with --join, it gives up its own cluster and
- * joins the other one. It keeps its own cluster if the seeds (the nodes of --join) are waiting to
- * join that. lone_node.c has the rules. Control thread, unless marked otherwise.
+ * joins the other one. It keeps its own cluster if the seeds (the nodes of --join) are themselves
+ * waiting to join this node. lone_node.c has the rules. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LONE_NODE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LONE_NODE_H
@@ -31,7 +31,8 @@ struct lone_node {
 
 /* Sets the state from the options and the state file. Call it before other threads start. */
 void lone_node_examine(struct lone_node *lone, const struct node_state *remembered);
-/* True if --bootstrap asks for a cluster with other fixed options than the remembered one has. */
+/* True if the node is in LONE_WAITS, and --bootstrap asks for a cluster whose fixed options, such
+ * as name and copies, differ from those of the remembered cluster. */
 bool lone_node_is_outdated(const struct lone_node *lone, const struct view *remembered);
 /* Notes a seed's answer. `reply` is the seed's error, or a string if the seed already has this
  * node's view, or else NULL. Returns true if this node must go on with its own cluster now. */

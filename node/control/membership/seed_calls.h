@@ -61,8 +61,8 @@ struct seed_calls {
  * TORC_ENOMEM. */
 int seed_calls_init(struct seed_calls *calls) TORC_MUST_USE;
 void seed_calls_deinit(struct seed_calls *calls);
-/* Asks each seed that was not asked for `period_ms`, or for longer if there are many. Gives up
- * questions that take too long. */
+/* Asks each seed whose last question was at least `period_ms` ago; the period grows if there are
+ * many seeds. Gives up questions that take too long. */
 void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms);
 /* Gives up questions that take too long, and asks no new ones. */
 void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms);
