@@ -14,7 +14,7 @@
 #include "node/transactions/plan.h"
 
 #define CLEARED_AT_ONCE 256 /* keys */
-#define STEPS_EACH_KEY 8    /* what it costs to delete one with a journal and an effect */
+#define STEPS_EACH_KEY 8    /* the cost of deleting a key, with its journal entry and effect */
 
 bool command_flushes(const struct command *command)
 {
@@ -85,8 +85,8 @@ static void copy_name(void *context, const struct object *object)
     reply_bulk(context, object_key(object));
 }
 
-/* Deletes the keys one by one, so that the journal, the replicas and whoever watches or caches a
- * key learn of it as of any write. A flush has no keyspace events. False: there is no memory. */
+/* Deletes the keys one by one, so that the journal, the replicas, WATCH and client-side caching see
+ * ordinary writes. Raises no keyspace events, as a flush has none. False: there is no memory. */
 static bool clear_keyspace(struct call *call)
 {
     struct bytes argv[] = {BYTES_LITERAL("unlink"), {NULL, 0}};

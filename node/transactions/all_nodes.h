@@ -1,12 +1,13 @@
 /*
- * Commands on all keys, or on all nodes, as part of a transaction over several slots. Each node
- * gets its part as
+ * Runs a command on all keys or on all nodes (KEYS, DBSIZE, FLUSHALL) inside a transaction over
+ * several slots. Each node is sent
  *
  *      torc.txn.visit <epoch and head> command argument ...
  *
- * and takes no slot for it: see requests/execute/slot_visit.h for what it sees. FLUSHDB and
- * FLUSHALL first ask in this way which slots have keys. Then they empty each of those in an
- * ordinary step, which can be undone.
+ * and executes the command without locking any slot for the transaction; what the command sees is
+ * described in requests/execute/slot_visit.h. FLUSHDB and FLUSHALL first use such a request to find
+ * the slots that have keys. Then they empty each of these slots in an ordinary step, which can be
+ * undone.
  */
 #ifndef TORC_NODE_TRANSACTIONS_ALL_NODES_H
 #define TORC_NODE_TRANSACTIONS_ALL_NODES_H
@@ -22,8 +23,8 @@ struct plan;
 
 /* True for FLUSHDB and FLUSHALL. */
 bool command_flushes(const struct command *command);
-/* Adds the steps that empty the slots. `slots`: the nodes' reply to that command, an array with a
- * key of each slot. 0 or TORC_ENOMEM. */
+/* Adds a step for each slot that the flush must empty. `slots` is the nodes' reply to the flush
+ * command: an array with one key of each such slot. 0 or TORC_ENOMEM. */
 int flush_add_steps(struct plan *plan, const struct command_table *commands,
                     const struct command *command, struct bytes slots) TORC_MUST_USE;
 

@@ -19,7 +19,7 @@ void key_state_write(struct buf *out, const struct key_state *state)
     }
 }
 
-/* False if it is malformed. */
+/* False if the encoding is malformed. */
 static bool read_state(struct bytes encoded, struct key_state *out)
 {
     struct reader reader;
@@ -37,7 +37,7 @@ static bool read_state(struct bytes encoded, struct key_state *out)
     return reader_finish(&reader) == TORC_OK && out->database < DATABASES_MAX;
 }
 
-/* Reads a number of things that are there. */
+/* Reads a count of items of `each` arguments, and checks that so many arguments follow. */
 static size_t read_count(struct batch_reader *reader, size_t each)
 {
     size_t left = reader->argc - reader->at;

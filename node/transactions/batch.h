@@ -1,7 +1,7 @@
 /*
- * Several commands on keys of one slot in one request, between nodes and within one. They are
- * executed together: nobody sees a part of them, and the replicas get their effects as one. The
- * keys of all commands stand in front, so that whatever looks for the keys of a request finds them.
+ * A batch packs several commands on one slot into a single request, which is how EXEC reaches the
+ * slot's primary. The commands are executed atomically, and the replicas get their effects as one
+ * operation. All keys are repeated at the front, so that a batch is routed like any other command.
  *
  *      name | key count | keys | watch count | key, state ... | size, command | size, command ...
  *
@@ -25,11 +25,11 @@ struct batch_reader {
     const struct bytes *argv;
     size_t argc;
     size_t at;      /* the next argument */
-    size_t watches; /* that are left */
-    bool failed;    /* it is malformed */
+    size_t watches; /* watched keys not read yet */
+    bool failed;    /* the batch is malformed */
 };
 void batch_reader_init(struct batch_reader *reader, const struct bytes *argv, size_t argc);
-/* False after the last one. Call it until then, before batch_next. */
+/* Reads the next watched key; false at the end. Read all watched keys before calling batch_next. */
 bool batch_next_watch(struct batch_reader *reader, struct bytes *key, struct key_state *state);
 /* The next command. False after the last one. */
 bool batch_next(struct batch_reader *reader, const struct bytes **argv, size_t *argc);

@@ -8,7 +8,7 @@
 #include "node/resp/request_text.h"
 #include "node/transactions/batch.h"
 
-#define STEPS_EACH 8             /* what a command costs beside its own work */
+#define STEPS_EACH 8             /* the overhead of one command */
 #define LARGE_BYTES (64u * 1024) /* commands on a smaller value never take long */
 
 void torc_state_command(struct call *call)
@@ -41,7 +41,7 @@ static bool watched_changed(struct call *call, struct batch_reader *reader)
     return changed;
 }
 
-/* Of the commands between nodes, a batch may contain only those that nodes add to it. */
+/* A batch may contain only those internal commands that nodes add to it themselves. */
 static bool is_allowed(const struct command *command)
 {
     return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == ping_command ||
@@ -63,8 +63,8 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc, bo
                               may_defer);
 }
 
-/* True if a command may take so long that another thread has to execute all of them. The first one
- * says so itself before anything has changed. */
+/* True if a key is so large that a command may take long, and force the whole batch to a helper.
+ * The first command needs no such check: it can defer itself before anything has changed. */
 static bool may_take_long(struct call *call, size_t keys_end)
 {
     for (size_t i = 2; i < keys_end; i++) {
@@ -80,9 +80,9 @@ static bool may_take_long(struct call *call, size_t keys_end)
 /* What a batch has to know before it executes anything. */
 struct survey {
     size_t count, bytes;
-    bool has_scripts; /* they may run for ever */
+    bool has_scripts; /* scripts may run for ever */
     bool needs_coordinator;
-    bool clears; /* the slot, whatever keys it has */
+    bool clears; /* a command empties the whole slot */
 };
 
 /* False: the batch is malformed. */
@@ -129,7 +129,7 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
     const struct messages_mark messages = worker_mark_messages(call->worker);
     const struct call before = *call;
-    const bool has_journal = call->must_wait == NULL; /* else it writes nothing */
+    const bool has_journal = call->must_wait == NULL; /* a call with `must_wait` writes nothing */
     if (has_journal && keyspace_journal_begin(call->keys) != TORC_OK) {
         (void)run_all(call, reader, false);
         return;
@@ -186,7 +186,7 @@ void torc_batch_command(struct call *call)
     struct keyspace *keys = call->keys;
     reply_array(call->reply, survey.count);
     if (call->keys != NULL && call->clock != NULL) {
-        (void)run_all(call, &reader, call->may_defer); /* the hold has the way back */
+        (void)run_all(call, &reader, call->may_defer); /* the transaction's journal can undo it */
     } else if (call->keys != NULL &&
                ((survey.has_scripts && !call->inner) ||
                 (call->may_defer &&
@@ -196,5 +196,5 @@ void torc_batch_command(struct call *call)
         (void)run_all(call, &reader, false);
     }
     inner_commands_settle(call, !call_is_deferred(call));
-    call->keys = keys; /* the client itself notes what it has selected: see exec_command */
+    call->keys = keys; /* the client's node applies SELECT: see exec_command */
 }

@@ -25,10 +25,10 @@
 
 #define NO_KEY SIZE_MAX
 
-/* What is known of a key whose value was brought here. */
+/* A key whose value was fetched from its slot. */
 struct brought {
     struct bytes key; /* borrowed from the command */
-    struct buf dump;  /* that is written back; the step borrows it */
+    struct buf dump;  /* the value to write back; borrowed by the step */
     bool may_change;
 };
 
@@ -53,15 +53,16 @@ struct combine {
     unsigned round;
     struct transaction_clock *clock;
     size_t chosen;    /* KIND_FIRST: index of the key's argument */
-    struct buf value; /* KIND_MOVE, KIND_COPY: that is moved or copied */
+    struct buf value; /* KIND_MOVE, KIND_COPY: the value to move or copy */
     struct copy_options copy;
     struct combined_sort sort;
     struct brought *keys;
     size_t key_count;
-    struct buf answer; /* KIND_BRING: the reply, while it is written back; KIND_MOVE, KIND_FIRST: if
-                          no key has values */
-    bool takes_long;   /* KIND_BRING: too long for a worker, although its values are small */
-    struct keyspace *scratch; /* and where the values are brought together */
+    /* KIND_BRING: the reply, saved during the write-back. KIND_MOVE, KIND_FIRST: the reply if no
+     * key has values. */
+    struct buf answer;
+    bool takes_long;          /* KIND_BRING: too long for a worker, although its values are small */
+    struct keyspace *scratch; /* KIND_BRING: holds the fetched values */
 };
 
 /* ---- which command ---- */
@@ -116,8 +117,8 @@ static const struct command *find(const struct combine *combine, const char *nam
     return command_find(combine->worker->node->commands, bytes_of(name));
 }
 
-/* Adds a command of the table to the round. Large arguments must last as long as `combine`. A read
- * is a probe. */
+/* Adds a command to the round; a read is added as a probe (probe.h). Large arguments must live as
+ * long as `combine`. */
 static int add(const struct combine *combine, struct plan *plan, const struct bytes *argv,
                size_t argc)
 {
@@ -156,7 +157,7 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
     return PLAN_FAILED;
 }
 
-/* The element is consumed. */
+/* Makes `element` the reply, and consumes it (base/consume.h). */
 static enum plan_state finish(struct buf *reply, struct bytes element)
 {
     buf_append_consuming(reply, element.data, element.size);
@@ -173,7 +174,7 @@ static bool is_error(struct bytes element)
     return *element.data == '-';
 }
 
-/* The bulk string of an element; data NULL: null. */
+/* The contents of a bulk string; data is NULL for any other reply. */
 static struct bytes text_of(struct bytes element)
 {
     struct bytes body;
@@ -188,7 +189,7 @@ static bool is_type(struct bytes element, const char *type)
     return element.size == word.size + 3 && memcmp(element.data + 1, word.data, word.size) == 0;
 }
 
-/* The reply to TYPE: a key of another type than the one that is wanted. */
+/* True if `element`, a reply to TYPE, shows an existing key of another type than `type`. */
 static bool is_wrong(struct bytes element, const char *type)
 {
     return !is_type(element, type) && !is_type(element, "none");
@@ -209,8 +210,8 @@ static void run_here(const struct combine *combine, const struct command *comman
                       combine->protocol, reply, NULL, false);
 }
 
-/* Puts what the command replies if its keys are missing into combine->answer: an error if its
- * options are wrong. False: there is no memory. */
+/* Executes the command on an empty keyspace, and stores the reply in combine->answer. That is an
+ * error if the options are invalid. False: there is no memory. */
 static bool answer_without_keys(struct combine *combine, const struct plan *plan)
 {
     combine->scratch = scratch_keys(combine->worker, plan_database(plan));
@@ -326,7 +327,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         return steps_or_failure(
             combine->value.failed ? TORC_ENOMEM : add_copy(combine, plan, expire_at_ms), reply);
     }
-    (void)plan_take(plan, plan_slot(plan, to)); /* of SELECT */
+    (void)plan_take(plan, plan_slot(plan, to)); /* the reply to SELECT */
     const struct bytes restored = plan_take(plan, plan_slot(plan, to));
     const struct bytes taken = BYTES_LITERAL("-BUSYKEY");
     if (restored.size > taken.size && memcmp(restored.data, taken.data, taken.size) == 0) {
@@ -396,7 +397,8 @@ static size_t next_key(const struct combine *combine, size_t index)
     return next < end ? next : NO_KEY;
 }
 
-/* The same command on the keys of the chosen one's slot: it is the first of them with a value. */
+/* Adds the client's command, reduced to the keys in the slot of the chosen key. Among these, the
+ * chosen key is the first with a value. */
 static int add_chosen(const struct combine *combine, struct plan *plan)
 {
     char number[NUMBER_INT64_SIZE];
@@ -435,7 +437,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
              i = next_key(combine, i)) {
             struct bytes body;
             const struct bytes size = plan_take(plan, plan_slot(plan, combine->argv[i]));
-            /* The command itself says what is wrong. */
+            /* For a key of the wrong type, let the client's command produce the error. */
             const bool chosen = is_error(size) || element_number(size, &body) > 0;
             combine->chosen = chosen ? i : NO_KEY;
         }
@@ -531,8 +533,8 @@ static bool restore_here(struct combine *combine, struct bytes key, struct bytes
     return !failed;
 }
 
-/* Executes the command on the values that have come. True if it has written something. `misses`:
- * see scratch_run. */
+/* Executes the command on the fetched values. True if it has written something. For `misses`, see
+ * scratch_run. */
 static bool execute_here(struct combine *combine, struct plan *plan, struct buf *misses)
 {
     bool came = true;
@@ -560,7 +562,7 @@ static bool execute_here(struct combine *combine, struct plan *plan, struct buf 
     return result == SCRATCH_WROTE;
 }
 
-/* Has the slots report the keys that the command has missed here. */
+/* Reads each missed key again in its own slot, which raises the keymiss event there. */
 static int repeat_misses(const struct combine *combine, struct plan *plan, const struct buf *misses)
 {
     struct message miss;
@@ -583,8 +585,8 @@ static struct bytes first_error(struct bytes replies)
     return (struct bytes){replies.data, size};
 }
 
-/* Adds what writes the command's targets back. A target that has got the value that it had is
- * written too: for watchers and other observers that is a change, as it is within one slot. */
+/* Adds the writes for the command's destination keys. A key is written even if its value is the
+ * same as before, because WATCH and notifications count that as a change within one slot too. */
 static int write_back(const struct combine *combine, struct plan *plan)
 {
     int result = TORC_OK;
@@ -636,14 +638,14 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
         if (error.size > 0) {
             buf_reset(reply, 0);
             buf_append(reply, error.data, error.size);
-            return PLAN_FAILED; /* some of it may have been written */
+            return PLAN_FAILED; /* other keys may have been written, and must be undone */
         }
     }
     return finish(reply, buf_bytes(&combine->answer));
 }
 
-/* True if a command of the last round had no memory. The others may have been executed: without the
- * push, a pop would lose its value. */
+/* True if a command of the previous round ran out of memory. The transaction must then abort,
+ * because the other commands may have succeeded: a pop without its push would lose the value. */
 static bool round_lacked_memory(const struct plan *plan)
 {
     static const struct bytes errors[] = {BYTES_LITERAL("-OOM "),

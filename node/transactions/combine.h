@@ -1,14 +1,14 @@
 /*
- * Commands whose keys are in several slots, as part of a transaction: each is made of commands in
- * one slot.
+ * Executes a command whose keys are in several slots, inside a transaction, by breaking it into
+ * commands that each use one slot.
  *
- *      LMOVE, SMOVE           look at both keys, then take from one and add to the other
- *      LMPOP, BLPOP, ZMPOP    ask each key how much it has, then take from the first that has any
+ *      LMOVE, SMOVE           check both keys, then remove from one and add to the other
+ *      LMPOP, BLPOP, ZMPOP    ask for each key's length, then pop from the first nonempty key
  *      XREAD, XREADGROUP      read each stream on its own: see combine_streams.h
  *      MSETEX                 set each key on its own: see combine_msetex.h
  *      SORT                   read the elements, then the keys that they name: see combine_sort.h
- *      all others             bring the values here (DUMP), execute the command on them, and write
- *                             back what has changed (RESTORE)
+ *      all others             fetch the values (DUMP), execute the command on these copies, and
+ *                             write back what has changed (RESTORE)
  */
 #ifndef TORC_NODE_TRANSACTIONS_COMBINE_H
 #define TORC_NODE_TRANSACTIONS_COMBINE_H
@@ -21,9 +21,9 @@ struct combine;
 struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
                                const struct bytes *argv, size_t argc) TORC_MUST_USE;
 void combine_destroy(struct combine *combine); /* NULL is allowed */
-/* Takes the replies of the last round, and adds the steps of the next one to the plan. PLAN_DONE:
- * the command's reply was appended. PLAN_FAILED: the whole transaction has to end, with this
- * reply. */
+/* Consumes the replies of the previous round, and adds the steps of the next round to the plan.
+ * PLAN_DONE: the command's reply was appended to `reply`. PLAN_FAILED: the whole transaction must
+ * be aborted, and `reply` has the error. */
 enum plan_state combine_next(struct combine *combine, struct worker *thread, struct plan *plan,
                              struct buf *reply) TORC_MUST_USE;
 

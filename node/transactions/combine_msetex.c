@@ -8,7 +8,8 @@
 #include "node/transactions/probe.h"
 #include "ring/slot.h"
 
-/* Adds the command in `argv` once for each key, which it puts in with its value. */
+/* Adds the command in `argv` once for each key, with the key in argv[1] and its value in argv[2].
+ */
 static int add_for_each(const struct call *call, size_t end, struct plan *plan, struct bytes *argv,
                         size_t argc)
 {
@@ -39,7 +40,7 @@ static int add_sets(const struct call *call, const struct msetex_options *option
     return add_for_each(call, options->end, plan, argv, argc);
 }
 
-/* Ends a round. True if each key has had that reply. */
+/* Ends a round. True if every key's command has returned `reply`. */
 static bool all_replied(const struct call *call, size_t end, struct plan *plan, const char *reply)
 {
     bool all = true;
@@ -71,7 +72,7 @@ int combine_msetex_next(struct call *call, unsigned round, struct plan *plan)
         return TORC_OK;
     }
     if (!all_replied(call, options.end, plan, "+OK\r\n")) {
-        return TORC_ENOMEM; /* such a SET has no other error */
+        return TORC_ENOMEM; /* an unconditional SET has no other error */
     }
     reply_integer(call->reply, 1);
     return TORC_OK;

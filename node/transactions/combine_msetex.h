@@ -1,6 +1,7 @@
 /*
  * MSETEX of keys in several slots, as part of a transaction. With NX or XX, a first round asks
- * which keys exist. Then each key gets a SET, all with the same absolute time. For combine.c.
+ * which keys exist. Then each key gets a SET, all with the same absolute expiry time. Used by
+ * combine.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COMBINE_MSETEX_H
 #define TORC_NODE_TRANSACTIONS_COMBINE_MSETEX_H
@@ -8,8 +9,9 @@
 #include "node/commands/call.h"
 #include "node/transactions/plan.h"
 
-/* Adds the steps of a round, the first of which is 1; or adds none, and replies. `call` has the
- * command, the time, the worker and the reply. 0 or TORC_ENOMEM. */
+/* Adds the steps of the given round (counted from 1). When the command is complete, adds no steps
+ * and writes the reply. `call` supplies the command, the time, the worker and the reply writer. 0
+ * or TORC_ENOMEM. */
 int combine_msetex_next(struct call *call, unsigned round, struct plan *plan) TORC_MUST_USE;
 
 #endif

@@ -13,12 +13,13 @@
 struct combined_sort {
     enum { SORT_START, SORT_ELEMENTS, SORT_WEIGHTS, SORT_VALUES, SORT_STORED } awaited;
     struct sorting sorting;
-    struct buf elements; /* the reply of the first round; the items borrow from it */
-    struct buf dump;     /* for STORE; the step borrows it */
+    struct buf elements; /* the reply of the first round; the sorted items point into it */
+    struct buf dump;     /* the list for STORE, serialized; borrowed by the step that stores it */
 };
 
 void combine_sort_deinit(struct combined_sort *sort);
-/* As combine_next. `call` has the request, the worker, a scratch keyspace, and takes the reply. */
+/* Like combine_next. `call` supplies the arguments, the worker, a scratch keyspace and the reply
+ * writer. */
 enum plan_state combine_sort_next(struct combined_sort *sort, struct call *call,
                                   struct plan *plan) TORC_MUST_USE;
 

@@ -18,11 +18,12 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
     return PLAN_FAILED;
 }
 
-/* XREADGROUP changes nothing unless all its streams, groups and ids are good. So each stream is
- * first asked with the id $, which is refused after all other checks, and creates no consumer. */
+/* XREADGROUP must change nothing unless all its streams, groups and ids are valid. So each stream
+ * is first probed with the id $. That fails with this error only after all other checks have
+ * passed, and creates no consumer. */
 #define PROBE_PASSED "-ERR The $ ID is meaningless"
 
-/* What is no id at all is for the stream's slot to refuse. */
+/* An invalid id is sent unchanged, so that the stream's slot produces the error. */
 static struct bytes probe_for(struct bytes id)
 {
     struct stream_id parsed;
@@ -55,7 +56,8 @@ static int read_each(const struct streams_request *request, struct plan *plan, b
     return result;
 }
 
-/* Joins the replies: each has one stream or none. False: one of them is an error, which *out is. */
+/* Concatenates the replies, each of which has one stream or none. False: *out is the first error.
+ */
 static bool join(const struct streams_request *request, struct plan *plan, struct buf *joined,
                  size_t *count, struct bytes *out)
 {

@@ -1,16 +1,14 @@
 /*
  * XREAD and XREADGROUP of streams in several slots, as part of a transaction: each stream is read
- * by a command of its own. For combine.c.
- *
- *      XREADGROUP    first reads nothing of each, so that a wrong key refuses all before any entry
- *                    is delivered
+ * by a command of its own. XREADGROUP first validates every stream without reading it, so that one
+ * bad key fails the command before any entry is delivered. Used by combine.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COMBINE_STREAMS_H
 #define TORC_NODE_TRANSACTIONS_COMBINE_STREAMS_H
 
 #include "node/transactions/plan.h"
 
-/* Borrowed. */
+/* All pointers are borrowed. */
 struct streams_request {
     const struct command *command;
     const struct bytes *argv;
@@ -18,7 +16,7 @@ struct streams_request {
     int protocol;
 };
 
-/* As combine_next, for that round; the first is 1. */
+/* Like combine_next. Rounds are counted from 1. */
 enum plan_state combine_streams_next(const struct streams_request *request, unsigned round,
                                      struct plan *plan, struct buf *reply) TORC_MUST_USE;
 

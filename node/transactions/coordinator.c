@@ -36,20 +36,19 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define QUEUED_MS 50     /* between two checks that it still has its place in the queue */
-#define SILENCE_MS 1000  /* without an answer the transaction begins again */
+#define QUEUED_MS 50     /* between two checks of the place in the lock queue */
+#define SILENCE_MS 1000  /* restart after so long without a reply */
 #define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
-#define ROUNDS_AT_ONCE 2 /* that need no other node, however late the worker is */
-/* A transaction on all keys waits so long for a move of keys, whose end the client's node may have
- * seen already. Then that node is to wait (requests/machine/moving_keys.h): here it would hold up
- * the move.
+#define ROUNDS_AT_ONCE 2 /* local rounds that run without yielding, however long they take */
+/* How long a transaction on all keys waits here for a key move to end, in case only our view lags.
+ * After that the client's node must wait (requests/machine/moving_keys.h), or the move would stall.
  */
 #define VIEW_LAG_MS 200
 
 struct coordinators {
     struct worker *worker;
     struct coordinator *first;
-    ev_timer timer; /* while something has to wait */
+    ev_timer timer; /* wakes the worker for retries and timeouts */
     struct settling *settling;
     struct open_scripts scripts;
 };
@@ -61,18 +60,18 @@ void transactions_hear(struct node *node, uint64_t count)
     }
 }
 
-/* What executes it is the coordinator: see long_command_begin. */
+/* Only defers the call: long_command_begin then passes it to a coordinator. */
 void torc_together_command(struct call *call)
 {
     call->outcome = CALL_TAKES_LONG;
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
 {
     (void)events;
-    ev_timer_stop(loop, timer); /* the worker looks before it sleeps */
+    ev_timer_stop(loop, timer); /* the worker calls coordinators_go_on before it sleeps */
 }
 
 static struct coordinators *coordinators_of(struct worker *worker)
@@ -101,7 +100,7 @@ static void destroy(struct coordinator *self)
     open_scripts_remove(&self->worker->transactions.coordinators->scripts, self);
     transaction_plan_destroy(self->plan);
     crossing_sample_end(self->sample);
-    if (self->request != NULL) { /* a script has borrowed from it */
+    if (self->request != NULL) { /* kept until now, because a script points into it */
         request_destroy(self->request);
     }
     ballot_deinit(&self->ballot);
@@ -113,7 +112,7 @@ static void destroy(struct coordinator *self)
     free(self);
 }
 
-/* The name and the key of the home slot come first, unless a script is to begin again. */
+/* Skips the torc.all.* name and the routing key. A script that is restarted here has neither. */
 static size_t first_argument(const struct request *request)
 {
     return (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
@@ -180,7 +179,7 @@ bool transaction_coordinate(struct request *request)
     self->rpcs.take_reply = take_reply;
     self->head = (struct transaction_head){
         .name = {.run = node_run(worker->node), .home = request->slot}, .slot = request->slot};
-    /* Else those of a node that hears of few others would always be the oldest. */
+    /* Otherwise a node that hears from few others would always have the oldest transactions. */
     transactions_hear(worker->node, worker->now_wall_us);
     self->head.age =
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
@@ -195,7 +194,7 @@ bool transaction_coordinate(struct request *request)
 
 /* ---- the home slot ---- */
 
-/* Undoes the home slot's part. False: not now. */
+/* Undoes the changes in the home slot and unlocks it. False: the slot is busy, try again. */
 static bool release_home(struct coordinator *self)
 {
     struct slot *slot = home_of(self);
@@ -215,11 +214,11 @@ static bool release_home(struct coordinator *self)
 static void abort_in(struct coordinator *self, uint16_t slot)
 {
     if (slot != self->head.slot) {
-        (void)rpc_settle(&self->unawaited, &self->head, slot, false); /* else the slot asks */
+        (void)rpc_settle(&self->unawaited, &self->head, slot, false); /* if lost, the slot asks */
     }
 }
 
-/* Gives all slots back. False: not all of it now. */
+/* Aborts in all slots. False: the home slot is busy, and is still locked. */
 static bool release_all(struct coordinator *self)
 {
     assert(!self->decided);
@@ -229,7 +228,7 @@ static bool release_all(struct coordinator *self)
     }
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
         if (at->command == NULL && ballot_find(&self->ballot, at->slot) == NULL) {
-            abort_in(self, at->slot); /* also one that was refused has a place in the queue */
+            abort_in(self, at->slot); /* even a refused step has a place in the lock queue */
         }
     }
     ballot_deinit(&self->ballot);
@@ -239,7 +238,7 @@ static bool release_all(struct coordinator *self)
 
 static void begin_again(struct coordinator *self, uint64_t now_ms)
 {
-    self->lost = true; /* also if the home slot is busy: the other slots abort now */
+    self->lost = true; /* even if the home slot is busy: the other slots abort now */
     if (self->head.name.number != 0) {
         if (!release_all(self)) {
             self->next_ms = now_ms + AGAIN_MS;
@@ -249,7 +248,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     }
     self->head.name.number =
         ++self->worker->transactions.last_attempt * WORKERS_MAX + self->worker->index;
-    /* Beside a writer it may lose its shares again and again, however old it is. */
+    /* A share beside a writer can be lost again and again, so only the first attempt tries it. */
     self->head.mode = self->needs_holds     ? LOCK_EXCLUSIVE
                       : self->attempts == 0 ? LOCK_SHARED_BESIDE
                                             : LOCK_SHARED;
@@ -260,7 +259,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->votes_early = false;
     self->lost = false;
     set_stage(self, STAGE_HOME);
-    if (self->lacks_node) { /* or it would flood the other slots until a view comes */
+    if (self->lacks_node) { /* or retries would flood the other slots until the next view */
         self->lacks_node = false;
         self->next_ms = now_ms + NO_NODE_MS;
     }
@@ -274,14 +273,14 @@ static void end(struct coordinator *self, bool executed)
     self->request = NULL;
     set_stage(self, STAGE_OVER);
     request_returned(request, executed);
-    /* Without queues the next transaction would be refused by the slots that have yet to settle. */
+    /* Without lock queues, slots that still await the commit would refuse the next transaction. */
     if (executed && (!self->decided || buf_size(&self->prepared) == 0 ||
                      node_may_use(self->worker->node, FEATURE_LOCK_QUEUES))) {
-        requests_retry_slot(self->worker, self->head.slot); /* else settling.c does */
+        requests_retry_slot(self->worker, self->head.slot); /* otherwise settling.c retries */
     }
 }
 
-/* Before each execution of the plan. Slots know the next execution by its other clock. */
+/* Sets a new clock for each execution of the plan: that is how slots tell executions apart. */
 static void begin_execution(struct coordinator *self, bool shares_clock)
 {
     const uint64_t wall_us = clock_wall_us();
@@ -307,8 +306,7 @@ static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
         slot_lock_for(self->worker, home_of(self), &request, &self->head.hold);
     self->queued_ms = request.is_queued ? self->queued_ms : now_ms;
     if (result == HOLD_GRANTED) {
-        /* It may meet the next one of those that it has waited for. Early votes would hold that up.
-         */
+        /* After waiting, further conflicts are likely, and early votes would only prolong them. */
         self->votes_last = self->votes_last || (self->is_queued && !request.follows);
         self->head.age = request.age;
         self->follows = request.follows;
@@ -336,7 +334,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     const enum hold_result result = lock_home(self, now_ms);
     bool made = false;
     if (result == HOLD_GRANTED) {
-        /* The request may have come before, and have been carried out meanwhile. */
+        /* This may be a retry of a write that has been executed meanwhile. */
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution) ||
                outcome_refuse_if_lost(worker->node, &execution);
@@ -364,7 +362,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     }
 }
 
-/* If an older transaction has taken the home slot, it must not keep others waiting elsewhere. */
+/* Notices if an older transaction has taken the home slot, so that we free our other slots soon. */
 static void look_at_home(struct coordinator *self)
 {
     struct slot *slot = home_of(self);
@@ -395,12 +393,12 @@ static bool meets_moving_keys(const struct coordinator *self)
     return self->uses_all_keys && key_groups_double_keys(node_groups(self->worker->node));
 }
 
-/* `is_last`: the request for the votes may follow. */
+/* `is_last`: the vote request may follow without waiting for the step's reply. */
 static void ask_step(struct coordinator *self, struct step *step, bool is_last)
 {
     self->uses_all_keys = self->uses_all_keys || step->command != NULL;
     if (meets_moving_keys(self)) {
-        self->lost = true; /* the move ends only if it gives its slots back */
+        self->lost = true; /* the move can end only if we release our slots */
         return;
     }
     const struct transaction_head head = step_head(self, step);
@@ -437,12 +435,12 @@ static bool do_steps(struct coordinator *self)
     return all && !self->lost;
 }
 
-/* Begins the last round. Where it can, it asks for the votes at once, which saves a round trip.
- * Slots that only read would have to prepare for that, so it is not done for several of them unless
- * the round writes anyway. */
+/* Begins the last round, and if possible asks for the votes at once, to save a round trip. That
+ * makes read-only slots prepare too, so a round that only reads does it for one open step at most.
+ */
 static void begin_last_round(struct coordinator *self)
 {
-    const struct step *open = NULL; /* has not replied */
+    const struct step *open = NULL; /* a step that has not replied */
     size_t open_count = 0;
     bool any_remote = false;
     bool writes = false;
@@ -461,7 +459,7 @@ static void begin_last_round(struct coordinator *self)
             refused = refused || (here && !at->asked) || at->slot == self->head.slot;
         }
     }
-    self->next_ms = 0; /* a step that was refused takes its place in the queue at once */
+    self->next_ms = 0; /* a refused step joins the lock queue at once */
     if (self->lost || refused || self->is_long || !any_remote || (open_count > 1 && !writes) ||
         !decision_fix_home(self)) {
         return;
@@ -471,9 +469,9 @@ static void begin_last_round(struct coordinator *self)
     decision_ask_early_votes(self, open_count == 1 ? open : NULL, writes);
 }
 
-/* ---- going on ---- */
+/* ---- advancing ---- */
 
-/* Nothing is kept, and the client gets the reply that the request has by now. */
+/* Aborts the transaction. The client gets the reply that is in the request by now. */
 static void fail(struct coordinator *self)
 {
     outcome_doubt_failure(&self->request->answer.bytes, request_repeat_epoch(self->request) != 0);
@@ -510,7 +508,7 @@ static void begin_round(struct coordinator *self)
 {
     crossing_sample_steps(self->sample, plan_steps(self->plan));
     if (self->votes_early) {
-        self->lost = true; /* a script wants more than it did on its guesses */
+        self->lost = true; /* a script makes calls that its guesses did not predict */
     } else if (!self->is_long && !self->votes_last && plan_is_last_round(self->plan)) {
         begin_last_round(self);
     } else {
@@ -518,16 +516,15 @@ static void begin_round(struct coordinator *self)
     }
 }
 
-/* True if a slot may have been used at a time when the transaction would have acted otherwise. */
+/* True if a slot may have been used at a time at which the transaction's result would differ. */
 static bool is_outdated(const struct coordinator *self)
 {
     return self->head.latest_us >= self->clock.same_until_us ||
            (self->is_read_elsewhere && self->clock.same_until_us != UINT64_MAX);
 }
 
-/* Executes everything again, at the present time. It keeps its slots, so that their clocks cannot
- * overtake it again. Slots that have voted take no more steps, and reads at replicas have to end
- * before it takes a slot. */
+/* Executes all steps again with a new clock, keeping the locks so that no slot's clock overtakes it
+ * again. Needs a full restart if slots have voted, or if replicas must first stop serving reads. */
 static void execute_again(struct coordinator *self)
 {
     self->head.recalls = self->head.recalls || self->is_read_elsewhere;
@@ -625,7 +622,7 @@ static void begin(struct coordinator *self, uint64_t now_ms)
                                          self->arguments.count - first);
     self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     set_stage(self, STAGE_HOME);
-    self->lost = true; /* the first attempt begins like any other */
+    self->lost = true; /* so that begin_again starts the first attempt too */
     open_scripts_add(&self->worker->transactions.coordinators->scripts, self);
 }
 
@@ -651,7 +648,7 @@ static bool awaits_nodes(const struct coordinator *self)
     return rpc != NULL && rpc->part == FRAME_NO_SLOT;
 }
 
-/* The error with which the transaction is given up; NULL = it goes on. */
+/* The error with which to abort the transaction; NULL = continue. */
 static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
 {
     if (self->crashed) {
@@ -680,15 +677,15 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
         long_work_begin(self, parse_on_helper);
     }
-    /* A node that it waits for may be gone, or may wait for a slot that the transaction has. */
+    /* After a view change, a node may be gone, or may be waiting for a slot that we have locked. */
     if (awaits_nodes(self) && self->epoch != self->worker->view_epoch) {
         self->lost = true;
     }
     if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
         look_at_home(self);
-        self->lost = self->lost || meets_moving_keys(self); /* what the nodes have said is old */
+        self->lost = self->lost || meets_moving_keys(self); /* the nodes' replies are outdated */
     }
-    /* Long RPCs need no watch: they time out when their node stops working on them. */
+    /* Long RPCs need no timer here: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
         self->scripts.state == SCRIPTS_QUEUED ||
         ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
@@ -722,7 +719,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     }
 }
 
-/* When there is something to do for it; UINT64_MAX: when an answer comes. */
+/* When the transaction next needs attention, if no reply comes before. */
 static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
 {
     if (self->help != HELP_RUNS &&
@@ -785,7 +782,7 @@ void coordinators_tick(struct worker *worker, uint64_t now_ms)
 void coordinators_destroy(struct worker *worker)
 {
     struct coordinators *all = worker->transactions.coordinators;
-    scratch_destroy(worker); /* a helper has one too, and no coordinators */
+    scratch_destroy(worker); /* helpers have a scratch keyspace too, but no coordinators */
     if (all == NULL) {
         return;
     }

@@ -1,29 +1,31 @@
 /*
- * Transactions over several slots, at the node that leads the home slot: that of the first key.
- * They belong to the worker that has the request, and never block it.
+ * Coordinates transactions over several slots, by two-phase commit. The coordinator runs at the
+ * primary of the *home slot*, which is the slot of the first key. It belongs to the worker that has
+ * the request, and never blocks that worker.
  *
- *      hold the home slot ─► steps (plan.h) ─► votes ─► decide
+ *      lock the home slot ─► execute steps (plan.h) ─► collect votes ─► decide
  *
- * The first attempt asks for the votes together with its last steps. If one of these finds its slot
- * taken, or a script wants more, the transaction begins again and asks afterwards.
+ * To save a round trip, the first attempt asks for the votes together with its last steps. If one
+ * of these steps finds its slot locked, or a script makes further calls, the transaction restarts,
+ * and then asks for the votes only after all steps have replied.
  *
- * One that only reads shares its slots with others. A step that finds its slot taken waits there.
+ * A read-only transaction takes shared locks. A step that finds its slot locked waits at that slot.
+ * If a lock is lost before the decision, the transaction restarts. After the decision the client
+ * gets its reply, and the other slots get the commit.
  *
- * If a slot is lost before the decision, the transaction begins again. After the decision the
- * client gets its reply, and the other slots get the commit.
+ * All steps execute at one timestamp, the transaction's clock, which is read when the home slot is
+ * locked. Other clients may use the remaining slots at later times, before the transaction locks
+ * them, and are thus ordered before the transaction. So each step reports its slot's clock, and
+ * until when its result stays valid: until a key that it has read expires, or only for this instant
+ * if it has used the time. If any slot's clock is past that limit, all steps are executed again.
+ * Reads at a slot's replicas count as later than any clock: see replication/copy_reads.h.
  *
- * A transaction has one clock, which is read when it has its home slot. Others may use its other
- * slots at later times before it takes them, and so come before it. Hence each step reports its
- * slot's clock, and until when it would have done the same: until a key that it has seen expires,
- * or only now if it has used the time. If a slot's clock is past that, everything is executed
- * again. Reads at a slot's replicas count as later than any time: see replication/copy_reads.h.
+ * A transaction is *long* if its request or its replies are large, or if a step would occupy a
+ * worker for more than about a millisecond (which forces a restart). Helper threads then plan,
+ * execute, prepare, decide and commit it, and the workers only pass messages. The small rounds of a
+ * script stay on the workers: see open_scripts.h.
  *
- * A transaction is *long* if its request or its replies are large, or if a step would keep a worker
- * for more than about a millisecond; in the last case it begins again. Helpers then plan, execute,
- * prepare, decide and settle it, and the workers only pass messages. The small rounds of a script
- * stay with the workers: see open_scripts.h.
- *
- * Each slot's part is in slot_commands.c; what must hold, in replication/copy_transaction.h.
+ * The participants' side is in slot_commands.c, the invariants in replication/copy_transaction.h.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_H
@@ -37,17 +39,17 @@ struct node;
 struct request;
 struct worker;
 
-/* node->coordinate. */
+/* Takes the request over and starts a transaction for it. Installed as node->coordinate. */
 bool transaction_coordinate(struct request *request);
 
-/* Before the worker sleeps: goes on with whatever has got an answer. */
+/* Advances the worker's transactions. Call it before the worker sleeps. */
 void coordinators_go_on(struct worker *worker);
-/* Regularly: settles what other nodes have left behind, after a failure. */
+/* Call it regularly: finishes transactions that a failed coordinator has left in doubt. */
 void coordinators_tick(struct worker *worker, uint64_t now_ms);
 /* When the worker ends. */
 void coordinators_destroy(struct worker *worker);
 
-/* Another node counts its transactions so far. */
+/* Raises this node's transaction counter to another node's count, as for a Lamport clock. */
 void transactions_hear(struct node *node, uint64_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * One transaction at its coordinator: what coordinator.c shares with step_replies.c, decision.c,
- * long_work.c and open_scripts.c. Internal to them.
+ * The state of one transaction at its coordinator. Internal to coordinator.c, step_replies.c,
+ * decision.c, long_work.c and open_scripts.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
@@ -20,8 +20,8 @@
 
 #include <assert.h>
 
-#define AGAIN_MS 1              /* until a slot that has refused is asked for again */
-#define EXTENDED_ATTEMPTS_MAX 4 /* then progress does not extend the deadline any more */
+#define AGAIN_MS 1              /* delay before retrying a slot that has refused */
+#define EXTENDED_ATTEMPTS_MAX 4 /* after more attempts, progress no longer extends the deadline */
 
 /*
  *      PARSE ──► HOME ──► STEPS ──► VOTES ──► OVER
@@ -29,18 +29,18 @@
  *                └─┴────────┴─────────┴─► RELEASE
  */
 enum stage {
-    STAGE_PARSE,   /* reads the request; a large one on a helper */
-    STAGE_HOME,    /* takes the home slot */
+    STAGE_PARSE,   /* parses the request; on a helper if the request is large */
+    STAGE_HOME,    /* locks the home slot */
     STAGE_STEPS,   /* commands are executed */
     STAGE_VOTES,   /* the other slots prepare */
-    STAGE_RELEASE, /* has failed, and gives all slots back */
-    STAGE_OVER,    /* has handed the request back, with a reply or to be sent elsewhere */
+    STAGE_RELEASE, /* has failed, and unlocks all slots */
+    STAGE_OVER,    /* has handed the request back, with a reply or to be routed again */
 };
 
 enum help {
     HELP_NONE,
-    HELP_RUNS, /* the coordinator belongs to a helper; no RPC is awaited */
-    HELP_DONE, /* `state` or `decided` has its result */
+    HELP_RUNS, /* a helper owns the coordinator; no RPC is outstanding */
+    HELP_DONE, /* the helper's result is in `state` or `decided` */
 };
 
 struct coordinator {
@@ -51,43 +51,45 @@ struct coordinator {
     struct argument_list arguments; /* of the request */
     struct plan *plan;
     struct crossing_sample *sample; /* usually NULL */
-    struct transaction_head head;   /* slot and hold: the home slot */
+    struct transaction_head head;   /* its `slot` and `hold` are those of the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
-    bool is_read_elsewhere;         /* replicas of a slot that it holds answer reads */
+    bool is_read_elsewhere;         /* replicas serve reads in one of the locked slots */
     struct ballot ballot;
     struct session *direct; /* see plan_origin; owned */
-    uint64_t epoch;         /* of the view when this attempt took the home slot */
-    uint64_t count;         /* of node->cuts when this attempt began */
+    uint64_t epoch;         /* of the view in which this attempt locked the home slot */
+    uint64_t count;         /* the counter of node->cuts when this attempt began */
     struct join rpcs;       /* steps and requests for votes of this attempt */
-    struct join unawaited;  /* aborts, and the RPCs of earlier attempts: only a crash matters */
+    /* Aborts, and RPCs of earlier attempts; replies are only checked for a crash. */
+    struct join unawaited;
     enum stage stage;
-    bool lost;          /* a slot was lost, or an answer: begin again */
-    bool lacks_node;    /* because a step could not be sent */
-    bool uses_all_keys; /* it has had a step on all nodes, so it holds no slot while keys move */
-    bool crashed;       /* a step has crashed its node: do not begin again */
-    bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */
-    bool votes_last;    /* it asks for votes only after the last steps have replied */
-    bool needs_holds;   /* it only reads, but shares were not enough */
-    bool is_queued;     /* for the home slot */
-    bool follows;       /* see struct lock_request */
-    uint64_t looks;     /* of the worker, when it last looked at the home slot */
-    uint64_t queued_ms; /* when it last made sure of its place in the queue */
-    uint64_t next_ms;   /* nothing is done before; monotonic clock */
-    uint64_t answer_ms; /* when the last answer came */
-    uint64_t deadline_ms; /* for so long the client waits for slots that others have */
-    size_t reply_bytes;   /* of the steps of this attempt */
-    size_t checked_bytes; /* of its values, when it last looked whether their copies fit */
+    bool lost;          /* a lock or a reply was lost: the transaction must restart */
+    bool lacks_node;    /* the restart is because a step could not be sent */
+    bool uses_all_keys; /* has had a step on all nodes, so must lock no slot while keys move */
+    bool crashed;       /* a step has crashed its node: do not restart */
+    bool votes_early; /* votes were requested with the last steps, so no step may wait for a lock */
+    bool votes_last;  /* request votes only after the last steps have replied */
+    bool needs_holds; /* needs exclusive locks, even if it only reads */
+    bool is_queued;   /* waits in the lock queue of the home slot */
+    bool follows;     /* see struct lock_request */
+    uint64_t looks;   /* worker->looks when the home slot was last checked */
+    uint64_t queued_ms;   /* when its place in the lock queue was last verified */
+    uint64_t next_ms;     /* do nothing before this time; monotonic clock */
+    uint64_t answer_ms;   /* when the last reply came */
+    uint64_t deadline_ms; /* when to stop waiting for locked slots, and fail */
+    size_t reply_bytes;   /* total size of the step replies of this attempt */
+    size_t checked_bytes; /* size of its values at the last check against --memory */
     bool plans_on_helper; /* a script or its values are too large for the worker */
     bool is_long;         /* helpers do the work in the slots too */
-    bool gives_way;       /* it could go on at once, but others have their turn first */
+    bool gives_way;       /* could continue at once, but yields to the worker's other work */
     unsigned attempts;
     struct script_progress scripts;
     enum help help;
     void (*long_work)(struct task *task, struct worker *helper, bool stopping);
     enum plan_state state;
     bool decided;
-    struct buf prepared;    /* the slots that wait for the decision */
-    struct answer decision; /* without bytes: what must hold before anybody hears of it */
+    struct buf prepared; /* the slots that have prepared and wait for the decision */
+    /* The acknowledgements and lease needed before the decision is announced. */
+    struct answer decision;
 };
 
 static inline void set_stage(struct coordinator *self, enum stage next)
@@ -111,7 +113,8 @@ static inline struct slot *home_of(const struct coordinator *self)
     return &self->worker->node->slots[self->head.slot];
 }
 
-/* The time so far went into work, its own or that of others. */
+/* Restarts the timeout, because the time so far went into useful work, whether by this transaction
+ * or by those that it waits for. */
 static inline void extend_deadline(struct coordinator *self)
 {
     if (self->attempts <= EXTENDED_ATTEMPTS_MAX) {
@@ -119,8 +122,8 @@ static inline void extend_deadline(struct coordinator *self)
     }
 }
 
-/* It has taken a step, or waits for a transaction that has. Then neither it times out, nor whoever
- * waits for it; unless it seems to be endless. */
+/* Call it when the transaction, or one that it waits for, has completed a step. Keeps the
+ * transaction and the requests behind it from timing out, unless it seems to be endless. */
 static inline void note_progress(struct coordinator *self)
 {
     const uint64_t now_ms = self->answer_ms;
@@ -161,28 +164,30 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
     activity_leave(&thread->activity, outer.command);
 }
 
-/* What the step's request begins with. */
+/* The head to send with the step's request. */
 struct transaction_head step_head(const struct coordinator *self, const struct step *step);
-/* Gives the step its reply, or sets `lost`, or has the step asked again. */
+/* Stores the reply in the step. After a refusal it sets `lost`, or marks the step for a retry. */
 void step_take_reply(struct coordinator *self, struct step *step, struct request *child);
 
-/* Fixes the hold of the home slot, or sets `lost`. False: the slot is busy. */
+/* Protects the home slot's lock from older transactions, or sets `lost` if the lock is gone. False:
+ * the slot is busy. */
 bool decision_fix_home(struct coordinator *self);
 /* Asks the slots for their votes, unless that was done early. */
 void decision_ask_votes(struct coordinator *self);
-/* The same while steps are under way at other nodes. `last`: the only such step, or NULL. With
- * `all`, every slot is asked; else only that of `last`. */
+/* Asks for votes while steps are still under way at other nodes. `last` is the only step under way,
+ * or NULL if there are several. With `all`, every slot is asked; otherwise only the slot of `last`.
+ */
 void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all);
-/* Takes the reply to a request for votes that went to this slot. */
+/* Records the votes in the reply to a vote request that was sent to `slot`. */
 void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply);
-/* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. `thread`:
- * the worker, or a helper. */
+/* Commits, once all slots have voted yes. Sets `decided` or `lost`; neither if the home slot is
+ * busy. `thread` is the calling worker or helper. */
 void decision_make(struct coordinator *self, struct worker *thread);
 
-/* These three give the coordinator to a helper, until `help` is HELP_DONE. */
+/* The long_work functions hand the coordinator to a helper, until `help` is HELP_DONE. */
 void long_work_begin(struct coordinator *self,
                      void (*run)(struct task *task, struct worker *helper, bool stopping));
-/* Plans the next round if the last one is complete, and writes the requests that are due. */
+/* Plans the next round if all steps have replied, and encodes the requests still to be sent. */
 void long_work_plan(struct coordinator *self);
 void long_work_decide(struct coordinator *self);
 

@@ -9,11 +9,11 @@
 
 #include <stdlib.h>
 
-/* One of so many is sampled. A prime, so that a program's cycle of transactions does not always
- * show the same one. */
+/* One request in so many is sampled. A prime, so that an application that cycles through a few
+ * transactions does not always show the same one. */
 #define SAMPLE_EVERY 31
-/* And one more for each pause of this length, of which some are saved up. So rare ones are all
- * seen, also if they come in a burst, as Sidekiq's heartbeat does. */
+/* One more request is sampled for each pause of PAUSE_MS, and unused pauses add up to
+ * PAUSES_SAVED_MS. So rare requests are all seen, even in a burst such as Sidekiq's heartbeat. */
 #define PAUSE_MS 10
 #define PAUSES_SAVED_MS 80
 
@@ -21,7 +21,7 @@ struct crossing_sample {
     struct worker *worker;
     uint64_t weight;
     bool is_for_all_nodes; /* the keys of its steps only route them */
-    bool has_group;        /* an operator has seen to these keys */
+    bool has_group;        /* one of the keys is in a key group already */
     struct crossing crossing;
 };
 
@@ -44,7 +44,7 @@ static bool is_full(const struct crossing_sample *self)
     return self->crossing.key_count >= CROSSING_KEYS_MAX;
 }
 
-/* The inner form of a script has a key for its routing even if the client has named none. */
+/* The internal form of a script command has a routing key even if the client has named no key. */
 static bool has_client_keys(const struct command *command, const struct bytes *argv)
 {
     if ((command->flags & COMMAND_INTERNAL) == 0) {
@@ -53,7 +53,7 @@ static bool has_client_keys(const struct command *command, const struct bytes *a
     return (command->flags & COMMAND_SCRIPT) != 0 && !bytes_equal(argv[2], BYTES_LITERAL("0"));
 }
 
-/* Of a script only the first key counts, where it begins: it may not use the others. */
+/* Only the first key of a script is counted, because the script might not use the others. */
 static void add_command(struct crossing_sample *self, const struct bytes *argv, size_t argc)
 {
     const struct command *command = command_find(self->worker->node->commands, *argv);

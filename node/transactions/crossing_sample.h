@@ -14,10 +14,12 @@ struct request;
 struct step;
 struct worker;
 
-/* NULL for most requests. `argv` is the command or batch, without a head for the coordinator. */
+/* Returns NULL unless this request is sampled. `argv` is the command or batch itself, without the
+ * torc.all.* prefix that routes it to a coordinator. */
 struct crossing_sample *crossing_sample_begin(struct worker *worker, const struct bytes *argv,
                                               size_t argc);
-/* These two do nothing with NULL. The first takes the steps of a round; the second frees. */
+/* crossing_sample_steps records the steps of a round; crossing_sample_end reports the sample and
+ * frees it. Both accept a NULL sample. */
 void crossing_sample_steps(struct crossing_sample *sample, const struct step *steps);
 void crossing_sample_end(struct crossing_sample *sample);
 

@@ -1,14 +1,15 @@
 /*
- * The votes of a transaction's slots, and the decision in its home slot.
+ * Collects the votes of a transaction's slots, and records the decision in the home slot.
  *
  * The replies to prepare, settle and find wait for the slot's members, even with --acks primary,
  * and need the lease. A slot with a pending keyspace event votes as if it had written, so that it
  * learns the decision.
  *
- * Early votes follow right behind the last steps. If only one step is under way, its slot gets
- * torc.txn.prepare. If the steps write, all other slots get torc.txn.prepare.early; otherwise they
- * vote afterwards. A transaction that has asked must not wait for a slot, because nobody can take a
- * prepared one from it. It waits only for a finished transaction of its own home slot.
+ * Early vote requests follow right behind the last steps. If only one step is under way, its slot
+ * gets torc.txn.prepare. If the steps write, all other slots get torc.txn.prepare.early; otherwise
+ * they vote afterwards. A transaction that has asked for votes must not wait for a lock: no older
+ * transaction can take a prepared slot from it, so waiting could deadlock. The one exception is a
+ * wait for a finished transaction with the same home slot.
  */
 #include "base/error.h"
 #include "node/replicas/publish.h"
@@ -21,7 +22,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Of one slot, or of several: then each vote stands behind the number of its slot. */
+/* The reply is a single vote, or an array of pairs of slot and vote. */
 void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply)
 {
     assert(self->stage == STAGE_VOTES || self->votes_early);
@@ -40,8 +41,8 @@ void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes r
     }
 }
 
-/* Asks the node that leads the part's slot. With `others`, also for the later parts that it leads
- * and that were not asked yet. */
+/* Asks the primary of ballot part `first` for its vote. With `others`, the same request covers all
+ * later parts at that node that have not been asked yet. */
 static void ask_node(struct coordinator *self, const char *command, size_t first, bool others)
 {
     struct ballot *ballot = &self->ballot;
@@ -112,7 +113,8 @@ void decision_ask_early_votes(struct coordinator *self, const struct step *last,
             self->lost = ballot_add(ballot, at->slot, 0) != TORC_OK;
         }
     }
-    if (last != NULL && !self->lost) { /* all other slots are held, so its vote may free it */
+    /* All other slots are locked, so this vote may unlock its slot. */
+    if (last != NULL && !self->lost) {
         const size_t index = (size_t)(ballot_find(ballot, last->slot) - ballot->parts);
         ask_node(self, "torc.txn.prepare", index, false);
     }

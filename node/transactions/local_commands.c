@@ -6,17 +6,18 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/transactions/transaction.h"
 
-/* Redis refuses the first four. The others are about the replies or reads that follow them. */
+/* Redis refuses the first four in MULTI too. The others affect the replies or reads after them. */
 #define NOT_ALLOWED "psync save shutdown sync monitor client|reply client|caching"
 
 #define CANNOT_FOLLOW(later, earlier)                                                              \
     "ERR " later " cannot follow " earlier " in a transaction: send that before MULTI"
 
-/* A command of the batch must not overtake a local one on which it depends. Without keys it becomes
- * a local one too. With keys it is refused. */
+/* Local commands run after the batch, so a command that depends on an earlier local command would
+ * overtake it. If the dependent command has no keys, it becomes local too. Otherwise it is refused.
+ */
 static const struct dependency {
     const char *earlier;
-    const char *later; /* NULL: all */
+    const char *later; /* NULL = every command */
     const char *error;
 } dependencies[] = {
     {"auth hello swapdb", NULL, CANNOT_FOLLOW("a command on keys", "AUTH, HELLO or SWAPDB")},
@@ -98,7 +99,7 @@ int local_commands_note(struct transaction *transaction, const struct command *c
                                          .channel_hash = key_hash(argv[1]),
                                          .is_shard = command_is_among(command, "spublish")};
         buf_append(&transaction->counts, &count, sizeof(count));
-        transaction->needs_home = true; /* only a request of its own can wait for the count */
+        transaction->needs_home = true; /* only a struct request can wait for the count */
     }
     return transaction->counts.failed ? TORC_ENOMEM : TORC_OK;
 }

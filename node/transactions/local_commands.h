@@ -1,8 +1,8 @@
 /*
- * The commands of a transaction that are not about keys, but about the client, its node or the
- * cluster, such as INFO and CONFIG SET. Many could not be undone if the transaction began again. So
- * the batch has torc.placeholder for each, and they follow once it has committed: see
- * requests/client/late_commands.h.
+ * *Local* commands in MULTI: those that concern the client, its node or the cluster instead of
+ * keys, such as INFO and CONFIG SET. Many of them could not be undone if the transaction restarted.
+ * So the batch carries a torc.placeholder for each, and the client's node executes them after the
+ * commit: see requests/client/late_commands.h.
  */
 #ifndef TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
 #define TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
@@ -17,15 +17,16 @@ struct command;
 struct command_table;
 struct transaction;
 
-/* Why the command cannot be the transaction's next one; NULL if it can. */
+/* The error if the command cannot be queued next in this transaction; otherwise NULL. */
 const char *local_commands_fault(const struct transaction *transaction,
                                  const struct command *command);
-/* True if the command is one of them as the transaction's next one. */
+/* True if the command, queued next, would be a local command. */
 bool local_commands_include(const struct transaction *transaction, const struct command *command);
-/* Adds one to transaction->local. 0, TORC_ETOOBIG, TORC_ENOMEM. */
+/* Adds a local command to transaction->local. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int local_commands_queue(struct transaction *transaction, const struct command_table *commands,
                          const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* Before another command is queued: notes it if it publishes. 0 or TORC_ENOMEM. */
+/* Call it before queueing a command that is not local: records whether the command publishes a
+ * message. 0 or TORC_ENOMEM. */
 int local_commands_note(struct transaction *transaction, const struct command *command,
                         const struct bytes *argv) TORC_MUST_USE;
 

@@ -1,4 +1,4 @@
-/* What helpers do for a coordinator. */
+/* The parts of a long transaction that a coordinator hands to a helper thread. */
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"
@@ -46,10 +46,10 @@ static bool may_have_room(struct coordinator *self, struct worker *helper)
     for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
         values += buf_size(&step->reply);
     }
-    const size_t kept = values; /* they were read from slots that are held */
+    const size_t kept = values; /* these values are in locked slots, and cannot be evicted */
     values += buf_size(&self->request->text);
     if (values <= self->checked_bytes + self->checked_bytes / 2) {
-        return true; /* a part of their copies exists by now */
+        return true; /* little growth since the last check, and some copies exist already */
     }
     self->checked_bytes = values;
     return headroom_is_possible(helper, plan_copies(self->plan) * values, kept);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define TIMES_PREFIX "$16\r\n"
-#define RECALLS_BIT 0x80u /* beside the mode */
+#define RECALLS_BIT 0x80u /* in the byte of the lock mode */
 #define MAY_FREE_BIT 0x40u
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head)

@@ -1,6 +1,6 @@
 /*
- * What the node that coordinates a transaction over several slots asks of the nodes that lead them,
- * as commands between nodes. docs/internals/protocol.md, "Transactions over slots", is normative.
+ * The encoding of the torc.txn.* commands, which the coordinator of a transaction sends to the
+ * primaries of its slots. docs/internals/protocol.md, "Transactions over slots", is normative.
  */
 #ifndef TORC_NODE_TRANSACTIONS_MESSAGES_H
 #define TORC_NODE_TRANSACTIONS_MESSAGES_H
@@ -12,49 +12,50 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The argument with which each of them begins. */
+/* The first argument of every torc.txn.* command. */
 struct transaction_head {
     struct transaction_name name;
     struct transaction_age age;
-    uint16_t slot; /* that is asked */
-    uint64_t hold; /* see copy_hold; 0 = take the slot first */
+    uint16_t slot; /* to which the request is addressed */
+    uint64_t hold; /* the number of the lock (see copy_hold); 0 = lock the slot first */
     /* Wall clock. Both are 0 without FEATURE_ONE_CLOCK, where each step takes its node's clock. */
     uint64_t clock_us;   /* at which the commands are executed */
-    uint64_t latest_us;  /* of that, and of the clocks of the slots that it has taken so far */
+    uint64_t latest_us;  /* the maximum of clock_us and the clocks of the slots locked so far */
     enum lock_mode mode; /* LOCK_EXCLUSIVE without FEATURE_LOCK_QUEUES */
-    bool recalls;        /* the slot's replicas must stop answering reads before it gets the hold */
-    bool may_free;       /* in prepare: no replica answers reads in any slot that it holds */
+    bool recalls;  /* the slot's replicas must stop serving reads before the lock is granted */
+    bool may_free; /* for prepare: no replica serves reads in any slot of the transaction */
 };
 
-/* The reply of torc.txn.find for TRANSACTION_RUNNING, if it makes progress. FEATURE_LOCK_QUEUES. */
+/* torc.txn.find replies this instead of TRANSACTION_RUNNING if the transaction is making progress.
+ * Needs FEATURE_LOCK_QUEUES. */
 #define TRANSACTION_ADVANCING 4
 
-/* What a step replies about time, if its head has a clock. */
+/* The times that a step appends to its reply, if its head has a clock. */
 struct step_times {
-    uint64_t slot_us;       /* the slot's clock when the step took it; 0: it had it before */
+    uint64_t slot_us; /* the slot's clock when the step locked it; 0 = it was locked already */
     uint64_t same_until_us; /* see transaction_clock */
 };
 
-/* As `slot_us` of a hold: the slot's replicas answer reads, at times that nobody knows. */
+/* A value of `slot_us`: the slot's replicas serve reads, so the time of its last use is unknown. */
 #define SLOT_READ_ELSEWHERE UINT64_MAX
 
 /* Why torc.txn.run has executed nothing. */
 enum step_refusal {
-    STEP_LOST = 0, /* the hold */
+    STEP_LOST = 0, /* the lock was lost */
     STEP_WAITS = HOLD_WAITS,
     STEP_ELSEWHERE = HOLD_ELSEWHERE,
-    STEP_WAITS_LONG, /* for a long command, or for transactions that make progress */
-    STEP_IS_LONG,    /* the hold is given up: begin again as a long transaction */
-    STEP_NEEDS_HOLD, /* a share is not enough: begin again with holds */
+    STEP_WAITS_LONG, /* behind a long command, or behind transactions that make progress */
+    STEP_IS_LONG,    /* the lock was released: restart as a long transaction */
+    STEP_NEEDS_HOLD, /* a shared lock is not enough: restart with exclusive locks */
 };
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head);
 /* 0 or TORC_ECORRUPT. */
 int transaction_head_decode(struct bytes encoded, struct transaction_head *out) TORC_MUST_USE;
 
-/* Appends them as a bulk string. */
+/* Appends the times as a bulk string. */
 void step_times_append(struct buf *reply, const struct step_times *times);
-/* Takes them from the end of a reply. 0 or TORC_ECORRUPT. */
+/* Removes the times from the end of a reply. 0 or TORC_ECORRUPT. */
 int step_times_take(struct buf *reply, struct step_times *out) TORC_MUST_USE;
 
 #endif

@@ -16,7 +16,7 @@ struct node_request {
     struct slot_replies replies;
 };
 
-/* The command has no handler of its own, because it needs several slots. */
+/* A valid torc.slots never reaches this handler: node_request_serve executes it. */
 void torc_slots_command(struct call *call)
 {
     reply_error(call->reply, INVALID);

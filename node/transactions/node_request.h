@@ -1,6 +1,6 @@
 /*
- * Answers torc.slots, by which another node queries several slots of this one: see slot_query.h.
- * One thread: the worker that has received it.
+ * Serves torc.slots, with which another node queries several of this node's slots in one request:
+ * see slot_query.h. One thread: the worker that has received the request.
  */
 #ifndef TORC_NODE_TRANSACTIONS_NODE_REQUEST_H
 #define TORC_NODE_TRANSACTIONS_NODE_REQUEST_H

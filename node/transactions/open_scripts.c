@@ -6,7 +6,7 @@
 #include <assert.h>
 
 #ifndef OPEN_SCRIPTS_MAX
-#define OPEN_SCRIPTS_MAX 256 /* of a worker; each takes about 100 KiB, beside its own values */
+#define OPEN_SCRIPTS_MAX 256 /* for each worker; a script takes about 100 KiB, plus its values */
 #endif
 #define NOTE_MS (PROGRESS_MS / 4) /* between two walks through the queue */
 
@@ -51,7 +51,8 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
     return self;
 }
 
-/* The queue moves. Neither those in it time out, nor the requests that wait behind them. */
+/* The queue is moving, so keep the queued transactions and the requests behind them from timing
+ * out. */
 static void note_commit(struct open_scripts *all, uint64_t now_ms)
 {
     if (now_ms < all->committed_ms + NOTE_MS) {
@@ -88,7 +89,8 @@ void open_script_note_step(struct coordinator *self)
     struct script_progress *progress = &self->scripts;
     if (progress->state == SCRIPTS_OPEN && ++progress->steps > progress->steps_max) {
         progress->steps_max = progress->steps;
-        self->attempts = 1; /* it is further than ever, so its progress counts again */
+        /* It has got further than ever, so progress extends the deadline again. */
+        self->attempts = 1;
     }
     open_script_set_waiting(progress, false);
 }
@@ -98,11 +100,11 @@ void open_script_note_long_step(struct script_progress *progress, uint16_t slot)
     if (progress->long_slot_count < LONG_SLOTS_MAX) {
         progress->long_slots[progress->long_slot_count++] = slot;
     } else {
-        progress->stays_long = true; /* each such slot costs an attempt */
+        progress->stays_long = true; /* each slot with a long step costs a restart */
     }
 }
 
-/* True if workers can do the round, whatever came before it. */
+/* True if workers can run this round, even if earlier rounds were long. */
 static bool is_short_round(const struct coordinator *self)
 {
     const struct script_progress *progress = &self->scripts;
@@ -116,8 +118,8 @@ static bool is_short_round(const struct coordinator *self)
     return is_short;
 }
 
-/* A script that reads a long list goes on with thousands of small calls. Helpers would make each of
- * them several times as expensive. */
+/* Returns from helpers to workers where possible. A script that has read a long list often goes on
+ * with thousands of small calls, each of which would cost several times as much on a helper. */
 void open_script_follow(struct coordinator *self, enum plan_state state)
 {
     struct script_progress *progress = &self->scripts;
@@ -129,9 +131,9 @@ void open_script_follow(struct coordinator *self, enum plan_state state)
     self->votes_last = self->votes_last || progress->was_long;
     if (state == PLAN_STEPS && is_short_round(self)) {
         self->is_long = self->plans_on_helper = false;
-        self->reply_bytes = 0; /* the script has them, and asks for a helper if it needs one */
+        self->reply_bytes = 0; /* the script has consumed the replies */
         for (struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
-            buf_reset(&at->request, 0); /* a helper may have written it as a long one */
+            buf_reset(&at->request, 0); /* a helper may have encoded it as a long step */
         }
     } else {
         /* Many small writes take long to prepare and to decide. */

@@ -25,12 +25,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEPS_UNINDEXED 64 /* a search through more costs more than an index */
+#define STEPS_UNINDEXED 64 /* from so many steps on, an index beats a linear search */
 #define LIGHT_BYTES_MAX (REQUEST_LARGE / 4)
 
 struct plan {
     struct plan_origin origin; /* its worker is the thread that called plan_next last */
-    struct worker *owner;      /* its worker at first */
+    struct worker *owner;      /* the worker that has created the plan */
     const struct bytes *argv;  /* borrowed */
     size_t argc;
     uint16_t database; /* of the present round */
@@ -40,13 +40,13 @@ struct plan {
     struct step *steps, *last_step;
     size_t step_count;
     struct step **by_slot;       /* NULL while the steps are few, or without memory */
-    struct combine *combine;     /* the command under way whose keys are in several slots, */
-    struct script_steps *script; /* or the script */
-    uint64_t written_bytes;      /* of the scripts before it */
+    struct combine *combine;     /* the command on several slots that is under way */
+    struct script_steps *script; /* the script that is under way */
+    uint64_t written_bytes;      /* by the scripts that have ended */
     struct buf reply, messages;
     struct call_tally tally;
     bool begun, is_tallied;
-    bool flushes; /* the steps of this round empty slots, for one command */
+    bool flushes; /* the steps of this round carry out one FLUSHDB or FLUSHALL */
 };
 
 /* A command of the round. */
@@ -128,7 +128,7 @@ void plan_restart(struct plan *plan)
     }
 }
 
-/* The plan that has the present steps. */
+/* The plan with the present steps: that of a script's round, if there is one. */
 static const struct plan *innermost(const struct plan *plan)
 {
     const struct plan *round = plan->script == NULL ? NULL : script_steps_round(plan->script);
@@ -150,7 +150,7 @@ bool plan_is_last_round(const struct plan *plan)
     struct batch_reader rest = plan->reader;
     const struct bytes *argv;
     size_t argc;
-    /* Slots that have voted would wait for the transaction, and a step on all nodes for them. */
+    /* With a step on all nodes, early votes would deadlock: the step waits for prepared slots. */
     return !asks_all_nodes(plan) && plan->combine == NULL && !plan_has_written_much(plan) &&
            (plan->script == NULL || script_steps_are_last(plan->script)) &&
            !(plan->is_batch && batch_next(&rest, &argv, &argc));
@@ -219,7 +219,7 @@ unsigned plan_copies(const struct plan *plan)
     if (plan->combine != NULL || plan->script != NULL || (!plan->begun && !plan->is_batch)) {
         return 3; /* a step's request, the stored value, and the effect */
     }
-    return plan->begun ? 0 : 1; /* a batch makes only the first of them here */
+    return plan->begun ? 0 : 1; /* a batch makes only the step's request here */
 }
 
 enum plan_state plan_fail(struct plan *plan, const char *error)
@@ -320,7 +320,7 @@ static bool finish_steps(struct plan *plan)
     return true;
 }
 
-/* ---- commands on several slots that are simply divided ---- */
+/* ---- commands that are split by key, such as MGET ---- */
 
 static bool is_in_one_slot(const struct plan *plan, const struct command *command,
                            const struct bytes *argv, size_t argc)
@@ -330,7 +330,7 @@ static bool is_in_one_slot(const struct plan *plan, const struct command *comman
                             plan_slot(plan, argv[command->first_key]));
 }
 
-/* Each key with what belongs to it is a command of its own. */
+/* Adds a separate command for each key, or for each key and its value. */
 static int divide(struct plan *plan, const struct item *item)
 {
     const size_t each = (size_t)item->command->key_step;
@@ -357,7 +357,7 @@ struct bytes plan_take(struct plan *plan, uint16_t slot)
     return element;
 }
 
-/* Joins the replies of a command that was divided. */
+/* Merges the replies of a command that was split by key. */
 static void join(struct plan *plan, const struct item *item)
 {
     const struct reply_merge *merge = item->command->merge;
@@ -391,7 +391,8 @@ static void join(struct plan *plan, const struct item *item)
     buf_deinit(&joined);
 }
 
-/* Looks at the replies of all steps. False: one of them is none, and the transaction ends. */
+/* Prepares the steps' replies for plan_take. False: a step has failed, so the transaction aborts.
+ */
 static bool open_replies(struct plan *plan)
 {
     for (struct step *step = plan->steps; step != NULL; step = step->next) {
@@ -471,7 +472,7 @@ static enum plan_state take_reply_of_nodes(struct plan *plan)
     return plan->steps != NULL ? PLAN_STEPS : PLAN_DONE;
 }
 
-/* False: a slot could not be emptied. Then none is, and the error is the whole reply. */
+/* False: a slot could not be emptied. The transaction aborts, and the error is its whole reply. */
 static bool take_flush_replies(struct plan *plan)
 {
     for (const struct step *step = plan->steps; step != NULL; step = step->next) {
@@ -529,7 +530,7 @@ static int add_item(struct plan *plan, const struct item *item)
     return plan->items.failed ? TORC_ENOMEM : result;
 }
 
-/* The keys that the client has watched are looked at in the first round. */
+/* Adds the checks of the client's watched keys to the first round. */
 static int add_watches(struct plan *plan)
 {
     struct bytes key;
@@ -570,7 +571,7 @@ static int begin(struct plan *plan)
     return result;
 }
 
-/* Goes on with the command whose keys are in several slots. PLAN_DONE: it has its reply. */
+/* Continues the script, or the command on several slots. PLAN_DONE: its reply is complete. */
 static enum plan_state go_on_combining(struct plan *plan)
 {
     if (plan->script != NULL) {
@@ -602,7 +603,7 @@ void plan_clear_steps(struct plan *plan)
     drop_steps(plan);
 }
 
-/* For the commands that follow. */
+/* Executes SELECT, which sets the database of the following commands. */
 static void select_database(struct plan *plan, const struct item *item)
 {
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
@@ -618,7 +619,7 @@ static void select_database(struct plan *plan, const struct item *item)
     }
 }
 
-/* For a command without keys. A message of it leaves when the transaction is decided. */
+/* Executes a command without keys. Any message that it publishes is sent after the commit. */
 static void execute_keyless(struct plan *plan, const struct item *item)
 {
     struct worker *worker = plan->origin.worker;
@@ -636,7 +637,7 @@ static void execute_keyless(struct plan *plan, const struct item *item)
     messages_move(&worker->messages, before, &plan->messages);
 }
 
-/* True for SELECT, PUBLISH and SCRIPT LOAD, which wait for the steps before them and need none. */
+/* True for SELECT, PUBLISH and SCRIPT LOAD: they wait for earlier steps, but need no step. */
 static bool is_done_here(const struct command *command)
 {
     return command->first_key == 0 &&
@@ -653,7 +654,7 @@ static void do_here(struct plan *plan, const struct item *item)
     }
 }
 
-/* A script, or a command that needs the values of several slots. False: there is no memory. */
+/* Starts a script, or a command that needs values of several slots. False: there is no memory. */
 static bool begin_combining(struct plan *plan, const struct item *item)
 {
     if ((item->command->flags & COMMAND_SCRIPT) != 0) {
@@ -730,7 +731,7 @@ static enum plan_state make_round(struct plan *plan)
             result = add_item(plan, &item);
             continue;
         }
-        if (plan->steps != NULL) { /* first what comes before it */
+        if (plan->steps != NULL) { /* finish the earlier commands first */
             plan->reader = before;
             break;
         }
@@ -750,7 +751,7 @@ static enum plan_state make_round(struct plan *plan)
     return plan->steps != NULL ? PLAN_STEPS : PLAN_DONE;
 }
 
-/* True if a step goes to a slot of another node. The coordinator sees to the home slot. */
+/* True if a step goes to a slot of another node. The coordinator checks the home slot itself. */
 static bool leaves_node(const struct plan *plan)
 {
     const struct view *view = worker_view(plan->origin.worker);
@@ -780,7 +781,8 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
                    &done);
         plan->is_tallied = true;
     }
-    /* A script of the direct port may use the keys that KEYS has listed, as in Redis Cluster. */
+    /* As in Redis Cluster, a script from the direct port may use any key of this node, but no
+     * other. */
     if (state == PLAN_STEPS && plan->origin.direct != NULL && leaves_node(plan)) {
         return plan_fail(plan,
                          plan->flushes

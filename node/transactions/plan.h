@@ -1,10 +1,10 @@
 /*
- * What a transaction over several slots does, in rounds of steps. A step is a batch of commands in
- * one slot (batch.h); the steps of a round are executed at the same time, those of the next one
- * when all have replied. It knows no network: the coordinator executes the steps.
+ * Breaks a transaction over several slots into rounds of steps. A step is a batch of commands in
+ * one slot (batch.h). The steps of a round run concurrently, and the next round begins when all of
+ * them have replied. The plan does no I/O: the coordinator executes the steps.
  *
- * A command whose keys are in several slots is made of steps as well: its values are brought
- * together, it is executed on them here, and what it has changed is written back.
+ * A command whose keys are in several slots takes several rounds: its values are fetched, it is
+ * executed on the coordinator's node, and its changes are written back (combine.h).
  *
  * A command on all nodes is a round of its own, with one step that has no slot: see all_nodes.h.
  */
@@ -30,41 +30,41 @@ struct worker;
 struct step {
     struct step *next;
     const struct command *command; /* of a step on all nodes, which has no batch; else NULL */
-    uint16_t slot;                 /* FRAME_NO_SLOT for such a step */
+    uint16_t slot;                 /* FRAME_NO_SLOT for a step on all nodes */
     int protocol;                  /* of its replies */
-    struct transaction *batch;     /* owned; has what argv borrows */
+    struct transaction *batch;     /* owned; `argv` points into it */
     struct bytes *argv;            /* the batch as one command; owned */
     size_t argc;
-    struct buf reply;    /* to be filled in */
+    struct buf reply;    /* filled in by the coordinator */
     struct buf request;  /* for the coordinator */
     bool asked, replied; /* for the coordinator */
-    struct bytes left;   /* of the reply: what the plan has not used yet */
+    struct bytes left;   /* the part of `reply` that the plan has not used yet */
 };
 
 struct plan;
 
-/* What a script may assume instead of waiting for replies: see core/script_calls.h. It is less each
- * time that it was misled. */
+/* How far a script may run ahead on guessed replies: see core/script_calls.h. The caution rises
+ * after each wrong guess. */
 enum script_caution {
     CAUTION_NONE,
-    CAUTION_SOME, /* it splits no moves, and guesses nothing in loops */
+    CAUTION_SOME, /* does not split moves, and guesses nothing in loops */
     CAUTION_AWAITS_ALL,
 };
 
-/* Of a transaction. */
+/* The context in which a plan runs. */
 struct plan_origin {
     struct worker *worker;
-    const struct key_groups *groups; /* by which it finds the slots */
-    uint16_t home;                   /* its home slot */
-    uint16_t database;               /* in which it begins */
+    const struct key_groups *groups; /* used to map keys to slots */
+    uint16_t home;                   /* the transaction's home slot */
+    uint16_t database;               /* selected at the start */
     int protocol;                    /* of the replies */
-    struct transaction_clock *clock; /* for what the plan executes itself; borrowed */
-    struct buf *messages;            /* where a script puts its own: see plan_messages */
-    struct call_tally *tally;        /* the same for its calls; NULL outside of scripts */
-    struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
-    struct session *direct; /* stands for a client of the direct port; NULL for any other */
+    struct transaction_clock *clock; /* for commands that the plan executes itself; borrowed */
+    struct buf *messages;            /* collects what a script publishes: see plan_messages */
+    struct call_tally *tally;        /* counts a script's calls; NULL outside of scripts */
+    struct read_keys *reads;         /* collects the keys that are read; may be NULL */
+    struct session *direct; /* stands in for a client of the direct port; NULL for other clients */
     enum script_caution caution;
-    bool is_large; /* its request: a worker does only the light rounds of its scripts */
+    bool is_large; /* the request is large, so workers run only the light rounds of scripts */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);
@@ -72,53 +72,56 @@ struct session *plan_session(const struct plan_origin *origin);
  * memory. */
 struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
                                      size_t argc) TORC_MUST_USE;
-/* This and the next: if the plan has a script, only on origin->worker. */
+/* If the plan has a script, call transaction_plan_destroy and plan_restart only on origin->worker.
+ */
 void transaction_plan_destroy(struct plan *plan);
-/* Begins anew: what the steps have done before was undone. */
+/* Returns to the first round. The caller has undone what the steps did. */
 void plan_restart(struct plan *plan);
 
 enum plan_state {
     PLAN_STEPS,      /* there are steps to do: plan_steps */
     PLAN_LONG,       /* the next part takes too long for a worker: call again on a helper */
-    PLAN_AGAIN,      /* a script was misled: undo everything, and call plan_restart */
-    PLAN_AGAIN_LONG, /* the same, because a command takes too long: call only on helpers then */
+    PLAN_AGAIN,      /* a script has guessed wrong: undo everything, and call plan_restart */
+    PLAN_AGAIN_LONG, /* a command takes too long: restart as for PLAN_AGAIN, on helpers only */
     PLAN_DONE,       /* the reply is complete */
-    PLAN_FAILED      /* nothing is to be kept of what was done; the reply says why */
+    PLAN_FAILED      /* abort the transaction; the reply has the error */
 };
-/* Call it first, and when all steps of the last round have their replies. `thread` is the calling
- * worker or helper; after a helper, only helpers may call until plan_restart or plan_is_light. */
+/* Plans the next round. Call it at the start, and whenever all steps of a round have replied.
+ * `thread` is the calling worker or helper. Once a helper has called it, only helpers may, until
+ * plan_restart is called or plan_is_light is true. */
 enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_USE;
 /* True if the steps are a small round of a script, after which a worker may call plan_next. */
 bool plan_is_light(const struct plan *plan);
-/* True if its scripts have written as much as a large request does. */
+/* True if the plan's scripts have written at least REQUEST_LARGE bytes. */
 bool plan_has_written_much(const struct plan *plan);
-/* The scripts among its commands, as bits of enum script_kind. Before plan_next. */
+/* The kinds of scripts in the plan, as bits of enum script_kind. Call it before plan_next. */
 unsigned plan_script_kinds(const struct plan *plan);
-/* About how often the rest of the plan copies the values that it has been given. */
+/* Estimates how many copies of its values the rest of the plan will make. */
 unsigned plan_copies(const struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
-/* True if no steps are expected after these. A script may want more if it has guessed wrong. */
+/* True if no further round is expected. A script that has guessed wrong may still need one. */
 bool plan_is_last_round(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);
-/* The reply to the client; may be taken. */
+/* The reply to the client. The caller may take the buffer over. */
 struct buf *plan_reply(struct plan *plan);
-/* After PLAN_FAILED: if a slot has refused an EXEC, puts the reply into the words of Redis. */
+/* After PLAN_FAILED: if a slot has refused an EXEC, rewrites the error as Redis's EXECABORT. */
 void plan_explain_failure(struct plan *plan);
-/* What is to be published once the transaction is decided: see commands/messages.h. */
+/* The pub/sub messages to publish after the commit: see commands/messages.h. */
 struct buf *plan_messages(struct plan *plan);
-/* The transaction is decided: counts its commands. See core/call_tally.h. */
+/* After the commit: adds the transaction's commands to the statistics. See core/call_tally.h. */
 void plan_commit_tally(struct plan *plan, struct worker *thread);
 
-/* For combine.c: adds a command to the round, in the slot of its first key or in any; forgets the
- * steps of the last round; and takes the next reply from a slot. */
+/* The rest is for combine.c. plan_add adds a command to the round in the slot of its first key,
+ * plan_add_at in the given slot. plan_clear_steps drops the steps of the previous round. plan_take
+ * returns the next unused reply of a slot. */
 int plan_add(struct plan *plan, const struct command *command, const struct bytes *argv,
              size_t argc) TORC_MUST_USE;
 int plan_add_at(struct plan *plan, uint16_t slot, const struct command *command,
                 const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* Large arguments are not copied, but borrowed until the steps are forgotten. */
+/* Like plan_add, but large arguments are borrowed until the steps are dropped. */
 int plan_add_borrowing(struct plan *plan, const struct command *command, const struct bytes *argv,
                        size_t argc) TORC_MUST_USE;
 void plan_clear_steps(struct plan *plan);

@@ -11,7 +11,7 @@ static const struct command *command_of(const struct command_table *commands,
     return command_resolve(command_find(commands, *one->argv), one->argv, one->argc);
 }
 
-/* A blocking command that has found nothing counts when its wait ends. */
+/* A blocking command that has found no value is counted later, when its wait ends. */
 static bool goes_on_waiting(const struct command_table *commands, const struct finished_plan *one)
 {
     const struct bytes reply = one->reply;
@@ -19,7 +19,7 @@ static bool goes_on_waiting(const struct command_table *commands, const struct f
            (reply.data[0] == '_' || reply.data[1] == '-');
 }
 
-/* `one` is not a batch. Its reply may have others behind it. */
+/* Counts a single command. one->reply may be followed by further replies. */
 static void tally_command(struct call_tally *tally, const struct command_table *commands,
                           const struct finished_plan *one)
 {
@@ -55,7 +55,8 @@ void plan_tally(struct call_tally *tally, const struct command_table *commands,
     int64_t left = element_number(plan->reply, &one.reply);
     while (batch_next(&reader, &one.argv, &one.argc)) {
         tally_command(tally, commands, &one);
-        const size_t size = --left > 0 ? element_size(one.reply) : 0; /* the last may be long */
+        /* The last reply may be long. */
+        const size_t size = --left > 0 ? element_size(one.reply) : 0;
         one.reply = (struct bytes){one.reply.data + size, one.reply.size - size};
     }
 }

@@ -1,6 +1,7 @@
 /*
- * Tallies the commands of a transaction over slots by their replies. The steps cannot: a command
- * may be divided among several, or be made of others. Pure.
+ * Counts the calls and errors of a transaction over several slots, for INFO commandstats. They are
+ * counted from the final replies and not in the steps, because a command may be split over several
+ * steps, or be replaced by other commands. Pure.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_TALLY_H
 #define TORC_NODE_TRANSACTIONS_PLAN_TALLY_H
@@ -18,7 +19,7 @@ struct finished_plan {
     const struct bytes *argv;
     size_t argc;
     bool is_batch;
-    bool is_round; /* of a script, which tallies its calls itself: only errors are left */
+    bool is_round; /* a round of a script, which counts its own calls: count only errors */
     struct bytes reply;
 };
 

@@ -31,7 +31,7 @@ uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
     return *here || peer == NULL ? PEER_NONE : peer->index;
 }
 
-/* False: it has to wait for a slot, as a request like any other. */
+/* Executes an RPC to this node inline. False: it must wait for its slot, as an ordinary request. */
 static bool execute_here(struct request *request, const struct rpc *rpc)
 {
     struct bytes *argv = malloc((rpc->argc + 2) * sizeof(*argv));

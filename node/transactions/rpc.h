@@ -1,7 +1,7 @@
 /*
- * The RPCs of a transaction, each to the node that leads a slot, which may be this one. An RPC is
- * the child of a join (requests/machine/join.h), whose `part` is the slot. It is sent at most once.
- * One thread: the worker that sends.
+ * Sends the RPCs of a transaction, each to the primary of a slot, which may be this node. An RPC is
+ * a child request of a join (requests/machine/join.h), and its `part` is the slot. It is sent at
+ * most once. One thread: the sending worker.
  */
 #ifndef TORC_NODE_TRANSACTIONS_RPC_H
 #define TORC_NODE_TRANSACTIONS_RPC_H
@@ -19,36 +19,37 @@ struct join;
 struct request;
 struct worker;
 
-/* All of it is borrowed until the function returns. */
+/* All pointers are borrowed only until the sending function returns. */
 struct rpc {
     const char *command;
-    const struct transaction_head *head; /* the first argument; has the slot */
-    const struct bytes *argv;            /* the others */
+    const struct transaction_head *head; /* the first argument; names the slot */
+    const struct bytes *argv;            /* the remaining arguments */
     size_t argc;
     int protocol;        /* of the reply; 0 = RESP2 */
     uint16_t database;   /* of the commands among the arguments */
-    struct buf *encoded; /* optional: the result of rpc_encode, which is then moved */
-    void *context;       /* of the child */
+    struct buf *encoded; /* optional: the result of rpc_encode, which the RPC takes over */
+    void *context;       /* becomes the child's context */
 };
 
-/* The reply may come before it returns. False: nothing was sent, and no reply will come. */
+/* The reply may arrive before rpc_send returns. False: nothing was sent, and no reply will come. */
 bool rpc_send(struct join *join, const struct rpc *rpc);
-/* The same for `command` on all nodes, or with `only_here` on this one: see all_nodes.h.
- * rpc->command wraps each node's part. The child gets the merged reply. */
+/* Like rpc_send, but runs `command` on all nodes, or with `only_here` on this node alone: see
+ * all_nodes.h. rpc->command wraps each node's request. The child gets the merged reply. */
 bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct command *command,
                      bool only_here);
-/* Sends the outcome of a transaction to one of its slots, as rpc_send. */
+/* Sends commit or abort to one slot of a transaction. Returns like rpc_send. */
 bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t slot,
                 bool commits);
-/* Adds a child that asks nobody: it replies once the answer may leave. Without memory it adds none.
- */
+/* Adds a child that sends nothing, and replies once `answer` has its acknowledgements and the
+ * lease. Without memory no child is added. */
 void rpc_await(struct join *join, const struct answer *answer);
-/* The reply of such a child. Size 0: none has come that is certain. */
+/* The reply to an RPC. Size 0: no reliable reply has come. */
 struct bytes rpc_reply(const struct request *child);
 
-/* Any thread. Writes the request in advance, which takes long if it is large. */
+/* Encodes the request in advance, so that a helper can do this for a large one. Any thread. */
 void rpc_encode(struct buf *out, const struct rpc *rpc);
-/* The peer that leads the slot by the view; PEER_NONE: nobody, or with *here this node. */
+/* The peer that is the slot's primary in the present view. PEER_NONE if the slot has no primary, or
+ * if this node is the primary, which sets *here. */
 uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here);
 
 #endif

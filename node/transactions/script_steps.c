@@ -27,13 +27,13 @@ struct script_steps {
     const struct bytes *argv; /* borrowed */
     size_t argc;
     struct cross_script shared;
-    bool has_ended;             /* the script has replied, but may have assumed replies for that */
-    struct call call;           /* of its execution, */
-    struct reply_writer writer; /* which writes */
-    struct buf reply;           /* this */
-    struct buf batch;           /* the commands of the round, */
-    struct argument_list arguments; /* its arguments, */
-    struct plan *round;             /* and how it is executed; NULL = none */
+    bool has_ended;                 /* the script has returned, but perhaps on guessed replies */
+    struct call call;               /* the call that executes the script */
+    struct reply_writer writer;     /* writes to `reply` */
+    struct buf reply;               /* the script's reply */
+    struct buf batch;               /* the commands of the present round */
+    struct argument_list arguments; /* `batch`, parsed */
+    struct plan *round;             /* executes `batch`; NULL = no round is under way */
 };
 
 /* NULL: there is no memory, and nothing is guessed. */
@@ -45,8 +45,8 @@ static struct guesses *guesses_of(struct worker *worker)
     return worker->transactions.guesses;
 }
 
-/* What a job queue pops differs from run to run. But if this node leads the list's slot, it can
- * look at the list. */
+/* Predicts the reply to LPOP or RPOP. Earlier runs are no guide, because a job queue pops a new
+ * value each time. But if this node is the list's primary, it can peek at the list. */
 static bool foresee_pop(void *context, const struct script_call *command, struct buf *out)
 {
     const struct script_steps *script = context;
@@ -105,7 +105,7 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
     return script;
 }
 
-/* What the script does from now on, it does on this thread. */
+/* Makes `thread` the one on which the script continues. */
 static void move_to(struct script_steps *script, struct worker *thread)
 {
     struct script_calls *calls = &script->shared.calls;
@@ -170,7 +170,7 @@ uint64_t script_steps_written_bytes(const struct script_steps *script)
 
 /* ---- executing the script ---- */
 
-/* From its beginning. */
+/* Executes the script from its beginning. */
 static void execute(struct script_steps *script)
 {
     struct worker *thread = script->origin.worker;
@@ -189,13 +189,13 @@ static void execute(struct script_steps *script)
     call_tally_reset(&shared->tally);
     script_calls_begin(&shared->calls);
     shared->database = script->origin.database;
-    shared->state = CROSS_ENDED; /* the handler may refuse it */
+    shared->state = CROSS_ENDED; /* in case the handler refuses the script */
     thread->cross_script = shared;
     script->call.command->handler(&script->call);
     thread->cross_script = NULL;
 }
 
-/* Finds out what replies the script does not care for. */
+/* Replays the script to find out which replies make no difference to it. */
 static void learn(struct script_steps *script)
 {
     if (script_calls_learn(&script->shared.calls)) {
@@ -222,10 +222,10 @@ static enum plan_state fail_with(struct buf *reply, const struct buf *error)
     return PLAN_FAILED;
 }
 
-/* The commands that the script has called become a plan. False: there is no memory. */
+/* Turns the commands that the script has called into a plan. False: there is no memory. */
 static bool begin_round(struct script_steps *script)
 {
-    /* See batch.h. Its name and the keys in front say nothing to a plan. */
+    /* The format of batch.h. A plan ignores the batch's name and the keys at its front. */
     const struct script_calls *calls = &script->shared.calls;
     struct buf *batch = &script->batch;
     struct reply_writer writer = {.out = batch, .protocol = 2};
@@ -269,7 +269,7 @@ static enum plan_state go_on_with_round(struct script_steps *script, struct buf 
                                       : PLAN_DONE;
 }
 
-/* PLAN_DONE: the script has ended, or wants a round. */
+/* Runs the script. PLAN_DONE: it has ended, or needs a round of calls. */
 static enum plan_state go_on_with_script(struct script_steps *script, struct buf *reply)
 {
     struct cross_script *shared = &script->shared;
@@ -318,7 +318,7 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
     assert(script->has_ended);
     const size_t copies = buf_size(&script->reply) + buf_size(&script->shared.messages);
     if (!thread->is_helper && (script->origin.is_large || copies >= REQUEST_LARGE)) {
-        return PLAN_LONG; /* for these copies, and for the commands after the script */
+        return PLAN_LONG; /* a helper makes these copies, and runs the following commands */
     }
     messages_move(&script->shared.messages, 0, script->origin.messages);
     call_tally_move(script->origin.tally, &script->shared.tally);

@@ -17,37 +17,37 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_MS 100      /* between two looks at the slots */
-#define SILENCE_MS 200   /* after that a slot asks, and a commit is sent again */
-#define UNANSWERED_MAX 5 /* then a slot that has not voted gives the transaction up */
-#define COMMIT_SLOTS 256 /* that a commit reaches within SILENCE_MS, also on a busy machine */
-#define SEEN_LISTS 251   /* a prime spreads the numbers of attempts */
+#define LOOK_MS 100      /* between two scans of the slots */
+#define SILENCE_MS 200   /* until a slot asks for the outcome, and a commit is resent */
+#define UNANSWERED_MAX 5 /* unanswered queries until a slot that has not voted aborts */
+#define COMMIT_SLOTS 256 /* a commit reaches so many slots in SILENCE_MS, even under load */
+#define SEEN_LISTS 251   /* hash buckets; a prime spreads the attempt numbers */
 
 /* A decision on its way to the slots. */
 struct commit {
     struct join join; /* first the wait for the home slot's members, then an RPC for each slot */
     struct transaction_head head;
-    bool is_safe;     /* those members have the decision */
-    size_t unsettled; /* slots */
+    bool is_safe;     /* the home slot's members have the decision */
+    size_t unsettled; /* slots that have not confirmed the commit */
     size_t slots_size;
     char slots[]; /* u16 each */
 };
 
-/* A transaction that slots knew of at the last looks. */
+/* A transaction that recent scans have found in this worker's slots. */
 struct seen {
     struct seen *next;
-    bool decided; /* in its home slot, which is here; else slots wait for it */
-    bool still;   /* it is there at this look */
+    bool decided; /* found decided in its home slot; otherwise slots here wait for it */
+    bool still;   /* found in the present scan */
     unsigned unanswered;
     uint64_t since_ms;
     struct transaction_name name;
     struct buf
-        slots; /* that wait, u16 each. One question serves all: a script may have thousands */
+        slots; /* the waiting slots, u16 each. They share one query: a script may have thousands */
 };
 
 struct settling {
     struct worker *worker;
-    struct seen *seen[SEEN_LISTS]; /* by the number in the name */
+    struct seen *seen[SEEN_LISTS]; /* hashed by the attempt number */
     uint64_t look_at_ms;
     struct join queries; /* to home slots */
 };
@@ -87,7 +87,7 @@ static void take_settled(void *owner, struct request *child)
     commit->unsettled -= bytes_equal(rpc_reply(child), BYTES_LITERAL(":1\r\n"));
 }
 
-/* If a slot lacks the commit, or the home slot is busy, the next look goes on. */
+/* If a slot has not confirmed the commit, or the home slot is busy, a later scan retries. */
 static void end_commit(void *owner)
 {
     struct commit *commit = owner;
@@ -100,7 +100,7 @@ static void end_commit(void *owner)
     free(commit);
 }
 
-/* It is not safe if the node has lost its lease before. */
+/* The wait ends without a reply if the node has lost its lease: then the decision is not safe. */
 static void take_safe(void *owner, struct request *child)
 {
     ((struct commit *)owner)->is_safe = rpc_reply(child).size > 0;
@@ -126,7 +126,7 @@ void settling_commit(struct worker *worker, const struct transaction_head *head,
 {
     struct commit *commit = malloc(sizeof(*commit) + slots.size);
     if (commit == NULL) {
-        return; /* the next look finds it */
+        return; /* a later scan finds the decision */
     }
     *commit = (struct commit){.join = {.worker = worker,
                                        .owner = commit,
@@ -153,7 +153,7 @@ static struct seen **find_seen(struct settling *settling, bool decided,
     return at;
 }
 
-/* Remembers that the transaction is there at this look. NULL without memory. */
+/* Records that the present scan has found the transaction. NULL without memory. */
 static struct seen *see(struct settling *settling, bool decided,
                         const struct transaction_name *name, uint64_t now_ms)
 {
@@ -168,7 +168,7 @@ static struct seen *see(struct settling *settling, bool decided,
     return *at;
 }
 
-/* True once in each while. */
+/* True at most once in each interval of `while_ms`. */
 static bool is_due(struct seen *seen, uint64_t while_ms, uint64_t now_ms)
 {
     const bool due = now_ms >= seen->since_ms + while_ms;
@@ -176,7 +176,7 @@ static bool is_due(struct seen *seen, uint64_t while_ms, uint64_t now_ms)
     return due;
 }
 
-/* Tells the slots that wait for the transaction what its home slot has said. */
+/* Applies the state that the home slot has reported to the slots that wait for the transaction. */
 static void tell_slots(struct worker *worker, const struct seen *seen, int64_t state)
 {
     struct reader slots;
@@ -187,7 +187,8 @@ static void tell_slots(struct worker *worker, const struct seen *seen, int64_t s
             continue;
         }
         if (state == TRANSACTION_ADVANCING) {
-            /* Where it only waits, it would find its own progress, and wait for ever. */
+            /* Not where the transaction is itself queued: it would see its own progress, and never
+             * time out. */
             if (!copy_is_queued(&slot->copy, &seen->name)) {
                 slot_note_progress(slot, clock_monotonic_ms());
             }
@@ -238,7 +239,7 @@ struct looking {
     struct settling *settling;
     struct slot *slot;
     uint64_t now_ms;
-    struct buf unsettled; /* decisions that somebody has not heard of for long */
+    struct buf unsettled; /* decisions whose commit is overdue at some slot */
 };
 
 static void look_at_decided(void *context, const struct decided *decided)
@@ -267,7 +268,7 @@ static void commit_again(struct looking *looking, const struct answer *answer)
     struct decided decided;
     struct bytes list = buf_bytes(&looking->unsettled);
     while (!looking->unsettled.failed && decided_decode(&list, &decided) == TORC_OK) {
-        /* Its clock is not known any more. The present time is no earlier. */
+        /* The transaction's clock is no longer known. The present time is an upper bound. */
         const struct transaction_head head = {
             .name = decided.name,
             .latest_us = node_may_use(worker->node, FEATURE_ONE_CLOCK) ? worker->now_wall_us : 0};
@@ -300,7 +301,7 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
     answer_deinit(&answer);
 }
 
-/* After a look: forgets the transactions that are gone, and asks about those that stay. */
+/* After a scan: forgets the transactions that are gone, and asks about those that are stuck. */
 static void end_look(struct settling *settling, struct seen **at, uint64_t now_ms)
 {
     while (*at != NULL) {

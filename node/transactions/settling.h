@@ -1,7 +1,8 @@
 /*
- * Ends what was decided, or was left behind. A worker sends the commit to the slots that have
- * prepared a transaction; when all have applied it, the home slot forgets it. If the node dies
- * before that, its successor does the same, and slots that hear nothing ask the home slot.
+ * The second phase of two-phase commit, and recovery from a failed coordinator. A worker sends the
+ * commit to the slots that have prepared a transaction. When all of them have applied it, the home
+ * slot forgets the decision. If the coordinator's node dies first, the home slot's next primary
+ * sends the commit again. A slot that hears nothing asks the home slot for the outcome.
  */
 #ifndef TORC_NODE_TRANSACTIONS_SETTLING_H
 #define TORC_NODE_TRANSACTIONS_SETTLING_H
@@ -17,11 +18,12 @@ struct worker;
 
 struct settling *settling_create(struct worker *worker); /* NULL without memory */
 void settling_destroy(struct settling *settling);
-/* The transaction is decided here. Sends the commit to the slots (u16 each), once what `decision`
- * waits for has come: only then is the decision safe. `head` has its name and its latest clock. */
+/* Sends the commit to `slots` (u16 each) once `decision` has its acknowledgements and the lease:
+ * only then does the decision survive a failover. `head` supplies the transaction's name and latest
+ * clock. */
 void settling_commit(struct worker *worker, const struct transaction_head *head, struct bytes slots,
                      const struct answer *decision);
-/* Regularly: looks at the slots of this worker for what was left behind. */
+/* Call it regularly: searches this worker's slots for transactions that are stuck. */
 void settling_tick(struct settling *settling, uint64_t now_ms);
 
 #endif

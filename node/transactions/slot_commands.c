@@ -1,5 +1,5 @@
-/* The part of a slot in a transaction over several slots, at the node that leads it: commands of
- * the node that coordinates the transaction. */
+/* The participant's side of a transaction over several slots: the torc.txn.* commands, which the
+ * coordinator sends to the primary of each slot. */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/call.h"
@@ -26,7 +26,8 @@
 
 #include <stdlib.h>
 
-#define UNWATCHED_EFFECTS_MAX (16u * 1024) /* bytes of a transaction in one slot */
+/* Bytes of effects in one slot before memory is checked. */
+#define UNWATCHED_EFFECTS_MAX (16u * 1024)
 
 bool slot_enter(struct worker *thread, struct slot *slot)
 {
@@ -72,7 +73,8 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
         *hold = grant.number;
     }
     if (grant.wounds_at_home) {
-        workers_look_again(thread->node); /* so that its coordinator gives its other slots up */
+        /* So that the loser's coordinator releases its other slots. */
+        workers_look_again(thread->node);
     }
     return result;
 }
@@ -83,7 +85,7 @@ void slot_release(struct worker *thread, struct slot *slot, const struct transac
     slot_release_waiters(thread->node, slot);
 }
 
-/* A transaction is through with the slot. Who waits behind many is not to time out. */
+/* A transaction has finished with the slot. Keeps those far back in the queue from timing out. */
 static void note_turnover(struct slot *slot)
 {
     if (slot->wanted || copy_has_queue(&slot->copy)) {
@@ -91,7 +93,7 @@ static void note_turnover(struct slot *slot)
     }
 }
 
-/* False: it has replied. */
+/* False: the head is malformed, and an error was replied. */
 static bool read_head(struct call *call, struct transaction_head *head)
 {
     if (transaction_head_decode(call->argv[1], head) != TORC_OK) {
@@ -102,14 +104,14 @@ static bool read_head(struct call *call, struct transaction_head *head)
     return true;
 }
 
-/* A request of a transaction waits here for a while, so that it goes on the moment the slot is
- * free. Then it is answered, and its coordinator asks again. */
+/* A transaction's request waits here for a while, so that it continues the moment the slot is free.
+ * On its last attempt it gets a refusal instead, and the coordinator asks again. */
 static bool may_wait(const struct call *call)
 {
     return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
 }
 
-/* Reads the head, and locks the slot. NULL: it has replied, or waits. */
+/* Reads the head, and locks the slot. NULL: a reply was written, or the call waits. */
 static struct slot *begin(struct call *call, struct transaction_head *head, int64_t not_now)
 {
     if (!read_head(call, head)) {
@@ -119,7 +121,7 @@ static struct slot *begin(struct call *call, struct transaction_head *head, int6
     if (slot_enter(call->worker, slot)) {
         return slot;
     }
-    if (may_wait(call)) { /* else the slot would stay locked until it asks */
+    if (may_wait(call)) { /* a refusal would leave the transaction's lock in place for longer */
         call->outcome = CALL_WAITS;
     } else {
         reply_integer(call->reply, not_now);
@@ -127,8 +129,8 @@ static struct slot *begin(struct call *call, struct transaction_head *head, int6
     return NULL;
 }
 
-/* The transaction comes before whatever uses the slot next. A node whose clock is far ahead must
- * not leave its time here. */
+/* Advances the slot's clock, so that later commands come after the transaction. Never beyond our
+ * own wall clock, in case the coordinator's clock is far ahead. */
 static void advance_to(struct slot *slot, const struct transaction_head *head)
 {
     const uint64_t now_us = clock_wall_us();
@@ -136,7 +138,7 @@ static void advance_to(struct slot *slot, const struct transaction_head *head)
     slot->clock_us = slot->clock_us < now_us ? slot->clock_us : now_us;
 }
 
-/* Before a transaction executes, votes or decides in the slot. */
+/* Call it before a transaction executes, votes or decides in the slot. */
 static void follow_clock(struct worker *thread, struct slot *slot,
                          const struct transaction_head *head)
 {
@@ -144,7 +146,8 @@ static void follow_clock(struct worker *thread, struct slot *slot,
     advance_to(slot, head);
 }
 
-/* The reply rests on all that the slot's members were sent, and on the lease. */
+/* Unlocks the slot. The reply waits until the members have acknowledged everything, and for the
+ * lease. */
 static void end_guarded(struct call *call, struct slot *slot)
 {
     struct answer *answer = call->answer;
@@ -154,7 +157,7 @@ static void end_guarded(struct call *call, struct slot *slot)
     slot_leave(call->worker, slot);
 }
 
-/* The command that follows the head. NULL: it is none for this slot. */
+/* The command that follows the head. NULL: it is invalid, or its key is not in this slot. */
 static const struct command *find_command(const struct call *call, uint16_t slot)
 {
     const struct bytes *argv = call->argv + 2;
@@ -168,7 +171,8 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     return lawful ? command : NULL;
 }
 
-/* A script may write for ever. Its effects and its journal grow, also if its keys do not. */
+/* False if memory is used up. A script may write for ever, and its effects and journal grow even if
+ * its keys do not. */
 static bool may_grow(const struct call *call, const struct slot *slot,
                      const struct command *command)
 {
@@ -216,7 +220,8 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     } else if (!has_room) {
         call_reply_no_memory(call);
     } else if (worker->headroom.refused) {
-        out->end = out->start + reply_at; /* the error of a whole step ends the transaction */
+        /* An error in place of the step's replies aborts the transaction. */
+        out->end = out->start + reply_at;
         reply_error(call->reply, HEADROOM_ERROR);
     } else if (outcome != CALL_REPLIED) {
         slot_release(worker, slot, &head->name);
@@ -224,8 +229,8 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
         reply_integer(call->reply, outcome == CALL_WAITS ? STEP_NEEDS_HOLD : STEP_IS_LONG);
         return;
     }
-    /* Votes end the other shares. Whoever writes there next must not be answered while a replica of
-     * this slot still lacks what was read. */
+    /* A shared lock ends at the vote. So the reply waits until the replicas have what was read:
+     * whoever writes in the transaction's other slots next must not be answered before that. */
     if (head->mode != LOCK_EXCLUSIVE) {
         slot_collect_acks(worker, slot, &call->answer->acks);
     }
@@ -291,14 +296,14 @@ void torc_transaction_run_command(struct call *call)
     run_step(call, false);
 }
 
-/* The request for the votes follows, so the replicas are sent nothing for this reply alone. */
+/* A vote request follows this step, so no message is sent to the replicas just for this reply. */
 void torc_transaction_run_last_command(struct call *call)
 {
     run_step(call, true);
     call->answer->lazy = call->answer->acks.count == 0;
 }
 
-/* True if a step that the request for votes has followed still waits for its slot. */
+/* True if one of the slots asked to vote still has this transaction's step in its lock queue. */
 static bool awaits_step(struct call *call)
 {
     struct transaction_head head;
@@ -315,7 +320,7 @@ static bool awaits_step(struct call *call)
     return awaits;
 }
 
-/* Several slots vote in one reply, so that it leaves once. */
+/* Votes for all slots in the request, in a single reply. */
 static void reply_votes(struct call *call, bool early)
 {
     struct transaction_head head;
@@ -358,8 +363,8 @@ void torc_transaction_prepare_early_command(struct call *call)
     reply_votes(call, true);
 }
 
-/* Logs the keys that the transaction is about to change, if anybody listens. They follow from its
- * effects, which is all that a node has that has taken the slot over. */
+/* Logs the keys that the transaction is about to change, if the slot has listeners. The keys are
+ * derived from the effects, because a primary that has taken over has nothing else. */
 static void log_changes(struct worker *worker, const struct slot *slot,
                         const struct transaction_name *name, struct key_log *log)
 {
@@ -376,7 +381,7 @@ struct long_settling {
     bool counts;
 };
 
-/* If it fails, the slot asks the home slot again: see settling.h. */
+/* If this fails, the slot asks the home slot again: see settling.h. */
 static void settle_on_helper(struct task *task, struct worker *helper, bool stopping)
 {
     const struct long_settling *settling = (struct long_settling *)task;
@@ -388,8 +393,8 @@ static void settle_on_helper(struct task *task, struct worker *helper, bool stop
     }
 }
 
-/* True if a helper will settle the transaction. The size counts too, because a node that has taken
- * the slot over has no mark. */
+/* True if a helper will settle the transaction, because it is marked as long or its effects are
+ * large. The size matters because a primary that has taken over does not have the mark. */
 static bool settle_later(struct worker *worker, const struct slot *slot,
                          const struct transaction_name *name, bool counts)
 {
@@ -423,7 +428,8 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
     worker->adapter->settles = false;
     if (slot_serves(slot) && settled && counts) {
-        held_events_release(worker, slot); /* of one that has only missed keys here */
+        /* Keymiss events of a transaction that wrote nothing here. */
+        held_events_release(worker, slot);
     } else if (slot_serves(slot)) {
         held_events_drop(slot); /* of a transaction that was aborted after its vote */
     }
@@ -447,7 +453,8 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     if (decided) {
         stat_add(&worker->stats.changes, 1);
         note_turnover(slot);
-        if (head->mode == LOCK_EXCLUSIVE) { /* else they are of a writer beside it */
+        /* With a shared lock, the events belong to a concurrent writer. */
+        if (head->mode == LOCK_EXCLUSIVE) {
             held_events_release(worker, slot);
         }
         slot_guard_events(worker, slot);

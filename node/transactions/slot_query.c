@@ -21,7 +21,7 @@
 #define PREFETCH_AHEAD 3 /* slots */
 #define NO_MEMORY BYTES_LITERAL("-ERR out of memory\r\n")
 
-/* Ascending. */
+/* Slots in ascending order. */
 struct slot_list {
     uint16_t *slots;
     size_t count;
@@ -63,7 +63,7 @@ static bool is_nothing(struct bytes reply)
     return reply.size < 2 || (*reply.data != '-' && reply.data[1] == '-');
 }
 
-/* The index of the slot's first key in query->keys, which is at `from` or behind it. */
+/* The index of the slot's first key in query->keys. The search begins at `from`. */
 static size_t find_slot(const struct slot_query *query, uint16_t slot, size_t from)
 {
     size_t end = from;
@@ -94,7 +94,7 @@ static void take(struct slot_query *query, uint16_t slot, struct bytes bytes)
                                      .slot = slot,
                                      .keys = end > first ? query->keys + first : NULL,
                                      .key_count = end - first};
-    /* An error ends a wait too, because no slot may go unwatched. */
+    /* An error ends a wait too, because the wait must not go on without one of its slots. */
     join->has_result = blocks(query);
     query->take(join->owner, &reply);
 }
@@ -112,8 +112,9 @@ static void take_pairs(struct slot_query *query, struct bytes reply)
 
 /* ---- requests ---- */
 
-/* Writes the command with the keys of these slots to `out`, and returns its number of words. `argv`
- * is query->argv or a copy. *at is where the search in query->keys begins, and goes on. */
+/* Writes the command, reduced to the keys of these slots, to `out`. Returns the number of
+ * arguments. `argv` is query->argv or a copy. *at is the search position in query->keys, and is
+ * advanced. */
 static size_t write_words(const struct slot_query *query, const struct bytes *argv,
                           struct slot_list list, size_t *at, struct bytes *out)
 {
@@ -135,7 +136,7 @@ static size_t write_words(const struct slot_query *query, const struct bytes *ar
     return argc;
 }
 
-/* `again`: the wait has begun before, so it goes on while a slot has no leader. */
+/* Starts a request for each slot. For `again`, see struct wait_child. */
 static void ask_each_slot(struct slot_query *query, struct slot_list list, bool again)
 {
     struct wait_parent *parent = query->parent;
@@ -156,7 +157,7 @@ static void ask_each_slot(struct slot_query *query, struct slot_list list, bool 
     }
 }
 
-/* NULL: there is no memory, which the query's owner has learned. */
+/* NULL: there is no memory, and the query's owner has been given the error. */
 static struct request *add_node_request(struct slot_query *query, const struct command *command,
                                         uint16_t target, struct slot_list list)
 {
@@ -203,8 +204,8 @@ static void prefetch_slot(const struct node *node, uint16_t index)
     __builtin_prefetch(store_keyspace(node->store, index));
 }
 
-/* Executes the command in each slot that is served now. Those stay the child's slots. Returns the
- * others, in the memory of `list`. */
+/* Executes the command in each slot that can be served now; these become the child's slots. Returns
+ * the remaining slots, in the memory of `list`. */
 static struct slot_list execute_here(struct slot_query *query, struct request *child,
                                      const struct bytes *argv, struct slot_list list,
                                      struct slot_replies *replies)
@@ -246,7 +247,8 @@ static void ask_here(struct slot_query *query, struct slot_list list, bool again
         return;
     }
     const struct bytes *argv = query->argv;
-    if (blocks(query)) { /* a helper that holds a slot may keep it in a queue beyond the query */
+    /* Copy the command: while a helper holds a slot, a waiter may outlive the query. */
+    if (blocks(query)) {
         size_t argc = 0;
         request_append(&child->text, query->argc, query->argv);
         if (child->text.failed) {
@@ -264,7 +266,7 @@ static void ask_here(struct slot_query *query, struct slot_list list, bool again
     ask_each_slot(query, left, again);
 }
 
-/* An index in the view's nodes; PLACEMENT_NONE = nobody. */
+/* The slot's primary, as an index into view->nodes; PLACEMENT_NONE = none. */
 static uint16_t leader_of(const struct view *view, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
@@ -292,7 +294,7 @@ static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_li
     ask_each_slot(query, list, again);
 }
 
-/* Divides the slots by their leaders, and overwrites the list. */
+/* Groups the slots by primary, and queries each group. Overwrites the list. */
 static void ask_leaders(struct slot_query *query, struct slot_list list, bool again)
 {
     const struct view *view = worker_view(query->parent->join.worker);
@@ -309,7 +311,8 @@ static void ask_leaders(struct slot_query *query, struct slot_list list, bool ag
         const uint16_t leader = leaders[0];
         const size_t count = list.count;
         group.count = list.count = 0;
-        for (size_t i = 0; i < count; i++) { /* without a branch, which could not be predicted */
+        /* Branch-free, because a branch would be unpredictable. */
+        for (size_t i = 0; i < count; i++) {
             const bool belongs = leaders[i] == leader;
             group.slots[group.count] = list.slots[list.count] = list.slots[i];
             leaders[list.count] = leaders[i];
@@ -340,7 +343,7 @@ void slot_query_take_child(struct slot_query *query, struct request *child)
     }
 }
 
-/* ---- life ---- */
+/* ---- starting and ending ---- */
 
 bool slot_query_accepts(const struct command *command, const struct bytes *argv, size_t argc)
 {
@@ -355,7 +358,8 @@ bool slot_query_accepts(const struct command *command, const struct bytes *argv,
                      command->handler == torc_streamids_command;
 }
 
-/* The slots of the keys; the caller frees them. NULL: there is no memory. */
+/* Fills in the query, and returns the slots of its keys, which the caller frees. `slots` is NULL
+ * without memory. */
 static struct slot_list prepare(struct slot_query *query, const struct bytes *argv, size_t argc)
 {
     const struct command_table *commands = query->parent->join.worker->node->commands;

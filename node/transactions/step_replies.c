@@ -1,4 +1,4 @@
-/* How a coordinator takes the replies to its steps. */
+/* How a coordinator handles the replies to its steps. */
 #include "base/error.h"
 #include "node/requests/machine/long_command.h"
 #include "node/resp/element.h"
@@ -7,7 +7,7 @@
 
 #include <assert.h>
 
-#define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
+#define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* larger replies are combined on a helper */
 
 struct transaction_head step_head(const struct coordinator *self, const struct step *step)
 {
@@ -38,7 +38,7 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
         note_progress(self);
     }
     open_script_set_waiting(&self->scripts, why == STEP_WAITS || why == STEP_WAITS_LONG);
-    step->asked = false; /* another transaction has the slot, or it changes hands */
+    step->asked = false; /* retry: the slot is locked, or is changing its primary */
     self->next_ms = self->answer_ms + AGAIN_MS;
 }
 
@@ -51,7 +51,8 @@ static void take_times(struct coordinator *self, struct buf *reply)
         return;
     }
     self->is_read_elsewhere = self->is_read_elsewhere || times.slot_us == SLOT_READ_ELSEWHERE;
-    /* The slot's node may be ahead. The next execution would not reach its time either. */
+    /* The slot's node may have a clock that is ahead. Cap it, or every new execution would be
+     * outdated. */
     const uint64_t now_us = clock_wall_us();
     const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
     if (slot_us > self->head.latest_us) {
@@ -72,7 +73,7 @@ static void count_reply(struct coordinator *self, struct step *step, size_t size
     note_progress(self);
 }
 
-/* An error about the arguments is the command's reply. Any other means that a part is missing. */
+/* An -ERR is the command's own reply. Any other error means that a node's part is missing. */
 static bool is_failure(struct bytes reply)
 {
     return *reply.data == '-' && !bytes_begin_with(reply, BYTES_LITERAL("-ERR "));
@@ -106,7 +107,8 @@ void step_take_reply(struct coordinator *self, struct step *step, struct request
         take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
         return;
     }
-    (void)element_number(reply, &reply); /* its hold, and the reply */
+    /* An array: the number of the lock, then the step's reply. */
+    (void)element_number(reply, &reply);
     const int64_t hold = element_number(reply, &body);
     step->reply = child->answer.bytes;
     buf_init(&child->answer.bytes);

@@ -18,7 +18,7 @@
 
 #define ID_TEXT_SIZE 48 /* enough for the id of an entry */
 #define WORDS_BESIDE_KEYS 7
-/* A transaction over so many costs about as much as a request for each node. */
+/* A transaction over so many slots costs about as much as one request for each node. */
 #define FEW_SLOTS 4
 
 enum phase {
@@ -32,8 +32,8 @@ struct stream_waits {
     struct wait_parent parent;
     struct slot_query query;
     enum phase phase;
-    bool has_entries;   /* a slot has said so */
-    struct bytes *argv; /* of the client's request, from which the items borrow */
+    bool has_entries;   /* a slot has reported entries */
+    struct bytes *argv; /* the client's arguments, which point into its request */
     size_t keys, count; /* index of the first key, and their number */
     struct bytes limit; /* COUNT; empty = none */
     size_t slot_count;
@@ -42,10 +42,11 @@ struct stream_waits {
         size_t key;
         char text[ID_TEXT_SIZE];
     } * last_ids;        /* for each key with "$" */
-    struct bytes *words; /* of a child's request */
+    struct bytes *words; /* room for the arguments of a child's request */
 };
 
-/* A command that begins again must not ask anew what "$" stands for: it would miss entries. */
+/* Writes the resolved ids into the request. A restarted command that resolved "$" again would miss
+ * entries. */
 static void keep_ids(struct stream_waits *waits)
 {
     struct request *request = waits->parent.request;
@@ -73,7 +74,7 @@ static void destroy(void *owner)
 
 /* ---- requests ---- */
 
-/* Returns the number of words. */
+/* Builds this phase's XREAD in waits->words. Returns the number of arguments. */
 static size_t write_read(const struct stream_waits *waits)
 {
     struct bytes *words = waits->words;
@@ -88,7 +89,7 @@ static size_t write_read(const struct stream_waits *waits)
         words[argc++] = BYTES_LITERAL("COUNT");
         words[argc++] = limit;
     }
-    if (waits->phase != PHASE_READ) { /* for how long is said beside it */
+    if (waits->phase != PHASE_READ) { /* the real timeout travels outside the command */
         words[argc++] = BYTES_LITERAL("BLOCK");
         words[argc++] = BYTES_LITERAL("0");
     }
@@ -160,7 +161,8 @@ static void take_ids(struct stream_waits *waits, const struct slot_reply *reply)
     }
 }
 
-/* An error is the client's reply, unless it rests on a hint: the transaction will confirm that. */
+/* An error becomes the client's reply, except for WRONGTYPE during a wait. That is only a hint,
+ * which the following transaction checks. */
 static void take_slot_reply(void *owner, const struct slot_reply *reply)
 {
     struct stream_waits *waits = owner;
@@ -199,7 +201,7 @@ static void end_phase(void *owner)
         request_finish_untracked(wait_parent_end(parent));
     } else if (waits->phase == PHASE_IDS) {
         parent->request->blocked->has_looked =
-            waits->query.key_count == waits->count; /* all are $ */
+            waits->query.key_count == waits->count; /* all ids are $ */
         begin_reading(waits);
     } else if (waits->phase == PHASE_READ) {
         parent->request->blocked->has_looked = true;
@@ -211,7 +213,7 @@ static void end_phase(void *owner)
 
 /* ---- the beginning ---- */
 
-/* The options, which are lawful. */
+/* Reads the options, which have been validated. */
 static void read_options(struct stream_waits *waits, size_t argc)
 {
     waits->keys = stream_read_places(waits->argv, argc).first_key;

@@ -10,20 +10,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A part of `bytes`, which may move; or of a request that is kept. */
+/* An argument: an offset into `bytes`, which may be reallocated, or a pointer into a kept request.
+ */
 struct span {
     size_t offset, size;
     const char *kept; /* NULL: see `offset` */
 };
 
-#define FIRST_BYTES 768  /* of room in the two large lists, so that few commands need no more */
-#define POSTPONED_HEAD 2 /* arguments that are copied at once: those of EVALSHA are replaced */
+#define FIRST_BYTES 768  /* initial room in the two large lists, enough for a few commands */
+#define POSTPONED_HEAD 2 /* arguments that are copied at once, because EVALSHA replaces them */
 
-/* A command with so many arguments that they got no spans when it was queued. */
+/* A command with so many arguments that their spans are built later, on a helper. */
 struct postponed {
     const struct command *command;
-    struct argument_list arguments; /* they lie in a request that is kept */
-    size_t keys_at, commands_at;    /* where their spans belong: sizes of the two lists */
+    struct argument_list arguments; /* they point into a kept request */
+    size_t keys_at, commands_at;    /* where their spans belong in `keys` and `commands` */
 };
 
 static struct postponed *postponed_of(const struct transaction *transaction, size_t *count)
@@ -37,7 +38,7 @@ struct transaction *transaction_create(void)
     return calloc(1, sizeof(struct transaction));
 }
 
-/* NULL = none. */
+/* The request that was kept last; NULL = none. */
 static struct buf *last_kept(const struct transaction *transaction)
 {
     const struct buf *kept = &transaction->kept;
@@ -98,7 +99,7 @@ static struct span keep_number(struct transaction *transaction, size_t number)
     return span;
 }
 
-/* Appends a command behind its number of arguments. Returns where the spans of the arguments are;
+/* Appends the argument count and the arguments of a command. Returns the spans of the arguments;
  * NULL without memory. */
 static const struct span *add_command(struct transaction *transaction, const struct bytes *argv,
                                       size_t argc, size_t borrowed_min)
@@ -204,7 +205,7 @@ int transaction_postpone(struct transaction *transaction, const struct command *
     return result_of(transaction);
 }
 
-/* Gives the keys, or all arguments, of the postponed commands their spans in that list. */
+/* Inserts the spans of the postponed commands: into `keys` if `only_keys`, else into `commands`. */
 static void insert_postponed(struct transaction *transaction, bool only_keys)
 {
     struct buf *list = only_keys ? &transaction->keys : &transaction->commands;
@@ -270,7 +271,7 @@ static size_t take(const struct transaction *transaction, const struct buf *list
     return count;
 }
 
-/* Looks at every `step`th span of the list. False: a key is in another slot than *slot. */
+/* Checks the key in every `step`th span of the list. False: a key is in another slot than *slot. */
 static bool share_slot(const struct transaction *transaction, const struct key_groups *groups,
                        const struct buf *list, size_t step, uint16_t *slot)
 {
@@ -352,7 +353,7 @@ struct bytes *transaction_arguments(struct transaction *transaction, const char 
         const size_t watches = *argc + transaction->watched_count + 1;
         (void)take(transaction, &transaction->watched, argv + watches);
         for (size_t i = 0; i < transaction->watched_count; i++) {
-            argv[(*argc)++] = argv[watches + 2 * i]; /* they have to be in the same slot */
+            argv[(*argc)++] = argv[watches + 2 * i]; /* watched keys count for routing too */
         }
         argv[*argc] = bytes_of_span(transaction, &counts[1]);
         *argc = watches + 2 * transaction->watched_count;

@@ -62,7 +62,7 @@ static void ended(struct node *node, struct session *session)
 
 /* ---- queueing ---- */
 
-/* Why the command cannot be part of a transaction; NULL if it can. */
+/* The error if the command cannot be part of a transaction; otherwise NULL. */
 static const char *find_fault(const struct node *node, const struct transaction *transaction,
                               const struct command *command)
 {
@@ -85,8 +85,8 @@ static bool is_by_name(const struct command *command)
     return (command->flags & COMMAND_SCRIPT) != 0 && strncmp(command->name, "evalsha", 7) == 0;
 }
 
-/* The caller's name follows the arguments of a script. EVALSHA becomes EVAL, because the node that
- * executes it may not know the script. */
+/* Queues a script command, with the user's name as an additional last argument. EVALSHA becomes
+ * EVAL, because the executing node may not know the script. */
 static int queue_script(struct worker *worker, struct session *session,
                         const struct command *command, const struct bytes *argv, size_t argc,
                         struct argument_list *postponed)
@@ -121,8 +121,8 @@ static int queue_script(struct worker *worker, struct session *session,
     return session->transaction->scripts.failed ? TORC_ENOMEM : result;
 }
 
-/* Queues a command. `postponed`: NULL, or the list of its arguments, for transaction_postpone.
- * Returns why it cannot be queued, or NULL. */
+/* Queues a command. `postponed` is NULL, or the argument list for transaction_postpone. Returns the
+ * error, or NULL. */
 static const char *queue(struct worker *worker, struct session *session,
                          const struct command *command, const struct bytes *argv, size_t argc,
                          struct argument_list *postponed)
@@ -154,7 +154,7 @@ static void reply_queued(struct reply_writer *writer, const char *fault)
     }
 }
 
-/* ---- EVALSHA of a script that this node does not know: first it asks the others ---- */
+/* ---- EVALSHA of a script that this node must first fetch from other nodes ---- */
 
 /* The request is "torc.script.find sha command ...". */
 static void deliver_script(struct request *request)
@@ -229,7 +229,7 @@ static bool selects(const struct node *node, const struct session *session,
     return true;
 }
 
-/* Returns why it cannot be queued, or NULL. */
+/* Queues the client's request. Returns the error, or NULL. */
 static const char *queue_request(struct connection *connection, const struct prepared *prepared)
 {
     struct worker *worker = connection->worker;
@@ -270,7 +270,7 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_ANSWERED;
     }
     if (!prepared_is_valid(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
-        return FILTER_PASS; /* it gets the error that it always gets */
+        return FILTER_PASS; /* refused later, as outside of MULTI */
     }
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
         return FILTER_PASS;
@@ -336,7 +336,8 @@ void multi_command(struct call *call)
         reply_error(call->reply, "ERR MULTI calls can not be nested");
     } else if (transaction_of(call->session) == NULL) {
         reply_error(call->reply, "ERR out of memory");
-        session_end(call->session); /* or its commands would be executed one by one */
+        /* Or the client's next commands would run outside a transaction. */
+        session_end(call->session);
     } else {
         call->session->queued_database = atomic_load(&call->session->database);
         atomic_fetch_or(&call->session->modes, SESSION_MULTI);
@@ -356,7 +357,7 @@ void discard_command(struct call *call)
 
 /* ---- executing ---- */
 
-/* A batch, with the transaction that has its arguments. */
+/* The batch for an EXEC, and the transaction that owns its arguments. */
 struct exec {
     struct rewrite rewrite;
     struct transaction *transaction;
@@ -408,12 +409,12 @@ static void deliver_selecting(struct request *request)
 static const struct asker completing_asker = {.deliver = deliver_completed};
 static const struct asker selecting_asker = {.deliver = deliver_selecting};
 
-/* Hands the commands about the client and its node to the session, until the reply is there. False:
- * there is no memory. */
+/* Hands the local commands (local_commands.h) to the session, which executes them when the batch
+ * has replied. False: there is no memory. */
 static bool keep_local_commands(struct session *session, struct exec *exec)
 {
     struct buf *list = &exec->transaction->local;
-    late_commands_drop(session); /* of an EXEC that was refused */
+    late_commands_drop(session); /* left over from an EXEC that was refused */
     if (buf_size(list) == 0 && buf_size(&exec->transaction->counts) == 0) {
         return true;
     }
@@ -421,8 +422,8 @@ static bool keep_local_commands(struct session *session, struct exec *exec)
     return late_commands_keep(session, list, &exec->transaction->counts);
 }
 
-/* Gives a transaction without keys a slot, if it needs one. So does a script: it may use keys, or
- * take long. 0 or TORC_ENOMEM. */
+/* Gives a transaction without keys a home slot if it needs one. A transaction with a script does,
+ * because the script may use undeclared keys, or take long. 0 or TORC_ENOMEM. */
 static int give_home(const struct call *call, struct transaction *transaction)
 {
     char key[SLOT_KEY_SIZE];
@@ -439,7 +440,8 @@ static int give_home(const struct call *call, struct transaction *transaction)
     return transaction_place(transaction, (struct bytes){key, sizeof(key)});
 }
 
-/* Checks the queued commands against the user's new rules. False: an error was replied. */
+/* Checks the queued commands again after the user's ACL has changed. False: an error was replied.
+ */
 static bool is_still_permitted(struct call *call, const struct exec *exec)
 {
     const struct command_table *table = call->worker->node->commands;
@@ -536,7 +538,8 @@ void exec_command(struct call *call)
 
 /* ---- watching ---- */
 
-/* Notes the states that the primary has returned. False: it has returned an error. */
+/* Stores the key states that the primary has returned for WATCH. False: it has returned an error.
+ */
 static bool take_states(struct session *session, struct request *request)
 {
     const struct buf *text = &request->text;
@@ -544,7 +547,7 @@ static bool take_states(struct session *session, struct request *request)
     struct argument_list *words = &request->worker->replayed;
     struct argument_list states = {0};
     struct transaction *transaction = transaction_of(session);
-    /* An array of bulks looks like a text. */
+    /* An array of bulk strings has the syntax of a request, so the request parser can read it. */
     bool valid = transaction != NULL && buf_size(reply) > 0 && *buf_head(reply) == '*' &&
                  request_parse_whole(buf_head(text), buf_size(text), words) &&
                  request_parse_whole(buf_head(reply), buf_size(reply), &states) &&
@@ -590,7 +593,8 @@ void watch_command(struct call *call)
         session_end(call->session);
         return;
     }
-    /* In Redis WATCH does not fail, so a client may send its transaction without looking. */
+    /* WATCH never fails in Redis, so clients may ignore its reply. EXEC must fail until it
+     * succeeds. */
     call->session->transaction->missing_watches++;
     if (!node_may_use(node, FEATURE_BATCHES)) {
         reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");

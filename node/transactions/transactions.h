@@ -1,17 +1,18 @@
 /*
- * MULTI, EXEC, DISCARD, WATCH and UNWATCH, for keys of one slot. Between MULTI and EXEC the filter
- * keeps the client's commands. EXEC sends them to the slot's primary as one command, which is
- * routed, repeated and replicated as any other (see batch.h).
+ * MULTI, EXEC, DISCARD, WATCH and UNWATCH. Between MULTI and EXEC a session filter queues the
+ * client's commands. EXEC sends them to the slot's primary as one command, which is routed, retried
+ * and replicated like any other (see batch.h). For keys in several slots, see coordinator.h.
  *
  *      MULTI ─► commands (QUEUED) ─► EXEC ─► torc.batch.write ─► the primary
  *
- * WATCH asks the primary for the state of the keys. The batch has those states with it, and is not
- * executed if one of them has changed. So the primary remembers nothing, and a slot may move.
+ * WATCH asks the primary for the state of each key. The batch carries these states, and is not
+ * executed if any key has changed. So the primary keeps no list of watchers, and a slot may move
+ * between WATCH and EXEC.
  */
 #ifndef TORC_NODE_TRANSACTIONS_TRANSACTIONS_H
 #define TORC_NODE_TRANSACTIONS_TRANSACTIONS_H
 
-/* Keeps what a client sends between MULTI and EXEC. */
+/* Queues what a client sends between MULTI and EXEC. */
 extern const struct session_filter transaction_filter;
 
 #endif

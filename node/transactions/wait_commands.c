@@ -1,5 +1,6 @@
-/* What a blocking command over slots executes in each of them: see waits.h. The first argument is
- * "list", "zset" or a group, and may go on with a ticket: see docs/internals/protocol.md. */
+/* The internal commands that a blocking command over several slots executes in each slot: see
+ * waits.h. The first argument is "list", "zset" or a consumer group, optionally followed by a
+ * ticket: see docs/internals/protocol.md. */
 #include "node/commands/call.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
@@ -15,8 +16,8 @@
 struct wanted {
     enum object_type type;
     uint16_t ticket;  /* 0 = none */
-    bool leaves_kept; /* values that are kept for others do not count */
-    bool any_type;    /* a value of another type counts: the client is to get an error */
+    bool leaves_kept; /* skip values that are reserved for other clients */
+    bool any_type;    /* report a key of the wrong type too, so that the client gets the error */
 };
 
 static uint16_t read_ticket(struct bytes text)
@@ -42,7 +43,7 @@ static struct wanted read_wanted(struct bytes word)
  * or the consumer. False: there is none. */
 static bool find_for_group(struct call *call, const struct awaited_group *awaited)
 {
-    /* A consumer asks when its wait begins, not whenever the stream changes. */
+    /* A consumer counts as seen when its wait begins, not at every change of the stream. */
     const bool asks = awaited->consumer.data != NULL && !call->worker->serves_waiters;
     for (size_t i = 2; i < call->argc; i++) {
         const struct object *object = call_find(call, call->argv[i], key_argument_hash(call, i, 2));
@@ -55,8 +56,8 @@ static bool find_for_group(struct call *call, const struct awaited_group *awaite
     return false;
 }
 
-/* The index of the first key that has a value. Otherwise the number of the keys if it has left a
- * value to others, or -1. */
+/* The index of the first key that has a value. If there is none: the number of keys if a reserved
+ * value was skipped, otherwise -1. */
 static int64_t find_value(struct call *call, const struct wanted *wanted)
 {
     int64_t found = -1;

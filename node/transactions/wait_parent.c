@@ -20,7 +20,7 @@ struct request *wait_parent_end(struct wait_parent *parent)
     return request;
 }
 
-/* Without a reply: blocking_ends says what the client gets. */
+/* Ends the wait without a reply: blocking_ends decides what the client gets. */
 static void end_empty(struct wait_parent *parent)
 {
     buf_deinit(&parent->reply);
@@ -46,7 +46,7 @@ void wait_parent_time_out(struct wait_parent *parent)
 static void on_recall(struct request *request)
 {
     struct wait_parent *parent = request->context;
-    if (parent->blocks) { /* otherwise the owner looks after the last reply */
+    if (parent->blocks) { /* otherwise the owner checks after the last child has replied */
         end_empty(parent);
     }
 }

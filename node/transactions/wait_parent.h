@@ -1,7 +1,7 @@
 /*
- * A client's blocking command that does not wait itself: its children look, wait and pop in the
- * slots of its keys. What waits.c, stream_waits.c and node_request.c share. One thread: the
- * request's worker.
+ * The parent request of a blocking command over several slots. The parent waits in no slot itself:
+ * its child requests look, wait and pop in the slots of its keys. Shared by waits.c, stream_waits.c
+ * and node_request.c. One thread: the request's worker.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
 #define TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
@@ -17,10 +17,10 @@ struct request;
 
 struct wait_parent {
     struct join join;
-    void (*destroy)(void *owner); /* frees the join's owner, and so this struct */
+    void (*destroy)(void *owner); /* frees the join's owner, which contains this struct */
     struct request *request;      /* the client's */
-    bool blocks;                  /* the children wait for values; other children reply soon */
-    struct buf reply;             /* for the client, once a child has one */
+    bool blocks;      /* the present children block for values, instead of replying soon */
+    struct buf reply; /* for the client, once a child has produced it */
 };
 
 struct wait_child {
@@ -28,21 +28,21 @@ struct wait_child {
     size_t argc;
     uint16_t slot;
     int protocol;
-    bool again;        /* the wait has begun before, so it goes on while the slot has no leader */
-    bool blocks;       /* it may wait for a value, in the client's place in the slot's queue, */
-    uint64_t until_ms; /* so long; monotonic; 0 = for ever */
+    bool again;        /* continues an earlier wait, so it survives a time without a primary */
+    bool blocks;       /* may wait for a value, at the client's place in the slot's queue */
+    uint64_t until_ms; /* the end of that wait; monotonic clock; 0 = never */
 };
 
 /* Takes the request over. The caller has set `join` and `destroy`. */
 void wait_parent_begin(struct wait_parent *parent, struct request *request);
-/* False: there is no memory, and no reply will come. */
+/* Starts a child. False: there is no memory, and no reply will come. */
 bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child);
-/* Moves the child's reply to `reply`. */
+/* Makes the child's reply the client's reply. */
 void wait_parent_keep(struct wait_parent *parent, struct request *child);
 
-/* These hand the request back, and call `destroy`. */
+/* The functions below hand the request back, and call `destroy`. */
 
-/* Only if the client is gone, or is to wait no longer. False: nothing was done. */
+/* Ends the wait if the client is gone or was unblocked. False: nothing was done. */
 bool wait_parent_end_if_unblocked(struct wait_parent *parent);
 void wait_parent_time_out(struct wait_parent *parent);
 /* Returns the request, with `reply` as its answer. The caller finishes it. */

@@ -25,8 +25,8 @@
 #include <string.h>
 
 #define NO_KEY SIZE_MAX
-#define POP_MS 1   /* how long one waits in the slot where a value has come */
-#define FEW_KEYS 8 /* with so few, clients that collide at one key soon succeed at the next */
+#define POP_MS 1   /* how long a pop blocks in the slot that has reported a value */
+#define FEW_KEYS 8 /* so few keys need no ticket: clients that collide soon succeed elsewhere */
 #define WANTED_SIZE sizeof("list:65535")
 
 enum phase {
@@ -39,23 +39,23 @@ enum phase {
 struct waits {
     struct wait_parent parent;
     struct slot_query query;
-    struct buf type; /* what it waits for: see write_type */
+    struct buf type; /* the type of value waited for: see write_type */
     char wanted[WANTED_SIZE];
     enum phase phase;
     bool failed;     /* a child that looks or waits has failed, or could not begin */
-    size_t first;    /* of the keys that have a value; NO_KEY = none is known */
-    uint16_t chosen; /* slot of that key */
+    size_t first;    /* argument index of the first key with a value; NO_KEY = none is known */
+    uint16_t chosen; /* the slot of `first` */
 
-    uint16_t ticket;  /* 0 = it has none, and the next fields mean nothing */
-    bool leaves_kept; /* it passes over values that are kept for others */
-    bool passed_over; /* its last look has done so */
+    uint16_t ticket;  /* 0 = none, and the following fields are unused */
+    bool leaves_kept; /* skip values that are reserved for other clients */
+    bool passed_over; /* the last look has skipped a reserved value */
     bool has_waited;
-    struct buf found; /* struct placed_key: what that look has found after a wait */
+    struct buf found; /* of struct placed_key: keys with values, found by the look after a wait */
 };
 
 /* ---- looking and waiting ---- */
 
-/* XREADGROUP. It reads all streams in one transaction, as Redis does. */
+/* True for XREADGROUP, which reads all streams atomically, as in Redis. */
 static bool is_group_read(const struct command *command)
 {
     return (command->flags & COMMAND_KEY_STREAMS) != 0;
@@ -66,7 +66,7 @@ static bool needs_all_keys(const struct command *command)
     return command_moves_value(command) || is_group_read(command);
 }
 
-/* Keys that a value may come to. Of two lists only the first one gives. */
+/* The number of keys to wait for. A command that moves a value waits only for its source. */
 static size_t keys_to_wait_for(const struct command *command, const struct bytes *argv, size_t argc)
 {
     const size_t first = (size_t)command->first_key;
@@ -79,8 +79,8 @@ static bool has_many_keys(const struct request *request, const struct bytes *arg
            node_may_use(request->worker->node, FEATURE_WAITS_ON_MANY_KEYS);
 }
 
-/* True for an XREADGROUP of new entries from many streams. Its transaction would cost requests for
- * each slot, so it waits first, in the name of its consumer. */
+/* True for an XREADGROUP of new entries from many streams. A transaction would cost requests for
+ * each slot, so such a command first waits, on behalf of its consumer. */
 static bool reads_many_streams(const struct request *request, const struct bytes *argv, size_t argc)
 {
     if (!is_group_read(request->command) || !has_many_keys(request, argv, argc)) {
@@ -109,7 +109,8 @@ static void write_type(struct buf *out, const struct request *request, const str
     awaited_group_write(out, &awaited);
 }
 
-/* The type, with the ticket if there is one. `any`: every value counts. */
+/* The first argument of torc.look and torc.await: the type, and the ticket if there is one. With
+ * `any`, reserved values and wrong types are reported too. */
 static struct bytes wanted_word(const struct waits *waits, bool any, char out[WANTED_SIZE])
 {
     const struct bytes type = buf_bytes(&waits->type);
@@ -179,8 +180,8 @@ static bool is_null(struct bytes reply)
            (reply.size > 1 && (*reply.data == '*' || *reply.data == '$') && reply.data[1] == '-');
 }
 
-/* True if the first key is the only one in its slot. Then a value there is the one to take,
- * whatever the others have. */
+/* True if no other key shares the slot of the first key. A value in that slot is then the right one
+ * to pop, whatever the other keys hold. */
 static bool is_first_alone(const struct request *request, const struct bytes *argv, size_t argc)
 {
     const size_t first = (size_t)request->command->first_key;
@@ -193,7 +194,7 @@ static bool is_first_alone(const struct request *request, const struct bytes *ar
     return i == end;
 }
 
-/* A transaction over all keys. */
+/* Wraps the command so that it runs as a transaction over all its keys. */
 static size_t write_whole(const struct command *command, const struct bytes *argv, size_t argc,
                           struct bytes *words)
 {
@@ -203,8 +204,8 @@ static size_t write_whole(const struct command *command, const struct bytes *arg
     return argc + 2;
 }
 
-/* If a value has come to one slot, the command is executed there, as if it had waited for these
- * keys alone. */
+/* Executes the command: in the one slot that has reported a value, with only the keys of that slot;
+ * or else as a transaction over all keys. */
 static void pop(struct waits *waits)
 {
     struct request *request = waits->parent.request;
@@ -235,8 +236,9 @@ static void pop(struct waits *waits)
             : request_fail(wait_parent_end(&waits->parent), "ERR out of memory");
 }
 
-/* Several nodes may have kept a value for the client, which has taken one. The others go to the
- * next waiters now, not at the end of the turn. Nobody waits for the replies. */
+/* Several nodes may have reserved a value for the client, which has taken only one. Releases the
+ * other values to the next waiters now, before the reservations expire. Nobody waits for the
+ * replies. */
 static void pass_on(struct waits *waits)
 {
     struct request *request = waits->parent.request;
@@ -282,7 +284,7 @@ static void take_reply(void *owner, struct request *child)
 static void time_out(struct waits *waits)
 {
     struct connection *client = waits->parent.request->connection;
-    if (waits->passed_over) { /* null would be wrong if nobody has come for that value */
+    if (waits->passed_over) { /* a null reply would be wrong if the reserved value is still there */
         waits->leaves_kept = false;
         ask_slots(waits, PHASE_LOOK);
         return;
@@ -321,14 +323,14 @@ static void end_phase(void *owner)
     }
 }
 
-/* There is no group among no keys. */
+/* NOGROUP is no real error here: the command was executed on an empty keyspace. */
 static bool is_refusal(struct bytes reply)
 {
     return reply.size > 0 && *reply.data == '-' &&
            !bytes_begin_with(reply, BYTES_LITERAL("-NOGROUP"));
 }
 
-/* Executes the command as if no key had a value. True: that is an error, which was replied. */
+/* Validates the command by executing it on an empty keyspace. True: an error was replied. */
 static bool refuse(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -376,7 +378,7 @@ static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
     if (is_idle && waits->ticket != 0) {
         ask_slots(waits, PHASE_WAIT);
     } else if (worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
-        waits->first = (size_t)command->first_key; /* a queue that others fill */
+        waits->first = (size_t)command->first_key; /* probably a busy queue: pop without looking */
         waits->chosen = key_groups_slot(request->groups, argv[waits->first]);
         pop(waits);
     } else {

@@ -1,21 +1,23 @@
 /*
- * Blocking commands whose keys are in several slots, as BRPOP of several queues. The client's node
- * asks all slots which keys have values, and has the command executed in the slot of the first such
- * key. If there is none it waits in every slot, where nothing is taken for it. When a value comes,
- * it is kept from those who have waited less: see blocking.h. To look or to wait takes one request
- * for each node: see slot_query.h.
+ * Blocking commands whose keys are in several slots, such as BRPOP of several queues. The client's
+ * node asks all slots which keys have values, and executes the command in the slot of the first
+ * such key. If no key has a value, it waits in every slot, without popping. A value that arrives is
+ * reserved against clients that have waited less long: see blocking.h. Looking and waiting cost one
+ * request for each node: see slot_query.h.
  *
  *      look in each slot (torc.look) ──► pop in one ──► the reply, if the value is still there
  *        ▲  │ nothing                        ▲
  *        │  ▼                                │ a value has come to the first key
  *      wait in each slot (torc.await) ───────┴──► timeout
  *
- * A pop from many keys has a ticket, and leaves alone the values that are kept for others.
- * Otherwise all clients that were woken would go for the first key with a value, and only one would
- * succeed in each round. If the client's last pop has timed out, it waits without looking first.
+ * A pop from many keys carries a ticket that identifies its reservations, and skips values that are
+ * reserved for other tickets. Otherwise all woken clients would race for the first key with a
+ * value, and only one would succeed in each round. If the client's previous pop has timed out, the
+ * command waits without looking first.
  *
- * Commands that move a value are transactions, since they need both slots. So is XREADGROUP, which
- * returns what each stream has. With many streams it begins by waiting, which may end at once.
+ * Commands that move a value run as transactions, because they need both slots. So does XREADGROUP,
+ * which returns entries of every stream. With many streams it begins with the wait, which may end
+ * at once.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WAITS_H
 #define TORC_NODE_TRANSACTIONS_WAITS_H

@@ -7,21 +7,23 @@
 #include <stdlib.h>
 
 #define PLACES (1u << 15)
-#define KEPT_MS (15u * 60 * 1000) /* a slot is listened to so long after the last WATCH */
+/* A slot's changes are recorded for so long after the last WATCH. */
+#define KEPT_MS (15u * 60 * 1000)
 
 #define TAG_BITS 8
 
-/* Keys of different slots share a place, so no lock protects it. Both numbers only grow. */
+/* An entry of the table. Keys of different slots share it, so no lock protects it. Both numbers
+ * only grow. */
 struct place {
-    _Atomic uint64_t last;   /* the number of the last change, then a tag from its key's hash */
-    _Atomic uint64_t others; /* the highest number of all changes that `last` does not tell of */
+    _Atomic uint64_t last;   /* the version of the last change, then tag bits from its key's hash */
+    _Atomic uint64_t others; /* the highest version among changes with other tags than `last` */
 };
 
 struct watched_keys {
-    _Atomic uint64_t last; /* number */
+    _Atomic uint64_t last; /* the last version issued */
     struct place places[PLACES];
-    /* lock of the slot */
-    uint64_t since[SLOT_COUNT]; /* the number from which on every change was noted; 0 = none is */
+    /* guarded by each slot's lock */
+    uint64_t since[SLOT_COUNT];    /* changes are recorded from this version on; 0 = not recorded */
     uint64_t until_ms[SLOT_COUNT]; /* wall clock */
 };
 
@@ -30,7 +32,7 @@ void watched_keys_destroy(struct watched_keys *watched)
     free(watched);
 }
 
-/* A key has a place in each database. */
+/* The same key has a different entry in each database. */
 static struct place *place_of(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
     return &watched->places[(hash + database * UINT64_C(0x9e3779b1)) % PLACES];
@@ -46,7 +48,7 @@ static bool has_tag(uint64_t last, uint64_t hash)
     return last % (1u << TAG_BITS) == tag_of(hash);
 }
 
-/* Stands for all keys of the slot. */
+/* A pseudo-key whose change, by SWAPDB, counts for all keys of the slot. */
 static uint64_t slot_hash(uint16_t slot)
 {
     return slot * UINT64_C(0x9e3779b97f4a7c15);
@@ -76,7 +78,7 @@ static void note(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
     struct place *place = place_of(watched, database, hash);
     uint64_t last = atomic_load(&place->last);
-    /* The number is drawn after `last` was read, so it is higher. */
+    /* The version is issued after `last` was read, so it is higher. */
     do {
         if (!has_tag(last, hash)) {
             raise_to(&place->others, last >> TAG_BITS);
@@ -85,7 +87,7 @@ static void note(struct watched_keys *watched, unsigned database, uint64_t hash)
                                            next_number(watched) << TAG_BITS | tag_of(hash)));
 }
 
-/* False if the key has not changed since that number. */
+/* False only if the key has not changed since version `since`. */
 static bool may_have_changed(struct watched_keys *watched, unsigned database, uint64_t hash,
                              uint64_t since)
 {
@@ -94,8 +96,9 @@ static bool may_have_changed(struct watched_keys *watched, unsigned database, ui
     return (has_tag(last, hash) ? last >> TAG_BITS : atomic_load(&place->others)) > since;
 }
 
-/* Expiry, eviction and flushes leave no number: watched_keys_changed sees that the key or the field
- * is gone, and only a change brings it back. As in Redis, the groups of a stream do not count. */
+/* Expiry, eviction and flushes record no version: watched_keys_changed sees that the key or field
+ * is gone, and only a recorded change can bring it back. As in Redis, changes to a stream's
+ * consumer groups do not count. */
 static void used(struct worker *worker, struct slot *slot, const struct key_log *log,
                  const struct key_user *user)
 {
@@ -134,7 +137,7 @@ static struct watched_keys *watched_of(struct node *node)
     struct watched_keys *watched = atomic_load(&node->watched);
     struct watched_keys *created = watched == NULL ? calloc(1, sizeof(*created)) : NULL;
     if (created != NULL && !atomic_compare_exchange_strong(&node->watched, &watched, created)) {
-        free(created); /* another thread's came first */
+        free(created); /* another thread has created the table first */
         return watched;
     }
     return watched != NULL ? watched : created;
@@ -172,21 +175,22 @@ bool watched_keys_look(struct call *call, struct bytes key, struct key_state *ou
     return true;
 }
 
-/* The key as it is now, in that database. */
+/* Looks the key up in the given database. */
 static const struct object *find_in(struct call *call, unsigned database, struct bytes key,
                                     uint64_t hash)
 {
     struct keyspace *selected = call->keys;
     call->keys = keyspace_in(selected, database);
     if (call->keys != selected) {
-        call->changes_databases = true; /* if it has expired */
+        call->changes_databases = true; /* the lookup may delete an expired key */
     }
     const struct object *object = call->keys == NULL ? NULL : call_find(call, key, hash);
     call->keys = selected;
     return object;
 }
 
-/* True if the key has gone to or from a key group. After two changes it may be back. */
+/* True if the key may have moved to or from a key group. After two changes of the groups it may be
+ * back in its old slot, unnoticed. */
 static bool may_have_moved(const struct call *call, struct bytes key,
                            const struct key_state *before)
 {

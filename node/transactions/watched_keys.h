@@ -1,10 +1,12 @@
 /*
- * Whether keys have changed since a client watched them. The node that leads the slot keeps no list
- * of watchers: each change of a key, in a slot where something is watched, leaves a number at the
- * place of the key's hash. A watcher keeps the number of the moment. If a change left a higher one,
- * the key has changed; or, rarely, two others with the same place, or one with the same tag too:
- * then a transaction begins again for nothing. The same happens when another node has come to lead
- * the slot, unless nothing in the slot has changed at all.
+ * Tells EXEC whether a key has changed since WATCH, without a list of watchers at the primary. In a
+ * slot with recent WATCH commands, each change of a key stores a new version number in a fixed
+ * table, indexed by the key's hash. WATCH returns the present version. If the key's entry is higher
+ * at EXEC, the key counts as changed.
+ *
+ * Rarely this aborts a transaction needlessly: when two other keys with the same entry have
+ * changed, or one other key with the same entry and hash tag bits. A change of the slot's primary
+ * aborts it too, unless nothing in the slot has changed at all.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
 #define TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
@@ -17,16 +19,16 @@
 
 struct call;
 
-/* What a watcher keeps of a key. */
+/* What the client's session remembers of a watched key. */
 struct key_state {
-    uint64_t node;                   /* of the run of a node whose numbers these are */
-    uint64_t at;                     /* the number of the moment */
-    uint64_t effect_epoch, sequence; /* how far the slot had come: see struct standing */
-    uint64_t field_expiry_ms;        /* when its first field expires; 0 = never */
-    uint32_t switches;               /* of the key groups; 0 if there are none */
+    uint64_t node;                   /* the run of the node that has issued `at` */
+    uint64_t at;                     /* the version number at the time of WATCH */
+    uint64_t effect_epoch, sequence; /* the slot's replication position: see struct standing */
+    uint64_t field_expiry_ms;        /* when the key's first hash field expires; 0 = never */
+    uint32_t switches;               /* how often the key groups had changed; 0 if there are none */
     uint16_t slot;                   /* SLOT_COUNT if there are no key groups */
     uint16_t database;
-    bool present; /* there was such a key */
+    bool present; /* the key existed */
 };
 
 extern const struct key_listener watched_keys_listener;

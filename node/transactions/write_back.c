@@ -33,8 +33,8 @@ int write_back_add(struct plan *plan, const struct node *node, const struct writ
 
 /* ---- at the slot's primary ---- */
 
-/* torc.writeback origin RESTORE key ..., or torc.deleteback origin DEL key. They differ only in
- * that a node without memory refuses the first. */
+/* torc.writeback origin RESTORE key ..., or torc.deleteback origin DEL key. There are two commands
+ * so that a node that is out of memory can refuse the first and accept the second. */
 void torc_writeback_command(struct call *call)
 {
     const struct command_table *commands = worker_node(call->worker)->commands;
