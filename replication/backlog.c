@@ -5,16 +5,19 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* What a refill has under way while there are clients is less. What is larger has its own. */
+/* Larger than what a refill has in flight while there are clients. A larger append gets its own
+ * block. */
 #ifndef BACKLOG_BLOCK_BYTES
 #define BACKLOG_BLOCK_BYTES (64u * 1024)
 #endif
 
-#define BACKLOG_BLOCK_KEPT (2 * BACKLOG_BLOCK_BYTES) /* a larger one is freed when it is empty */
+#define BACKLOG_BLOCK_KEPT                                                                         \
+    (2 * BACKLOG_BLOCK_BYTES) /* a larger block is freed when it is empty                          \
+                               */
 
 struct backlog_block {
     struct backlog_block *next;
-    struct buf bytes; /* its memory is reserved once and for all */
+    struct buf bytes; /* never reallocated */
 };
 
 static void block_destroy(struct backlog_block *block)

@@ -1,7 +1,8 @@
 /*
- * A queue of bytes, stored in blocks. Bytes that are appended together lie in one block, and do not
- * move until they are consumed. So appending copies nothing, and a caller may go on using bytes it
- * has read while others append. A zeroed struct is an empty backlog. Pure; the owner locks it.
+ * A queue of bytes, stored in blocks, for data that a replication stream has yet to send or have
+ * acknowledged. Bytes that are appended together lie in one block, and do not move until they are
+ * consumed. So the queue grows without copying, and a reader's pointer stays valid while others
+ * append. A zeroed struct is an empty backlog. Pure; the owner locks it.
  *
  *      consumed ─►│ block │ ─► │ block │ ─► │ block  ...room │ ◄─ appended
  */

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#define PARTS_UNINDEXED 64 /* a search through more costs more than an index */
+#define PARTS_UNINDEXED 64 /* from so many parts on, an index beats a linear search */
 
 void ballot_deinit(struct ballot *ballot)
 {

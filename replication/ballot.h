@@ -1,7 +1,7 @@
 /*
- * The votes of the slots that take part in a transaction, beside its home slot, as the node that
- * leads the home slot counts them. The transaction may be decided when all of them have voted yes.
- * Pure; one owner.
+ * The coordinator's tally of votes in a two-phase commit. It lists every slot of the transaction
+ * except the home slot. The transaction may commit when all listed slots have voted yes. Pure; one
+ * owner.
  */
 #ifndef TORC_REPLICATION_BALLOT_H
 #define TORC_REPLICATION_BALLOT_H
@@ -12,22 +12,23 @@
 
 struct ballot_part {
     uint16_t slot;
-    bool asked; /* for its vote; the owner sets it */
+    bool asked; /* a vote request was sent; set by the caller */
     bool voted;
     uint8_t vote;  /* enum transaction_vote */
-    uint64_t hold; /* see copy_hold */
+    uint64_t hold; /* the number of the lock: see copy_hold */
 };
 
-/* Zeroed = nobody takes part. */
+/* Zeroed = no slot takes part. */
 struct ballot {
     struct ballot_part *parts; /* owned */
     size_t count;
-    uint16_t *by_slot; /* index of each part + 1; NULL while they are few, or without memory */
+    /* Index + 1 of each slot's part; NULL while parts are few, or without memory. */
+    uint16_t *by_slot;
     bool break_decide_early; /* a deliberate mistake: does not wait for all votes */
 };
 
 void ballot_deinit(struct ballot *ballot);
-/* A slot is held. 0 or TORC_ENOMEM. */
+/* Adds a slot that the transaction has locked. 0 or TORC_ENOMEM. */
 int ballot_add(struct ballot *ballot, uint16_t slot, uint64_t hold) TORC_MUST_USE;
 /* NULL: the slot does not take part. Borrowed until the next ballot_add. */
 const struct ballot_part *ballot_find(const struct ballot *ballot, uint16_t slot);
@@ -35,7 +36,7 @@ void ballot_vote(struct ballot *ballot, uint16_t slot, enum transaction_vote vot
 
 enum ballot_result { BALLOT_OPEN, BALLOT_YES, BALLOT_NO };
 enum ballot_result ballot_result(const struct ballot *ballot);
-/* Appends the slots that have prepared effects, u16 each: what copy_decide wants to know. */
+/* Appends the slots that have voted VOTE_PREPARED, u16 each, for copy_decide. */
 void ballot_prepared(const struct ballot *ballot, struct buf *out);
 
 #endif

@@ -86,7 +86,8 @@ void copy_stop_receiving(struct copy *copy, const struct copy_host *host)
 
 void copy_forget_data(struct copy *copy, const struct copy_host *host)
 {
-    copy->receiving = copy->receiving || copy->is_loading; /* both fill the second copy */
+    /* A load fills the same second keyspace. */
+    copy->receiving = copy->receiving || copy->is_loading;
     copy_stop_receiving(copy, host);
     copy_log_gone(copy, host);
     copy->is_loading = false;
@@ -129,7 +130,7 @@ bool copy_has_member(const struct copy *copy, uint16_t peer)
     return copy_find_member(copy, peer) != NULL;
 }
 
-/* The members a primary feeds under a view: owners first, then those that are to be. */
+/* Lists the members of a primary under a view: first the owners, then the learners. */
 static size_t list_members(const struct copy_view *installed, uint16_t slot,
                            struct copy_member out[COPY_MEMBERS_MAX])
 {
@@ -153,7 +154,8 @@ static size_t list_members(const struct copy_view *installed, uint16_t slot,
     return count;
 }
 
-/* The slot is to move, somebody who is up is to have it, and nobody is who may come back. */
+/* True if the slot is to move, at least one target node is up, and no target is down but may
+ * return. */
 static bool is_movable(const struct view *view, uint16_t slot)
 {
     uint16_t targets[COPIES_MAX];
@@ -183,7 +185,7 @@ static bool is_owner_away(const struct view *view, uint16_t slot)
     return away;
 }
 
-/* True if the peer is up by the view: it may go on telling us what was under way. */
+/* True if the peer is up in the view, so that its operations in flight may still be applied. */
 static bool is_up(const struct copy_view *installed, uint16_t peer)
 {
     for (size_t i = 0; i < installed->view->node_count; i++) {
@@ -194,9 +196,9 @@ static bool is_up(const struct copy_view *installed, uint16_t peer)
     return false;
 }
 
-/* True if the member is taken on as it is. One that was an owner and is none any more takes itself
- * for detached. Any other must go on being waited for: it may have told the voters already that it
- * is. */
+/* True if the member keeps its state in the new view. A member that has ceased to be an owner
+ * considers itself detached. Replies must go on waiting for any other member, which may already
+ * have reported to the voters that they do. */
 static bool is_kept(const struct copy_member *before, bool owner)
 {
     return owner || !before->owner;
@@ -209,9 +211,9 @@ static bool is_attached(const struct copy *copy, const struct copy_host *host, u
            !host->stream_ended(host->context, member->stream);
 }
 
-/* True if this primary may go on under a view that has another lead, until that one asks: it has
- * missed none, the other is up, so it will ask, and all owners get every effect already. Nobody
- * would take anything else than effects from it. */
+/* True if this primary may keep serving under a view with a new primary, until it is told to stop.
+ * It must have missed no view. The new primary must be up, so that it will ask. And all owners must
+ * be attached already, because they would accept effects from this node, but no refill. */
 static bool may_act(const struct copy *copy, const struct copy_host *host,
                     const struct copy_view *installed, const uint16_t *owners, size_t count)
 {
@@ -224,7 +226,7 @@ static bool may_act(const struct copy *copy, const struct copy_host *host,
     return may;
 }
 
-/* Of its members the owners by the view remain. */
+/* Makes the copy an acting primary. Only the members that are owners in the new view remain. */
 static void install_acting(struct copy *copy, const struct copy_host *host,
                            const struct copy_view *installed, const uint16_t *owners, size_t count)
 {
@@ -265,8 +267,8 @@ bool copy_yield(struct copy *copy)
     return true;
 }
 
-/* For the members that are not taken on as they are. A primary that does not go on needs none of
- * this: it asks every node before it serves. */
+/* Stops reads at the members that the new view drops or resets. A primary that takes the slot over
+ * needs none of this, because it queries every node before it serves. */
 static void end_reads_of_dropped(struct copy *copy, const struct copy_host *host,
                                  const struct copy_member *next, size_t count)
 {
@@ -311,14 +313,14 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     for (size_t i = 0; i < count; i++) {
         struct copy_member *before = copy_find_member(copy, listed[i].peer);
         if (before != NULL && listed[i].pieces != NULL) {
-            before->pieces = NULL; /* they are those of the new one */
+            before->pieces = NULL; /* the new entry owns them now */
         }
     }
     uint8_t stage = copy->stage;
     goes_on ? end_reads_of_dropped(copy, host, listed, count) : copy_free_formers(copy);
     if (!goes_on) {
         copy_drop_locks(copy, host);
-        /* Until whoever led it before has answered, and so stopped, what it has under way is taken.
+        /* Keep applying the old primary's effects until it has answered the query, and so stopped.
          */
         bool listens = copy->role == COPY_FOLLOWER && !installed->demoted &&
                        copy->source != COPY_PEER_NONE && is_up(installed, copy->source);
@@ -327,7 +329,7 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
         }
         stage = COPY_ASKING;
     } else if (stage == COPY_FETCHING) {
-        stage = COPY_ASKING; /* whoever was sending may be gone */
+        stage = COPY_ASKING; /* the node that was sending may be gone */
     } else if (stage >= COPY_SERVING && !joined) {
         stage = COPY_JOINING;
     }
@@ -345,8 +347,8 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
 static void install_follower(struct copy *copy, const struct copy_host *host,
                              const struct copy_view *installed, uint16_t leader)
 {
-    /* One that has not got further than asking has gone on listening all the time, to whoever may
-     * lead again now. */
+    /* A primary that was still in COPY_ASKING has never stopped following its source, which may be
+     * the primary again now. */
     bool listened = copy->stage == COPY_ASKING && copy->attached;
     bool was_primary = copy->role == COPY_PRIMARY && !listened;
     copy_drop_locks(copy, host);
@@ -355,9 +357,9 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
     if (leader != copy->leader || was_primary || installed->demoted) {
         copy_stop_receiving(copy, host);
     }
-    /* Until the new primary attaches us we go on listening to the old one, so that what it had
-     * under way is not refused: the new one serves only once the old one has stopped. Not to one
-     * that is not up any more: it may not know. */
+    /* Keep following the old primary until the new one attaches us, so that effects in flight are
+     * not refused. That is safe because the new primary serves only after the old one has stopped.
+     * But do not follow a node that is no longer up: it may not know that it is deposed. */
     bool deposed =
         copy->source != COPY_PEER_NONE && copy->source != leader && !is_up(installed, copy->source);
     if (was_primary || installed->demoted || deposed || copy->source == COPY_PEER_NONE) {
@@ -384,8 +386,8 @@ static void install_none(struct copy *copy, const struct copy_host *host,
     }
 }
 
-/* True if the view says of the slot what the one before said, and the copy is as that one would
- * have it: most slots of most views, while others move. */
+/* True if the view changes nothing for this slot, and the copy is in the state that the previous
+ * view asked for. While a few slots move, this is the fast path for all others. */
 static bool is_untouched(const struct copy *copy, const struct copy_host *host,
                          const struct copy_view *installed)
 {
@@ -406,14 +408,14 @@ static bool is_untouched(const struct copy *copy, const struct copy_host *host,
         for (size_t i = 0; i < copy->member_count && untouched; i++) {
             const struct copy_member *member = &copy->members[i];
             untouched =
-                !member->syncing && /* or it is told again */
+                !member->syncing && /* a syncing member must be attached again */
                 (member->stream == NULL || !host->stream_ended(host->context, member->stream));
         }
     }
     return untouched;
 }
 
-/* What every view does, once the copy has its role. */
+/* The part of installing a view that is the same for all roles. */
 static void take_epoch(struct copy *copy, const struct copy_host *host, const struct view *view)
 {
     copy->epoch = view->epoch;
@@ -421,7 +423,7 @@ static void take_epoch(struct copy *copy, const struct copy_host *host, const st
     copy->lets_read = copy->role == COPY_PRIMARY && !copy->acting &&
                       level_has(view->level, FEATURE_REPLICA_READS) && !host->replies_first;
     for (size_t i = 0; i < copy->member_count; i++) {
-        copy->members[i].was_allowed = false; /* it may have had this view first */
+        copy->members[i].was_allowed = false; /* the member may have installed this view earlier */
     }
     if (copy->role != COPY_PRIMARY) {
         copy->reads = READS_HERE;
@@ -454,8 +456,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     }
     if (copy->role == COPY_NONE && copy->complete && copy->restored_epoch == 0 &&
         (leads || owner || learner || placed)) {
-        copy_forget_data(copy,
-                         host); /* of a time when the slot was ours; others went on without us */
+        copy_forget_data(copy, host); /* stale: the slot was served without us meanwhile */
     }
     if (leads) {
         int result = install_primary(copy, host, installed);
@@ -502,9 +503,9 @@ bool copy_is_ready(const struct copy *copy)
 
 /* ---- taking over ---- */
 
-/* The old primary may have acted under this view, and made effects that no holder has got in time.
- * Nobody was told of them, but other copies may have them. Their numbers are not used again, since
- * copies of equal standing must be equal. */
+/* The old primary may have acted under this view, and made effects that reached no holder in time.
+ * No client was told of them, but other copies may have them. So their sequence numbers are
+ * skipped, because copies of equal standing must have equal data. */
 void copy_begin_joining(struct copy *copy, const struct copy_host *host)
 {
     const struct standing ours = copy_standing(copy);
@@ -526,11 +527,11 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
         return true;
     }
     if (!copy->holds && copy->restored_epoch == 0) {
-        copy_forget_data(copy, host); /* what we hold is older than what was lost */
+        copy_forget_data(copy, host); /* our data is older than the data that was lost */
     }
     struct standing ours = copy_standing(copy);
-    /* The source has stopped, so its standing is final; what we, and others that follow it, lack of
-     * it is on its way already. */
+    /* The source has stopped, so its standing is final. Whatever we and its other followers still
+     * lack is in flight already. */
     const struct standing *source = &answers->source;
     bool comes =
         copy->attached && source->complete && standing_compare(&answers->best, source) <= 0;
@@ -547,10 +548,10 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
         return true;
     }
     if (!copy->complete && copy->is_logged && !copy->may_serve) {
-        return false; /* files may have it: see recovery.h */
+        return false; /* a node's data files may have the slot: see recovery.h */
     }
     if (!copy->complete) {
-        copy_forget_data(copy, host); /* nobody holds it: it begins empty */
+        copy_forget_data(copy, host); /* no node has the slot, so it begins empty */
         copy->complete = true;
         copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
         copy_log_standing(copy, host, 0);

@@ -1,22 +1,23 @@
 /*
- * One node's copy of one slot: its role, how far its data goes, which node it listens to, and, on a
- * primary, the members it feeds. Primary-backup after PacificA (Lin et al. 2008). Pure: it reaches
- * the data and the streams through callbacks (struct copy_host). The caller holds the slot's lock.
+ * One node's copy of one slot, and the state machine that replicates it: primary-backup, after
+ * PacificA (Lin et al. 2008). A copy has a role and a replication position (its *standing*). A
+ * follower has a *source*, the node whose effects it applies. A primary has *members*, the replicas
+ * to which it sends effects. Pure: data and streams are reached through callbacks (struct
+ * copy_host). The caller holds the slot's lock.
  *
  *   primary    ASKING ─► (FETCHING) ─► JOINING ─► SERVING ─► (acting)
- *                                                 HELD: transactions have locked it
- *              acting: the view gives the slot to another node, which has not asked for it yet
+ *                                                 HELD: transactions have locked the slot
+ *              acting: the view has a new primary, which has not yet told this one to stop
  *     member   WANTED ─► REFILLING ─► FOLLOWING ─► ATTACHED        an owner, or a learner
  *                        CATCHING_UP instead, if its copy is only behind: see copy_catch_up.h
- *   follower   listens to its source
- *              attached: it gets every effect, in order
+ *   follower   attached: it gets every effect from its source, in order
  *              confirmed: the source waits for its acknowledgements
  *
- * Invariant: every owner that the view has as up holds every acknowledged write. So a primary
- * serves only while all owners are attached, and a reply waits for every attached member. A learner
- * is not waited for until it has caught up, because it may be out of reach. It calls itself ready
- * only when the primary has confirmed, under the present view, that it is waited for. Only then can
- * a view make it an owner.
+ * Invariant: every owner that is up in the view holds every acknowledged write. So a primary serves
+ * only while all owners are attached, and a reply waits for every attached member. Replies do not
+ * wait for a learner until it has caught up, because it may be unreachable. A learner reports
+ * itself ready only after the primary has confirmed, under the present view, that replies wait for
+ * it. Only then can a view make the learner an owner.
  */
 #ifndef TORC_REPLICATION_COPY_H
 #define TORC_REPLICATION_COPY_H
@@ -43,29 +44,30 @@ struct replica_stream; /* the ordered stream towards one node; defined by the ca
 struct copy;
 struct effect_history;
 
-/* How far a copy goes. Copies of equal standing have equal data. */
+/* A copy's replication position. Copies of equal standing have equal data. */
 struct standing {
     bool complete;         /* the copy is whole */
-    uint64_t effect_epoch; /* under which the last effect was made */
+    uint64_t effect_epoch; /* of the view under which the last effect was made */
     uint64_t sequence;     /* of the last effect */
 };
-/* < 0 if `a` goes less far than `b`, 0 if equal, > 0 if further. A complete copy goes further than
- * any that is not. */
+/* < 0 if `a` is behind `b`, 0 if they are equal, > 0 if `a` is ahead. A complete copy is ahead of
+ * every incomplete copy. */
 int standing_compare(const struct standing *a, const struct standing *b);
 
 enum copy_role {
-    COPY_NONE, /* the slot is not on this node. It keeps its data until the new owners have it */
+    COPY_NONE, /* the slot is not on this node; old data stays until the new owners have it */
     COPY_PRIMARY,
     COPY_FOLLOWER, /* an owner or a learner; or the slot waits for a primary */
 };
 
-enum copy_stage { /* of a primary */
-                  COPY_IDLE,
-                  COPY_ASKING,   /* asks the others how far their copies go, and to stop serving */
-                  COPY_FETCHING, /* another copy goes further, and is being sent here */
-                  COPY_JOINING,  /* attaches the owners */
-                  COPY_SERVING,
-                  COPY_HELD, /* as COPY_SERVING, but transactions have locked it: see copy_lock.h */
+/* The stages of a primary. */
+enum copy_stage {
+    COPY_IDLE,
+    COPY_ASKING,   /* asks the others for their standings, and tells the old primary to stop */
+    COPY_FETCHING, /* another node's copy is ahead, and is being sent here */
+    COPY_JOINING,  /* attaches the owners */
+    COPY_SERVING,
+    COPY_HELD, /* as COPY_SERVING, but transactions have locked it: see copy_lock.h */
 };
 
 enum member_stage {
@@ -73,103 +75,110 @@ enum member_stage {
     MEMBER_REFILLING,   /* is being sent the keys of the slot */
     MEMBER_CATCHING_UP, /* is being sent the effects that it has missed */
     MEMBER_FOLLOWING,   /* gets every effect; has not acknowledged the end of its refill */
-    MEMBER_ATTACHED,    /* replies wait for it */
+    MEMBER_ATTACHED,    /* replies wait for its acknowledgements */
 };
 
 struct copy_member {
     struct replica_stream *stream; /* NULL = none yet */
     uint64_t position;             /* in the stream: end of the last operation sent */
-    struct unfinished unfinished;  /* from MEMBER_FOLLOWING on */
-    uint64_t attached_at;          /* in the stream: end of what attached it, or of what `asks` */
-    uint64_t cursor; /* where its refill continues; or the next sequence that it has missed, 0 = not
-                        known */
-    struct pieces *pieces; /* its refill's large keys; owned; NULL = none */
+    /* Keys with unacknowledged writes; valid from MEMBER_FOLLOWING on. */
+    struct unfinished unfinished;
+    /* In the stream: end of the operation that attached it, or of the question in `asks`. */
+    uint64_t attached_at;
+    /* Refill: where the scan continues. Catch-up: the next sequence to send, 0 = unknown. */
+    uint64_t cursor;
+    struct pieces *pieces; /* the large keys of its refill; owned; NULL = none */
     uint16_t peer;
-    uint8_t stage;    /* enum member_stage */
-    bool owner;       /* the slot is not served without it. It is an owner by the view; or it was
-                         attached and lost its place, and a view that relies on it may be under way */
-    bool target;      /* the slot is to move to it */
-    bool syncing;     /* by the view */
+    uint8_t stage; /* enum member_stage */
+    /* The slot is not served without this member: it is an owner in the view, or it was attached
+     * and fell behind, and a view that relies on it may be on its way. */
+    bool owner;
+    bool target;      /* the slot is to move to this member */
+    bool syncing;     /* its status in the view is NODE_SYNCING */
     bool equal;       /* its copy equals ours: it needs no refill */
-    bool no_memory;   /* its refill must not begin now; the caller of copy_step says so */
-    bool asks;        /* we wait to hear whether it can catch up, or has the memory for a refill */
-    bool refused;     /* it had no memory; it is asked again after a copy_step without budget */
+    bool no_memory;   /* its refill must not begin now; set by the caller of copy_step */
+    bool asks;        /* we await its answer: can it catch up, or has it the memory for a refill? */
+    bool refused;     /* it had no memory; asked again after a copy_step with budget 0 */
     bool scanned;     /* its refill has sent every key, except for some of the large ones */
-    bool declined;    /* it cannot catch up */
-    uint8_t offers;   /* to catch up, since it has last followed */
-    bool was_allowed; /* to answer reads, since the last effect and the last view */
+    bool declined;    /* it has answered that it cannot catch up */
+    uint8_t offers;   /* catch-ups offered since it last followed */
+    bool was_allowed; /* was told that it may serve reads, since the last effect and view */
 };
 
-enum reads_stage {                 /* of a primary: see copy_reads.h */
-                   READS_HERE,     /* no replica may answer any */
-                   READS_ANYWHERE, /* a replica has asked for that */
-                   READS_ENDING,   /* the replicas were told to stop, as former owners are */
+/* On a primary, who may serve reads: see copy_reads.h. */
+enum reads_stage {
+    READS_HERE,     /* only the primary */
+    READS_ANYWHERE, /* replicas too, because one of them has forwarded a read */
+    READS_ENDING,   /* the replicas were told to stop, and have not all acknowledged */
 };
 
-/* A replica that was told to answer no more reads, and may not know yet: see copy_reads.h. */
+/* A replica that was told to stop serving reads, and has not acknowledged: see copy_reads.h. */
 struct former_owner {
     struct replica_stream *stream;
-    uint64_t position; /* replies wait for it */
+    uint64_t position; /* replies wait until this position is acknowledged */
 };
 
 struct copy {
     uint8_t role;   /* enum copy_role */
     uint8_t stage;  /* enum copy_stage */
     bool complete;  /* the data has every effect up to `sequence` */
-    bool receiving; /* a refill has begun and not ended; the data from before it stays until then */
+    bool receiving; /* a refill is under way; the old data stays until it ends */
     bool attached;  /* follower: it gets every effect from its source */
     bool confirmed; /* follower: and the source waits for its acknowledgements */
-    bool needed;    /* follower: until it is confirmed, the node has not carried the view out */
+    bool needed;    /* follower: the node is not ready for the view until this copy is confirmed */
     bool owner;     /* follower: the node is an owner by the view */
     bool may_serve; /* the node is up by the view */
-    bool holds;     /* primary: ours is one of the copies that count; else our data is void */
-    bool counts;    /* a view may rely on this copy, now or soon: see is_relied_on */
+    bool holds;  /* primary: the view lists this node as a holder; otherwise our data is obsolete */
+    bool counts; /* a view may rely on this copy, now or soon: see is_relied_on */
     bool movable;   /* primary: the slot is to move, and its new owners can be reached; changes only
                        in copy_install */
-    bool acting;    /* primary: the view gives the slot to another node; served here until that one
-                       asks */
-    bool stays;     /* acting: the node follows the slot afterwards, and keeps the copy */
+    bool acting;    /* primary: the view has a new primary; we serve until it tells us to stop */
+    bool stays;     /* acting: this node will be a follower afterwards, and keeps the copy */
     bool leaves;    /* the ring change under way will take the slot from this node */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
     uint8_t former_count;
-    bool has_history; /* `history` is not NULL; a write reads it together with member_count */
-    bool is_logged; /* the cluster has persistence, so the disk gets its effects: see copy_disk.h */
-    bool is_loading;    /* from files */
-    bool readable;      /* follower: it may answer reads, given a lease: see copy_reads.h */
-    bool lets_read;     /* primary: its replicas may be made readable */
+    bool has_history;   /* `history` is not NULL; kept beside member_count for the write path */
+    bool is_logged;     /* persistence is on, so effects go to the disk too: see copy_disk.h */
+    bool is_loading;    /* is being loaded from the data files */
+    bool readable;      /* follower: may serve reads while the node has a lease: see copy_reads.h */
+    bool lets_read;     /* primary: its replicas may be allowed to serve reads */
     bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
-    bool catching_up;   /* it has accepted its source's offer, and takes the missed effects */
+    bool catching_up;   /* has accepted its source's offer, and is receiving the missed effects */
     uint8_t reads;      /* enum reads_stage */
-    uint16_t leader;    /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
+    uint16_t leader;    /* the primary in the view; COPY_PEER_NONE = this node, or none */
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */
-    uint16_t level;     /* of the view: what every member reads; see ring/feature_level.h */
-    bool is_from_files; /* with `restored_epoch`: a recovery could load it again */
-    struct copy_member *members;    /* owned; a follower has one in copy_send_whole */
-    uint64_t sequence;              /* of the last effect */
-    uint64_t effect_epoch;          /* of the last effect */
-    uint64_t epoch;                 /* of the view that gave the role */
-    struct copy_member *disk;       /* if replies wait for it; owned; NULL = they do not */
-    struct copy_member *checkpoint; /* while the copy is being written; owned; or NULL */
-    struct outcomes *outcomes;      /* of named writes; owned; NULL = none */
+    uint16_t level;     /* the view's feature level: see ring/feature_level.h */
+    bool is_from_files; /* with `restored_epoch`: recovery could load this copy again */
+    struct copy_member *members; /* owned; a follower has one member during copy_send_whole */
+    uint64_t sequence;           /* of the last effect */
+    uint64_t effect_epoch;       /* of the last effect */
+    uint64_t epoch;              /* of the view that gave the role */
+    /* The disk as a member that replies wait for; owned; NULL = they do not. */
+    struct copy_member *disk;
+    /* Receives the copy while a checkpoint is written; owned; or NULL. */
+    struct copy_member *checkpoint;
+    struct outcomes *outcomes; /* of named writes; owned; NULL = none */
 
-    /* What every write needs ends here: see struct slot. */
+    /* The fields above are all that a write touches: see the layout of struct slot. */
     struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */
-    struct transactions *transactions; /* over several slots; owned; NULL = none */
-    struct hold *hold;     /* primary: the transaction that executes here; owned; NULL = none */
-    uint64_t generation;   /* of the stream that attached or refills this copy */
-    uint64_t acted;        /* COPY_FETCHING: as in struct copy_answers */
-    uint64_t none_since;   /* COPY_NONE: the epoch since which the slot is not on this node */
-    uint64_t refills_from; /* refills under older views are void: the epoch of the last view that
-                              voided this node's attachments, or began the reign of the leader */
+    struct transactions *transactions; /* prepared and decided transactions; owned; NULL = none */
+    struct hold *hold;   /* primary: the transaction with the exclusive lock; owned; NULL = none */
+    uint64_t generation; /* of the stream that attached or refills this copy */
+    uint64_t acted;      /* COPY_FETCHING: as in struct copy_answers */
+    uint64_t none_since; /* COPY_NONE: the epoch since which the slot is not on this node */
+    /* Refills sent under older views are ignored. This is the epoch of the last view that demoted
+     * this node, or gave the slot a new primary. */
+    uint64_t refills_from;
     struct former_owner *formers; /* primary; owned */
-    struct outcomes *incoming;    /* the same, of the refill under way */
+    struct outcomes *incoming;    /* the outcomes that the refill under way has brought */
     struct transactions *incoming_transactions;
-    struct claims *claims;   /* primary: those that share it or wait; owned; NULL = none */
-    uint64_t last_hold;      /* the number of the last hold or share */
-    uint64_t restored_epoch; /* in which it began to load; 0 = it has not, or the slot was served
-                                since. Such a copy counts, whatever the view says of its node */
+    struct claims *claims; /* primary: shared locks and the lock queue; owned; NULL = none */
+    uint64_t last_hold;    /* the number of the lock that was granted last */
+    /* When loading from files began; 0 = never, or the slot was served since. A loaded copy counts
+     * in a takeover, whatever the view says of its node. */
+    uint64_t restored_epoch;
 };
 
 /* What a replica has said about the operations in a range of positions. */
@@ -186,8 +195,8 @@ struct copy_key {
 };
 typedef void copy_key_visitor(void *context, const struct copy_key *key);
 
-/* What a primary does with an effect on a key when the receiver has only the beginning of its
- * value. */
+/* What a primary does with an effect on a large key of which a refill has sent only the beginning.
+ */
 enum piece_verdict {
     PIECE_TELL,  /* send the effect: the receiver applies it to its part */
     PIECE_SKIP,  /* send nothing: what the effect changed is still to be sent */
@@ -196,8 +205,8 @@ enum piece_verdict {
 
 enum apply_result {
     APPLY_DONE,
-    APPLY_REFUSED, /* the effect is malformed, or the host will hand it in again */
-    APPLY_FAILED,  /* a command has failed that the sender could execute: the data differ */
+    APPLY_REFUSED, /* the effect is malformed, or the host will submit it again later */
+    APPLY_FAILED,  /* a command that succeeded at the sender has failed: the copies differ */
 };
 
 /* The callbacks through which a copy reaches its data and its streams. Each gets `context`. */
@@ -223,13 +232,13 @@ struct copy_host {
     void (*data_clear)(void *context, uint16_t slot);
     /* Applies the commands of an effect. */
     enum apply_result (*data_apply)(void *context, uint16_t slot, struct bytes effects);
-    /* False: the host will hand this operation in again, on a thread that has time to copy so many
-     * bytes. The function may be NULL. */
+    /* False: copying so many bytes would block this thread, and the host will submit the operation
+     * again on another thread. The function may be NULL. */
     bool (*may_copy)(void *context, size_t size);
-    /* From now on changes can be undone, until data_journal_end. False: there is no memory. */
+    /* Starts an undo journal, which lasts until data_journal_end. False: there is no memory. */
     bool (*data_journal_begin)(void *context, uint16_t slot);
     void (*data_journal_end)(void *context, uint16_t slot, bool undo);
-    /* Visits one key as it is now. With DATABASE_ANY: in each database. */
+    /* Visits a key with its present value. With DATABASE_ANY, visits the key in each database. */
     void (*data_key)(void *context, uint16_t slot, uint16_t database, struct bytes key,
                      copy_key_visitor *visit, void *visitor_context);
     /* Visits keys of about `budget` bytes in all, from the cursor on. Returns the cursor for the
@@ -242,48 +251,49 @@ struct copy_host {
     uint64_t (*data_piece)(void *context, uint16_t slot, const struct piece_key *item,
                            uint64_t cursor, size_t budget, copy_key_visitor *visit,
                            void *visitor_context);
-    /* True if the effects are on this key and no other, and can be judged together. */
+    /* True if the effects touch only this key, and piece_effect can judge them as a whole. */
     bool (*effect_is_on)(void *context, struct bytes effects, struct bytes key);
-    /* Decides about such an effect. *cursor is where the next piece of the key begins; it changes
-     * when the effect puts something before it. */
+    /* Decides what to do with effects for which effect_is_on is true. *cursor is where the key's
+     * next piece begins; it is adjusted if the effects insert something before it. */
     enum piece_verdict (*piece_effect)(void *context, uint16_t slot, struct bytes effects,
                                        uint64_t *cursor);
     /* Returns where a range of about `budget` bytes ends that begins at `from`. */
     struct op_place (*data_range_end)(void *context, uint16_t slot, struct op_place from,
                                       size_t budget);
-    /* Sets count and digest of the range. If they differ between two copies, the copies differ. */
+    /* Sets the key count and digest of the range, by which two copies are compared. */
     void (*data_digest)(void *context, uint16_t slot, struct op_range *range);
 
-    /* This copy has caught up, and needed no refill. The function may be NULL. */
+    /* Reports that this copy has caught up without a refill. The function may be NULL. */
     void (*caught_up)(void *context, uint16_t slot);
-    /* The bytes that a receiver must reserve for a refill of the slot; 0 if that is too little to
-     * ask. The function may be NULL: then incoming_reserve is never called. */
+    /* The bytes that a receiver must reserve for a refill of the slot; 0 if the slot is too small
+     * to need a reservation. The function may be NULL: then incoming_reserve is never called. */
     uint64_t (*refill_size)(void *context, uint16_t slot);
-    /* True if the member has answered COPY_NO_MEMORY or COPY_DECLINED to the question that it has
-     * acknowledged. */
+    /* True if the member, having acknowledged the start of a refill or an offer to catch up, has
+     * answered COPY_NO_MEMORY or COPY_DECLINED. */
     bool (*refill_refused)(void *context, uint16_t slot, const struct copy_member *member);
     /* Reserves so many bytes until incoming_end or incoming_drop. False: they are not free. */
     bool (*incoming_reserve)(void *context, uint16_t slot, uint64_t size);
 
-    /* The second copy, which a refill fills, and which replaces the first at incoming_end. */
+    /* Begins the second keyspace, which a refill fills and which replaces the first at
+     * incoming_end. */
     void (*incoming_begin)(void *context, uint16_t slot);
-    /* Puts or deletes one key. False: it is malformed. The next one likewise. */
+    /* These store or delete one key, or store a piece of one. False: the data is malformed. */
     bool (*incoming_key)(void *context, uint16_t slot, const struct copy_key *key);
     bool (*incoming_piece)(void *context, uint16_t slot, const struct copy_key *key, bool first);
     enum apply_result (*incoming_apply)(void *context, uint16_t slot, struct bytes effects);
     void (*incoming_end)(void *context, uint16_t slot);
     void (*incoming_drop)(void *context, uint16_t slot);
 
-    /* These four may be NULL if no view has persistence. */
+    /* The next four fields may be NULL if no view has persistence. */
     const struct cuts *cuts;
-    struct replica_stream *disk_stream; /* a sync is its acknowledgement */
-    /* Offers an operation to the files. Returns its end in disk_stream. */
+    struct replica_stream *disk_stream; /* the disk as a stream: a sync acknowledges */
+    /* Appends an operation to the data files. Returns its end position in disk_stream. */
     uint64_t (*disk_add)(void *context, const struct op *op, bool is_checkpoint);
-    /* Finds out which keys effects->text may have changed. They are borrowed until the next call.
+    /* Fills in the keys that effects->text may have changed. They are borrowed until the next call.
      */
     void (*find_keys)(void *context, struct effects *effects);
 
-    bool replies_first; /* --acks primary: then no replica may answer reads */
+    bool replies_first; /* --acks primary, with which no replica may serve reads */
 
     /* Deliberate mistakes: the simulator proves that it finds each of them. */
     bool break_serve_before_joined; /* serves before the owners are attached */
@@ -317,9 +327,9 @@ struct copy_view {
     const struct view *view;
     int self;              /* this node in view->nodes; -1 = it is not there at this incarnation */
     const uint16_t *peers; /* the peer of each of view->nodes */
-    bool demoted;          /* this node is not up in this view, and was not syncing both in it and
-                              in the view just before: the others may have gone on without it, so
-                              its attachments are void */
+    /* The other nodes may have gone on without this node, so its copies must detach: it is not up
+     * in this view, and was not syncing in both this view and the previous one. */
+    bool demoted;
     const struct view *like; /* the view installed before, if view_is_like(like, view); else NULL */
 };
 /* Installs a newer view: gives the copy its role. 0, or TORC_ENOMEM (nothing changed). */
@@ -331,12 +341,12 @@ static inline bool copy_serves(const struct copy *copy)
 {
     return copy->stage == COPY_SERVING;
 }
-/* The same, but transactions may have locked the slot. */
+/* True if this node serves the slot, or would if no transaction had locked it. */
 static inline bool copy_leads(const struct copy *copy)
 {
     return copy->stage >= COPY_SERVING;
 }
-/* True if the copy has anything of a transaction over several slots. */
+/* True if a transaction over several slots has a lock, a queue entry or a record in this copy. */
 static inline bool copy_knows_transactions(const struct copy *copy)
 {
     return copy->hold != NULL || copy->claims != NULL || copy->transactions != NULL;
@@ -347,50 +357,51 @@ static inline struct standing copy_standing(const struct copy *copy)
 }
 /* True if this node leads the slot and sends its keys to that peer. */
 bool copy_has_member(const struct copy *copy, uint16_t peer);
-/* True if the node has carried out the view for this slot. */
+/* True if this copy has reached the state that the view requires of it. */
 bool copy_is_ready(const struct copy *copy);
-/* The new primary asks for the slot: an acting primary stops serving it, and takes the role that
- * the view gives it. True if it was acting. */
+/* Makes an acting primary stop serving, and take the role that the view gives it. Called when the
+ * new primary asks for the slot. True if the copy was acting. */
 bool copy_yield(struct copy *copy);
 
 /* ---- taking over: see takeover.h ---- */
 
 /* What the other nodes have answered about a slot. */
 struct copy_answers {
-    struct standing best;   /* the highest among the other copies that count */
+    struct standing best;   /* the highest standing among the other copies that count */
     uint16_t best_peer;     /* the peer that has it */
     struct standing least;  /* the lowest among the copies that count and are complete */
-    struct standing source; /* of the peer that this copy follows; incomplete = no answer */
-    uint64_t acted; /* the highest sequence that any node has under this view's epoch, from the old
-                       primary; 0 = none */
-    bool may_wait;  /* the copy may still wait for what is on its way from its source */
+    struct standing source; /* of the peer that this copy follows; not `complete` = no answer */
+    /* The highest sequence that the acting primary has reached under this view's epoch, at any
+     * node; 0 = none. */
+    uint64_t acted;
+    bool may_wait; /* the copy may still wait for effects in flight from its source */
 };
-/* All nodes have answered: decides whether the copy fetches the slot, begins empty, or joins.
- * False: it waits for its source, or for files; ask again. */
+/* Call it when all nodes have answered. Decides whether the copy must fetch the slot, begin empty,
+ * or attach its members. False: it waits for its source or for data files; call again later. */
 bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers);
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */
 void copy_note_equal(struct copy *copy, uint16_t peer);
-/* Sends the copy, or the effects that are missing, to the peer, which is the slot's new primary and
- * has asked for it, as far as the stream has room. True: all is sent. Otherwise the next call goes
- * on. */
+/* Sends this copy, or just the missing effects, to the slot's new primary, which has asked for
+ * them. Stops when the stream is full. True: everything is sent. Otherwise the next call continues.
+ */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
 
 /* ---- primary; its effects go through copy_sink.h ---- */
 
-/* Forgets outcomes that nobody asks for any more: see outcomes_age. */
+/* Forgets outcomes that are too old for any retry: see outcomes_age. */
 void copy_age(struct copy *copy);
-/* True if the slot's members should be attached soon: because clients wait until it is served, or
- * because a refill is under way, during which each changed key is sent whole, or because a member
- * has to catch up before the history moves on. */
+/* True if the slot's members should be attached soon. That is so if clients wait for the slot to be
+ * served, if a refill is under way (each changed key is then sent whole), or if a member must catch
+ * up before the history drops what it needs. */
 bool copy_is_urgent(const struct copy *copy);
 /* Goes on attaching members, and sends about `budget` bytes to each. With budget 0 it begins no
  * refill and sends no keys. True while there is more to do. */
 bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget);
-/* After copy_step: true if it can go on without sending keys, as soon as an acknowledgement or a
- * stream is there. */
+/* After copy_step: true if the copy only waits for an acknowledgement or a stream, and need not
+ * send keys to make progress. */
 bool copy_awaits(const struct copy *copy);
-/* Returns the one peer that keys have to be sent to; COPY_PEER_NONE = none, or several. */
+/* The peer that still needs keys, if there is exactly one; otherwise COPY_PEER_NONE. */
 uint16_t copy_lacking(const struct copy *copy);
 /* True if the slot is to move and may move now: its new owners are attached and have acknowledged
  * that. */
@@ -400,35 +411,36 @@ bool copy_can_move(const struct copy *copy, const struct copy_host *host);
 struct copy_check {
     uint64_t run;          /* the number of the comparison */
     struct op_place place; /* where the next range begins */
-    uint64_t sent;         /* ranges, counted for each member that they were sent to */
-    uint64_t unsent;       /* ranges, counted for each member that they were not sent to */
+    uint64_t sent;         /* ranges sent, counted once for each member */
+    uint64_t unsent;       /* ranges not sent, counted once for each member */
 };
 enum copy_check_result {
-    COPY_CHECK_MORE,  /* a range was sent, and there are more */
-    COPY_CHECK_DONE,  /* that was the last range of the slot */
-    COPY_CHECK_LATER, /* nothing was sent: the stream towards an attached member has no room, or a
-                         transaction is executed */
-    COPY_CHECK_GONE,  /* this node no longer leads the slot, or is still taking it over */
+    COPY_CHECK_MORE, /* a range was sent, and there are more */
+    COPY_CHECK_DONE, /* that was the last range of the slot */
+    /* Nothing was sent: an attached member's stream is full, or a transaction has uncommitted
+     * changes. */
+    COPY_CHECK_LATER,
+    COPY_CHECK_GONE, /* this node no longer leads the slot, or is still taking it over */
 };
 /* Sends the members the digest of the next range, of about `budget` bytes. Streams are ordered, so
  * each member must have the same digest when the operation arrives. No reply waits for it. */
 enum copy_check_result copy_check(const struct copy *copy, const struct copy_host *host,
                                   struct copy_check *check, size_t budget);
 
-/* After a newer view: attaches members again whose own view may have detached them, or voided their
- * confirm. These are the members that are syncing; if this node has missed a view (`missed`), all
- * that were attached. */
+/* After a new view: attaches again the members that may have detached or dropped their confirmation
+ * when they installed it. These are the syncing members, or, if this node has `missed` a view, all
+ * attached members. */
 void copy_attach_again(struct copy *copy, const struct copy_host *host, bool missed);
 
 /* ---- follower ---- */
 
 enum copy_verdict {
-    COPY_APPLIED,   /* applied, or nothing had to be done; a check: the copies are equal */
-    COPY_SKIPPED,   /* not taken: the sender must be told, and must not count it as acknowledged */
-    COPY_LATER,     /* hold it: it belongs to a view that is not installed here yet */
+    COPY_APPLIED,   /* applied, or nothing had to be done; for a check: the copies are equal */
+    COPY_SKIPPED,   /* not applied: tell the sender, which must not count it as acknowledged */
+    COPY_LATER,     /* retry later: it belongs to a view that is not installed here yet */
     COPY_BROKEN,    /* malformed: close the stream */
-    COPY_NO_MEMORY, /* the beginning of a refill: it does not fit, and the sender must be told */
-    COPY_DECLINED,  /* an offer to catch up: this copy cannot, and the sender must be told */
+    COPY_NO_MEMORY, /* a refill does not fit into memory: tell the sender */
+    COPY_DECLINED,  /* this copy cannot catch up as offered: tell the sender */
     COPY_DIFFERS,   /* a check: this copy differs from the primary's */
     COPY_PASSED,    /* a check: nothing to compare, as this copy does not follow the sender */
 };
@@ -437,17 +449,17 @@ enum copy_verdict {
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
 
-/* True if room has to be made for a refill that does not fit. No key is evicted for the second copy
- * of an owner that is up: it is taken out, and can then give up the first. */
+/* True if keys must be evicted to make room for a refill that does not fit. Not for an owner that
+ * is up: a view takes it out instead, and it can then drop its old copy. */
 static inline bool copy_needs_room(const struct copy *copy)
 {
     return !(copy->holds && copy->may_serve) && (!copy->complete || copy->counts);
 }
-/* Ends a catch-up, and drops what a refill has brought so far. Its sender will begin again. */
+/* Ends a catch-up, or drops what a refill has brought so far. The sender will start over. */
 void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 
-/* True if the sender must be told that the operation was skipped. No reply waits for the middle of
- * a refill or of a catch-up: its end is skipped as well. */
+/* True if the sender must be told that the operation was skipped. The middle of a refill or
+ * catch-up needs no report: no reply waits for it, and the end is skipped and reported as well. */
 static inline bool copy_reports_skip(const struct op *op)
 {
     return (op->kind == OP_EFFECT && (op->flags & OP_FLAG_MISSED) == 0) ||

@@ -4,7 +4,8 @@
 #include "replication/copy_internal.h"
 #include "ring/feature_level.h"
 
-/* A view may spoil an attempt. If several fail, the history is too short, and a refill follows. */
+/* A view change may spoil a catch-up. If several fail, the history is too short, and a refill
+ * follows. */
 #define OFFERS_MAX 3
 
 /* ---- the history ---- */
@@ -119,8 +120,8 @@ static void send_missed(void *context, const struct op *op)
 bool copy_send_missed(const struct copy_host *host, const struct copy *copy,
                       struct copy_member *member, size_t budget)
 {
-    /* The base may have moved since the offer. The member mostly has what is gone; if not, it finds
-     * the gap, and skips the end. */
+    /* The history may have dropped effects since the offer. Usually the member has those already.
+     * If not, it notices the gap, and skips the end of the catch-up. */
     if (copy->has_history && member->cursor == 0) {
         member->cursor = copy->history->base.sequence + 1;
     }

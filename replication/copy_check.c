@@ -1,4 +1,4 @@
-/* Whether the copies of a slot are equal: both sides of OP_CHECK. */
+/* Compares the copies of a slot by digests: the sending and the receiving side of OP_CHECK. */
 #include "replication/copy.h"
 
 #include "base/error.h"
@@ -18,8 +18,8 @@ static bool has_room(const struct copy_host *host, const struct copy_member *mem
     return host->stream_has_room(host->context, member->stream);
 }
 
-/* The end of the operation is not noted as the member's position: no reply is to wait for it, and
- * what the member says of the last effect is not to be mistaken for what it says of this. */
+/* Leaves the member's position alone. No reply should wait for a check, and the member's verdict on
+ * the check must not be taken for its verdict on the last effect. */
 static void send_range(const struct copy *copy, const struct copy_host *host,
                        struct copy_check *check, const struct op_range *range)
 {
@@ -54,14 +54,14 @@ enum copy_check_result copy_check(const struct copy *copy, const struct copy_hos
         return COPY_CHECK_GONE;
     }
     if (copy->hold != NULL) {
-        return COPY_CHECK_LATER; /* what is there is not decided yet */
+        return COPY_CHECK_LATER; /* the data has uncommitted changes */
     }
     bool any = false;
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
         if (gets_every_effect(host, member)) {
             any = true;
-            /* One that is not waited for may be out of reach for good. */
+            /* Wait only for attached members: any other may be unreachable for good. */
             if (member->stage == MEMBER_ATTACHED && !has_room(host, member)) {
                 return COPY_CHECK_LATER;
             }
@@ -92,7 +92,7 @@ enum copy_verdict copy_receive_check(const struct copy *copy, const struct copy_
     int further = standing_compare(&standing, &checked);
     if (copy->role != COPY_FOLLOWER || !copy->attached || copy->source != sender ||
         copy->generation != generation || further > 0) {
-        return COPY_PASSED; /* further: it came before, and was sent again after a reconnect */
+        return COPY_PASSED; /* if we are ahead, this is an old check, resent after a reconnect */
     }
     struct op_range ours = {.from = theirs.from, .to = theirs.to};
     host->data_digest(host->context, copy->index, &ours);

@@ -1,27 +1,27 @@
 /*
  * The follower's side of a copy: what it does with each operation of a stream.
  *
- * It takes effects from one source: a peer and its stream. A view demotes a node that is not up in
- * it, unless it is syncing both there and in the view before. The node detaches, and takes the
- * primary as its source, if it is demoted, if it led the slot and had got beyond ASKING, or if its
- * source is neither primary nor up. Otherwise it keeps its source until the new primary attaches
- * it.
+ * A follower applies effects from one source, which is a peer and one of its streams. A view
+ * *demotes* a node that is not up in it, unless the node is syncing in both that view and the
+ * previous one. A copy detaches, and makes the primary its source, in three cases: its node is
+ * demoted; it was the primary and had got beyond ASKING; or its source is neither the primary nor
+ * up. Otherwise it keeps its source until the new primary attaches it.
  *
  * For an effect, the first rule that fits applies:
  *
- * - From the source, while attached: a duplicate is ignored, and the next in sequence is applied. A
- *   gap detaches the copy. A command that fails deletes it.
- * - A missed effect is treated alike if this sender's catch-up was accepted, and is ignored
+ * - From the source, while attached: a duplicate is ignored, and the next effect in sequence is
+ *   applied. A gap detaches the copy. If a command fails, the copy is dropped.
+ * - A missed effect is treated the same way if this sender's catch-up was accepted, and is ignored
  *   otherwise.
- * - One of a newer epoch stops the stream until that view is installed.
- * - One of an older epoch is acknowledged without being applied, if it is from the primary while
- *   this node is no owner, or for a slot that has moved away.
- * - Any other is skipped.
+ * - An effect of a newer epoch stops the stream until that view is installed.
+ * - An effect of an older epoch is acknowledged without being applied, if it is from the primary
+ *   while this node is not an owner, or if the slot has moved away.
+ * - Any other effect is skipped.
  *
- * A refill or confirm of a newer view waits too. One from before the last demotion is skipped, and
- * so is one from any node but the primary or the node that was asked to send. A refill goes into a
- * second copy, which replaces the first at its end. An end with OP_FLAG_KEEP attaches the copy as
- * it is, if it is complete at that epoch and sequence.
+ * A refill or confirm from a newer view waits too. It is skipped if it predates the last demotion,
+ * or comes from a node that is neither the primary nor was asked to send. A refill goes into a
+ * second keyspace, which replaces the first at the end. An end with OP_FLAG_KEEP attaches the copy
+ * as it is, if the copy is complete at that epoch and sequence.
  */
 #include "replication/copy.h"
 
@@ -39,7 +39,7 @@ void copy_note_outcome(struct outcomes **outcomes, const struct write_name *writ
         *outcomes = outcomes_create();
     }
     if (*outcomes == NULL || outcomes_note(*outcomes, write_name, reply) != TORC_OK) {
-        abort(); /* a write that is asked for again would be made twice */
+        abort(); /* a retried write would be applied twice */
     }
 }
 
@@ -48,7 +48,7 @@ struct outcome {
     struct bytes reply;
 };
 
-/* Takes name and reply from the front of a payload. False: they are not lawful. */
+/* Takes a write's name and reply from the front of a payload. False: they are malformed. */
 static bool take_outcome(struct bytes *payload, struct outcome *out)
 {
     struct reader reader;
@@ -80,7 +80,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         return COPY_APPLIED; /* sent again after a reconnect, or from a history */
     }
     if (op->sequence != copy->sequence + 1) {
-        copy_detach(copy); /* something is missing: the sender finds out and refills us */
+        copy_detach(copy); /* a gap: the sender learns of the skip, and resynchronizes us */
         return COPY_SKIPPED;
     }
     copy->readable = false;
@@ -104,7 +104,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
     case APPLY_REFUSED:
         return COPY_BROKEN; /* nothing has changed, so that the host may try again */
     case APPLY_FAILED:
-        copy_forget_data(copy, host); /* it may have half of the effect, and must never be served */
+        copy_forget_data(copy, host); /* the copy may have half of the effect: never serve it */
         return COPY_SKIPPED;
     }
     if (named) {
@@ -128,7 +128,8 @@ static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *
             host->incoming_apply(host->context, copy->index, op->payload);
         if (result == APPLY_FAILED) {
             copy_stop_receiving(copy,
-                                host); /* so its end is skipped, and the sender begins again */
+                                /* The refill's end is then skipped, and the sender starts over. */
+                                host);
             return COPY_SKIPPED;
         }
         return result == APPLY_DONE ? COPY_APPLIED : COPY_BROKEN;
@@ -150,9 +151,10 @@ static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *
     return host->incoming_key(host->context, copy->index, &key) ? COPY_APPLIED : COPY_BROKEN;
 }
 
-/* A syncing node becomes an owner when it reports that it is confirmed. So only a confirm of its
- * present view counts: in any view since, the sender may have dropped the node and acknowledged
- * writes without it. A sender that still waits for the node confirms it again in each view. */
+/* A syncing node becomes an owner when it reports that it is confirmed. So it accepts only a
+ * confirm from its present view: since an older view, the sender may have dropped the node and
+ * acknowledged writes without it. A sender that still waits for the node confirms it again in each
+ * view. */
 static void take_confirm(struct copy *copy, const struct op *op)
 {
     copy->confirmed = (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
@@ -160,7 +162,7 @@ static void take_confirm(struct copy *copy, const struct op *op)
     copy->counts = copy->counts || copy->confirmed;
 }
 
-/* What we hold is whole, and all that follows comes from the sender. */
+/* The copy is complete, and the sender becomes its source. */
 static enum copy_verdict end_refill(struct copy *copy, const struct copy_host *host,
                                     const struct op *op, uint16_t sender, uint64_t generation)
 {
@@ -200,7 +202,7 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
     return end_refill(copy, host, op, sender, generation);
 }
 
-/* The sender takes our copy to be equal to its own. */
+/* An end with OP_FLAG_KEEP: the sender believes that our copy equals its own. */
 static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host *host,
                                       const struct op *op, uint16_t sender, uint64_t generation)
 {
@@ -216,9 +218,9 @@ static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host 
     return end_refill(copy, host, op, sender, generation);
 }
 
-/* Whether a refill that the sender made under that view is wanted. One that has been on its way
- * since before this node was demoted, or since an earlier reign of the sender, may lack what others
- * have acknowledged meanwhile. */
+/* True if a refill that the sender began under `view_epoch` is acceptable. A refill from before
+ * this node's demotion, or from an earlier time of the sender as primary, may lack writes that were
+ * acknowledged since. */
 static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_epoch)
 {
     if (copy->role == COPY_PRIMARY) {
@@ -228,7 +230,7 @@ static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_e
            view_epoch >= copy->refills_from;
 }
 
-/* From now on nothing is acknowledged without us. */
+/* From now on the primary acknowledges no write without us. */
 static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op, uint16_t sender,
                                          uint64_t generation)
 {
@@ -240,14 +242,15 @@ static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op,
     return COPY_APPLIED;
 }
 
-/* True if a view may rely on the copy in memory. One that was loaded and never served is still in
- * the files: without a sender it is loaded again. */
+/* True if a view may rely on the copy in memory. Not so for a copy that was loaded and never
+ * served: it is still in the files, and can be loaded again. */
 static bool is_relied_on(const struct copy *copy)
 {
     return copy->counts && !(copy->is_from_files && copy->restored_epoch != 0 && !copy->may_serve);
 }
 
-/* Without memory for a second copy, the first is given up if nothing relies on it. */
+/* Begins a refill. If a second copy does not fit, the old copy is dropped, unless a view relies on
+ * it. */
 static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
                                        const struct op *op, uint16_t sender, uint64_t generation)
 {
@@ -314,12 +317,13 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
     copy_log(copy, host, *op, false); /* before its payload is consumed */
     const enum copy_verdict verdict = copy_receive_contents(copy, host, op);
     if (verdict == COPY_BROKEN && copy->is_logged) {
-        copy_stop_receiving(copy, host); /* the files have it, so this copy could not be loaded */
+        /* The bad operation is in the log, so this refill could not be loaded. */
+        copy_stop_receiving(copy, host);
     }
     return verdict;
 }
 
-/* An effect from the history of the sender, to which this copy is not attached. */
+/* Receives an effect from the sender's history, during a catch-up. */
 static enum copy_verdict receive_missed(struct copy *copy, const struct copy_host *host,
                                         const struct op *op, uint16_t sender, uint64_t generation)
 {
@@ -327,7 +331,8 @@ static enum copy_verdict receive_missed(struct copy *copy, const struct copy_hos
         return COPY_SKIPPED;
     }
     const enum copy_verdict verdict = copy_receive_effect(copy, host, op);
-    copy->source = sender; /* also if the copy is lost: a new primary has to ask it again */
+    /* Even if the copy was dropped: a new primary must ask the sender again. */
+    copy->source = sender;
     return verdict;
 }
 
@@ -346,7 +351,7 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
     }
     if (op->kind != OP_EFFECT) {
         if (op->view_epoch > copy->epoch) {
-            return COPY_LATER; /* installing that view may undo it */
+            return COPY_LATER; /* installing that view could undo the operation */
         }
         bool wanted = may_refill(copy, sender, op->view_epoch) ||
                       (host->break_old_epoch && copy->role == COPY_FOLLOWER);
@@ -362,13 +367,14 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
         return receive_missed(copy, host, op, sender, generation);
     }
     if (op->epoch > own_epoch) {
-        return COPY_LATER; /* under that view the sender may be the one to listen to */
+        return COPY_LATER; /* under that view the sender may become our source */
     }
-    /* One that leads the slot by a newer view than its own, which does not count on us, need not
-     * wait for us. The view of the slot: the node's own epoch follows when all slots have it. */
+    /* Our view is newer than the primary's and does not make us an owner, so the primary need not
+     * wait for us. This uses the slot's epoch, because the node's epoch advances only when all
+     * slots have the view. */
     bool older_view = copy->leader == sender && !copy->owner;
-    /* One whose slot has moved away from us, and who does not know it yet: whom it has moved to is
-     * waited for as well. */
+    /* The slot has moved away from us, and the sender does not know yet. That is safe, because the
+     * sender also waits for the new owners. */
     bool moved = copy->role == COPY_NONE;
     return (older_view || moved) && op->epoch < copy->epoch ? COPY_APPLIED : COPY_SKIPPED;
 }

@@ -20,10 +20,10 @@ struct claim_list {
     size_t count, capacity;
 };
 
-/* It exists while either list has a claim. */
+/* Allocated only while one of the lists is not empty. */
 struct claims {
     struct claim_list shares;
-    struct claim_list queue; /* the oldest first; of the same age, in the order of arrival */
+    struct claim_list queue; /* the oldest first; claims of equal age in the order of arrival */
 };
 
 static bool is_older(const struct transaction_age *a, const struct transaction_age *b)
@@ -45,7 +45,7 @@ static const struct claim_list *queue_of(const struct copy *copy)
     return copy->claims == NULL ? &no_claims : &copy->claims->queue;
 }
 
-/* list->count if there is none. */
+/* The index of the transaction's claim; list->count if it has none. */
 static size_t find(const struct claim_list *list, const struct transaction_name *name)
 {
     size_t at = 0;
@@ -73,7 +73,7 @@ static void remove_at(struct claim_list *list, size_t at)
     }
 }
 
-/* By its age. False: there is no memory. */
+/* Inserts the claim in order of age. False: there is no memory. */
 static bool insert(struct claim_list *list, const struct claim *claim)
 {
     if (list->count == list->capacity) {
@@ -190,7 +190,7 @@ void copy_pass_age_on(struct copy *copy)
             claim.age = hold->age;
             claim.follows = true;
             remove_at(queue, i);
-            const bool fits = insert(queue, &claim); /* no later than where it was */
+            const bool fits = insert(queue, &claim); /* reuses the entry just removed */
             assert(fits);
         }
     }
@@ -210,11 +210,11 @@ static const struct transaction_name *find_writer(const struct copy *copy,
 /* What stands between a transaction and the slot. */
 enum obstacle {
     OBSTACLE_NONE,
-    OBSTACLE_PASSES, /* it goes away whatever other transactions do */
+    OBSTACLE_PASSES, /* temporary: it goes away whatever other transactions do */
     OBSTACLE_TRANSACTION,
 };
 
-/* `place`: of the transaction in the queue, or where it would be. */
+/* `place` is the transaction's index in the queue, or where it would be inserted. */
 static enum obstacle find_obstacle(const struct copy *copy, const struct lock_request *request,
                                    size_t place)
 {
@@ -233,11 +233,13 @@ static enum obstacle find_obstacle(const struct copy *copy, const struct lock_re
     struct transaction_name storage;
     const struct transaction_name *writer = find_writer(copy, &storage);
     if (writer != NULL && !may_wound) {
-        /* A writer has its home slot for itself, so an earlier one from there is over. */
+        /* A writer locks its home slot exclusively, so an earlier writer with the same home slot
+         * has ended. */
         return !is_shared && writer->home == request->name.home ? OBSTACLE_PASSES
                                                                 : OBSTACLE_TRANSACTION;
     }
-    /* The commands wait for the shares. So it must not wait for them if it is older than one. */
+    /* Waiting commands wait for the shares. So if the transaction is older than a share, giving way
+     * to the commands would make it wait for a younger transaction. */
     const bool has_younger =
         shares->count > 0 && is_older(&request->age, &shares->items[shares->count - 1].age);
     if (request->gives_way && writer == NULL && !has_younger) {
@@ -246,7 +248,7 @@ static enum obstacle find_obstacle(const struct copy *copy, const struct lock_re
     return request->awaits_readers ? OBSTACLE_PASSES : OBSTACLE_NONE;
 }
 
-/* False if it is certainly not the turn of a transaction in the queue. That takes no time, however
+/* False if it is certainly not the turn of this queued transaction. Takes constant time, however
  * long the queue is. */
 static bool may_be_next(const struct copy *copy, const struct lock_request *request)
 {
@@ -273,10 +275,11 @@ static void wound(struct copy *copy, const struct copy_host *host,
     }
 }
 
-/* False: there is no memory. */
+/* Grants the lock. False: there is no memory. */
 static bool grant(struct copy *copy, const struct copy_host *host, struct claim *claim)
 {
-    /* Only one node gives such numbers under a view, and it counts. */
+    /* Lock numbers are unique: they begin with the epoch, and each view has one primary, which
+     * counts. */
     const uint64_t first = copy->epoch << 24;
     claim->number = copy->last_hold = copy->last_hold < first ? first + 1 : copy->last_hold + 1;
     if (claim->is_shared) {
@@ -307,7 +310,7 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
     const size_t at = find(queue, &request->name);
     const bool is_queued = at < queue->count;
     if (request->is_queued && !is_queued) {
-        return HOLD_REFUSED; /* it was released */
+        return HOLD_REFUSED; /* its place in the queue was released */
     }
     struct claim claim = is_queued ? queue->items[at]
                                    : (struct claim){.name = request->name,
@@ -340,7 +343,7 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
     return result;
 }
 
-/* ---- who has it ---- */
+/* ---- queries ---- */
 
 bool copy_has_share(const struct copy *copy, const struct transaction_name *name, uint64_t number)
 {

@@ -1,14 +1,14 @@
 /*
  * The primary's side of a copy: sends effects to its members, and attaches them.
  *
- * - A member with an equal copy gets an end with OP_FLAG_KEEP. Any other catches up, or is
- *   refilled.
- * - An owner is confirmed with that end, a learner after it has acknowledged it. A reply waits for
- *   every member that was sent a confirm before the command ran.
- * - A member is attached again if its stream ends, or if it skips its end or its last operation. If
+ * - A member with an equal copy gets only an OP_REFILL_END with OP_FLAG_KEEP. Any other member
+ *   catches up, or is refilled.
+ * - An owner is confirmed with that end, a learner only after it has acknowledged the end. A reply
+ *   waits for every member that was sent a confirm before the command ran.
+ * - A member is attached again if its stream ends, or if it skips the end or its last operation. If
  *   it was confirmed, it counts as an owner until the next view, which may rely on it.
- * - With each view, attached members that are syncing get an end with OP_FLAG_KEEP, and a confirm
- *   if they had one. All members do if this node has missed a view.
+ * - With each view, attached members that are syncing get an end with OP_FLAG_KEEP again, and a
+ *   confirm if they had one. If this node has missed a view, all members do.
  */
 #include "replication/copy.h"
 
@@ -20,13 +20,13 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* A key that is changed while its slot is refilled is sent whole. One of this size and more only
- * the first time; then what is done to it is told. So many keys are remembered for that. */
+/* A key that changes during a refill is resent whole. From COPY_TOLD_SIZE_MIN bytes on that happens
+ * only once, and later changes are sent as effects. At most COPY_TOLD_MAX such keys are tracked. */
 #ifndef COPY_TOLD_SIZE_MIN
 #define COPY_TOLD_SIZE_MIN 4096u
 #endif
 #define COPY_TOLD_MAX 1024u
-#define COPY_WHOLE_STEP (64u * 1024) /* bytes between two looks at the stream */
+#define COPY_WHOLE_STEP (64u * 1024) /* bytes sent between two checks for room in the stream */
 /* With more keys, or a longer one, all keys of the slot count as unfinished. */
 #define HASHED_KEYS_MAX 32u
 #define HASHED_SIZE_MAX 1024u
@@ -36,8 +36,8 @@ struct feed {
     const struct copy *copy;
     struct copy_member *member;
     struct buf payload;
-    bool piece, first; /* what is sent is a piece, and the first one */
-    bool sent;         /* something was */
+    bool piece, first; /* a piece is being sent; it is the key's first piece */
+    bool sent;         /* send_key has sent something */
     size_t size;       /* of what was sent last */
 };
 
@@ -83,7 +83,7 @@ static void send_key(void *context, const struct copy_key *key)
     feed->size = key->dump.size;
 }
 
-/* Of one that was sent in pieces and is not big any more. */
+/* For a key that was being sent in pieces, and is no longer big. */
 static void send_whole_key(void *context, const struct copy_key *key)
 {
     struct feed *feed = context;
@@ -109,7 +109,7 @@ void copy_begin_refill(const struct copy_host *host, const struct copy *copy,
 static void attach(const struct copy_host *host, const struct copy *copy,
                    struct copy_member *member, bool equal)
 {
-    /* An owner is waited for in any case; one that is to be, once it has caught up. */
+    /* Replies wait for an owner at once, but for a learner only when it has caught up. */
     bool confirm =
         copy->role == COPY_PRIMARY && (member->owner || member->stage == MEMBER_ATTACHED);
     copy_append(host, copy, member,
@@ -127,7 +127,7 @@ static void attach(const struct copy_host *host, const struct copy *copy,
     member->pieces = NULL;
 }
 
-/* It has caught up: it is waited for from here on, and told so. */
+/* The member has caught up. Replies wait for it from now on, and it is told so. */
 static void confirm(const struct copy_host *host, const struct copy *copy,
                     struct copy_member *member)
 {
@@ -149,7 +149,7 @@ void copy_attach_again(struct copy *copy, const struct copy_host *host, bool mis
 
 /* ---- effects ---- */
 
-/* An effect on one big key alone that is being sent, or has been. */
+/* Handles an effect that touches only one tracked key: sends it, skips it, or restarts the key. */
 static void tell_piece(const struct copy_host *host, const struct copy *copy,
                        struct copy_member *member, struct piece_key *item, struct bytes effects)
 {
@@ -184,8 +184,9 @@ static void send_changed_key(void *context, const struct copy_key *key)
     }
 }
 
-/* Whatever side of the cursor they are on: a key is sent as it is now, so twice does no harm. Of
- * one that is not small that would be too much again and again. */
+/* Resends the keys that an effect has changed during a refill, whether or not the scan has passed
+ * them: a key is sent with its present value, so a duplicate does no harm. Large keys get the
+ * effect instead, because resending them each time would cost too much. */
 static void send_changed(const struct copy_host *host, const struct copy *copy,
                          struct copy_member *member, const struct effects *effects)
 {
@@ -198,7 +199,7 @@ static void send_changed(const struct copy_host *host, const struct copy *copy,
         copy_begin_refill(host, copy, member);
         return;
     }
-    /* Of a command on one key nothing else that it names can have changed. */
+    /* If the effect is on one key, the command's other keys cannot have changed. */
     bool single = key_count > 0 && effects->database != DATABASE_ANY &&
                   host->effect_is_on(host->context, effects->text, keys[0]);
     struct feed feed = {.host = host, .copy = copy, .member = member};
@@ -241,7 +242,7 @@ void copy_age(struct copy *copy)
     }
 }
 
-/* For a member that is being refilled, the whole text is looked at. */
+/* send_changed must parse the effect, so a large value is first copied back into the text. */
 void copy_send_changed(const struct copy_host *host, const struct copy *copy,
                        struct copy_member *member, const struct effects *effects)
 {
@@ -310,7 +311,8 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
         struct copy_member *member = &copy->members[i];
         if (member->stage == MEMBER_FOLLOWING &&
             !host->stream_has_room(host->context, member->stream)) {
-            /* Slow, or out of reach. When there is room it gets what it has missed, or a refill. */
+            /* The member is slow or unreachable. When its stream has room, it catches up or is
+             * refilled. */
             member->stage = copy->has_history ? MEMBER_CATCHING_UP : MEMBER_WANTED;
             member->cursor = op->sequence;
             member->equal = false;
@@ -327,7 +329,7 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
 
 /* ---- attaching ---- */
 
-/* The next piece of a big key. */
+/* Sends the next piece of a big key. */
 static void refill_piece(const struct copy_host *host, const struct copy *copy,
                          struct copy_member *member, struct piece_key *item, size_t budget)
 {
@@ -340,7 +342,7 @@ static void refill_piece(const struct copy_host *host, const struct copy *copy,
     item->cursor =
         host->data_piece(host->context, copy->index, item, cursor, budget, send_key, &feed);
     item->stage = item->cursor == 0 ? PIECES_DONE : PIECES_ACTIVE;
-    if (!feed.sent) { /* it is gone, or has become small */
+    if (!feed.sent) { /* the key is gone, or has become small */
         struct piece_key was = *item;
         *item = (struct piece_key){0};
         pieces_forget(member->pieces, item);
@@ -399,7 +401,7 @@ static bool is_being_sent(const struct copy_member *member)
     return member->stage == MEMBER_REFILLING || member->stage == MEMBER_CATCHING_UP;
 }
 
-/* Takes the answer of a member that was asked to catch up, or for memory, if it has come. */
+/* Handles the member's answer to a catch-up offer or a memory reservation, if it has arrived. */
 static void take_answer(const struct copy_host *host, const struct copy *copy,
                         struct copy_member *member)
 {
@@ -421,7 +423,8 @@ static bool may_send_more(const struct copy_host *host, const struct copy_member
            host->stream_has_room(host->context, member->stream);
 }
 
-/* What the member has acknowledged of what attached it and of the last that it was sent. */
+/* Whether the member has acknowledged the operation that attached it. MEMBER_ACKS_SKIPPED if it has
+ * skipped that operation, or the last one sent. */
 static enum member_acks look(const struct copy_host *host, const struct copy_member *member)
 {
     enum member_acks attached =
@@ -432,7 +435,7 @@ static enum member_acks look(const struct copy_host *host, const struct copy_mem
     return skipped ? MEMBER_ACKS_SKIPPED : attached;
 }
 
-/* Whoever loses an owner does not serve; who acts cannot attach it again. */
+/* An acting primary that loses an owner stops serving, because it cannot attach the owner again. */
 static void step_acting(const struct copy_host *host, struct copy *copy)
 {
     for (size_t i = 0; i < copy->member_count; i++) {
@@ -463,7 +466,7 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
             return member->stage == MEMBER_FOLLOWING;
         }
         member->owner = member->owner || member->stage == MEMBER_ATTACHED;
-        member->stage = MEMBER_WANTED; /* it lost its place, and says so */
+        member->stage = MEMBER_WANTED; /* the member has reported a skip */
         member->equal = false;
     }
     member->refused = member->refused && budget > 0;
@@ -533,13 +536,13 @@ uint16_t copy_lacking(const struct copy *copy)
 bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget)
 {
     if (copy->role != COPY_PRIMARY || copy->stage < COPY_JOINING) {
-        return false; /* what comes next is the takeover's to do */
+        return false; /* the takeover is not finished yet */
     }
     copy_step_formers(copy, host);
     bool more = copy->former_count > 0;
     bool joined = true;
     if (copy->hold != NULL) {
-        budget = 0; /* what is there is not decided yet */
+        budget = 0; /* send no keys: the data has uncommitted changes */
     }
     if (copy->acting) {
         step_acting(host, copy);
@@ -552,8 +555,8 @@ bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget)
     joined = joined || host->break_serve_before_joined;
     copy->stage = joined && copy->may_serve ? copy_serving_stage(copy) : COPY_JOINING;
     if (!copy_leads(copy)) {
-        /* The hold blocks the refill that the slot needs, and a slot that is not served ends no
-         * transaction. The transaction begins again. */
+        /* Avoid a deadlock: the hold blocks the refill that the slot needs, and an unserved slot
+         * cannot end the transaction. The transaction restarts. */
         copy_drop_locks(copy, host);
     }
     return more;
@@ -574,7 +577,7 @@ bool copy_can_move(const struct copy *copy, const struct copy_host *host)
     return can;
 }
 
-/* ---- from a follower to a new primary that holds less ---- */
+/* ---- from a follower to a new primary that is behind ---- */
 
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer)
 {

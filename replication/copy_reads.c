@@ -30,7 +30,7 @@ void copy_allow_reads(struct copy *copy, const struct copy_host *host, uint16_t 
         if (other->stage == MEMBER_ATTACHED && !host->break_read_uncommitted &&
             host->stream_acks(host->context, other->stream, other->position, other->position) !=
                 MEMBER_ACKS_DONE) {
-            return; /* also if it was skipped */
+            return; /* pending or skipped */
         }
     }
     struct copy_member *member = copy_find_member(copy, peer);
@@ -45,7 +45,8 @@ void copy_allow_reads(struct copy *copy, const struct copy_host *host, uint16_t 
 
 void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy_member *member)
 {
-    /* A stream ends with a view that is decided only after the node's lease has ended. */
+    /* An ended stream needs no message: the view that ended it came after the node's lease had
+     * expired. */
     if (!member->owner || member->stream == NULL || copy->reads != READS_ANYWHERE ||
         host->stream_ended(host->context, member->stream) || host->break_forget_former) {
         return;
@@ -54,7 +55,7 @@ void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy
     struct former_owner *formers =
         realloc(copy->formers, (copy->former_count + 1u) * sizeof(*formers));
     if (formers == NULL) {
-        abort(); /* it would miss writes, and go on reading */
+        abort(); /* the replica would miss writes, and go on serving reads */
     }
     struct copy_member former = *member;
     copy_append(host, copy, &former, (struct op){.kind = OP_READS});

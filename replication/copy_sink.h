@@ -1,21 +1,21 @@
 /*
- * The sink for effects. Every effect on a slot's data passes copy_sink, in the order of its number,
- * and the sink feeds the readers. These are the members, the history and the disk. A new reader
- * goes into copy_sink, and into copy_has_readers. Pure; the caller holds the slot's lock.
+ * The one place through which every effect on a slot passes, in sequence order. copy_sink hands
+ * each effect to its *readers*: the members, the history and the disk. A new reader must be added
+ * to copy_sink and to copy_has_readers. Pure; the caller holds the slot's lock.
  *
  *      a command, expiry, eviction ─► copy_publish ─┐
  *      a step of a transaction ─────────────────────┼─► copy_sink ─► members, history, disk
  *      an effect that a follower has applied ───────┘
  *
- * A refill is no effect: it replaces the whole copy, and its number.
+ * A refill is not an effect: it replaces the whole copy, and its sequence number.
  */
 #ifndef TORC_REPLICATION_COPY_SINK_H
 #define TORC_REPLICATION_COPY_SINK_H
 
 #include "replication/copy.h"
 
-/* False if nobody reads the effects that are made here. Then they need not be written down, and no
- * reply waits for anybody. */
+/* False if the slot's effects have no reader. Then commands need not encode their effects, and
+ * replies wait for no acknowledgement. */
 static inline bool copy_has_readers(const struct copy *copy)
 {
     return (copy->member_count | copy->former_count | copy->has_history | copy->is_logged) != 0;
@@ -24,8 +24,8 @@ static inline bool copy_has_readers(const struct copy *copy)
 /* Numbers the effects of a command that was executed here, and passes them to the sink. */
 void copy_publish(struct copy *copy, const struct copy_host *host, const struct effects *effects);
 
-/* Does all that copy_publish would do if there are no readers and the write has no name. False:
- * that is not so, and nothing was done. */
+/* The fast path of copy_publish, for an unnamed write in a slot without readers. False: it does not
+ * apply, and nothing was done. */
 static inline bool copy_publish_unread(struct copy *copy, const struct write_name *write_name)
 {
     if (copy_has_readers(copy) || write_name != NULL) {

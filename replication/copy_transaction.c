@@ -41,7 +41,8 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     }
     host->data_journal_end(host->context, copy->index, true);
     buf_reset(&hold->effects, 0);
-    /* Its keys stay unfinished: it will write them again, and reads must not overtake it again. */
+    /* Its keys stay blocked for reads: it will write them again, and must not be overtaken again.
+     */
     hold->is_repeated = true;
     hold->was_read = hold->was_overtaken = false;
     if (!host->data_journal_begin(host->context, copy->index)) {
@@ -50,12 +51,12 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     }
 }
 
-/* Before the key joins those that the transaction has written. */
+/* Notes whether a read may have seen the key. Call it before adding the key to hold->keys. */
 static void look_for_reads(struct hold *hold, struct bytes key)
 {
     if (hold->was_read && !key_index_may_have(&hold->index, buf_bytes(&hold->keys), key)) {
         hold->was_overtaken = true;
-        hold->bars_reads = hold->is_repeated; /* it writes other keys each time */
+        hold->bars_reads = hold->is_repeated; /* the transaction writes different keys each time */
     }
 }
 
@@ -94,8 +95,8 @@ bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint6
 
 /* ---- telling the members ---- */
 
-/* Numbers a step and sends it. `payload` begins with the step; op.more follows it. `applied`: what
- * it changes here; NULL = nothing. */
+/* Numbers a commit step and sends it to the members. `payload` begins with the step, and op.more
+ * follows. `applied` is what the step changes in the data; NULL = nothing. */
 static void tell_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
                       struct op op, const struct prepared_effects *applied)
 {
@@ -113,7 +114,7 @@ static void tell_step(struct copy *copy, const struct copy_host *host, const str
     struct bytes *keys = calloc(applied->key_count + 1, sizeof(*keys));
     struct reader reader;
     if (keys == NULL) {
-        abort(); /* the same */
+        abort(); /* the copies would differ */
     }
     reader_init(&reader, applied->keys);
     for (size_t i = 0; i < applied->key_count; i++) {
@@ -164,7 +165,7 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
     const bool waits = stays || buf_size(&copy->hold->effects) > 0;
     if (waits) {
         keep_unapplied(copy, host);
-        copy_drop_shares(copy, host); /* the slot is to be served as soon as it settles */
+        copy_drop_shares(copy, host); /* so that the slot can be served right after the commit */
     }
     copy_release(copy, host, name);
     if (host->break_open_prepared) {
@@ -180,14 +181,14 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
     if (!copy_leads(copy) || copy->acting) {
         return false;
     }
-    copy_release(copy, host, name); /* it has not voted: then it does not count */
+    copy_release(copy, host, name); /* a transaction that has not voted is aborted */
     if (!transactions_prepared(copy->transactions, &prepared) ||
         !transaction_name_equal(&prepared.name, name)) {
         return true;
     }
     if (counts && prepared.effects.size > 0 &&
         host->data_apply(host->context, copy->index, prepared.effects) != APPLY_DONE) {
-        abort(); /* half of it may be there; a member takes over, and has all of it */
+        abort(); /* half may be applied; a member will take over, and has all the effects */
     }
     tell_name(copy, host, counts ? OP_STEP_APPLY : OP_STEP_DROP, name, counts ? &prepared : NULL);
     transactions_unprepare(&copy->transactions);
@@ -228,7 +229,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
     if (held) {
         host->data_journal_end(host->context, copy->index, false);
         if (effects.effects.size > 0) {
-            copy_drop_shares(copy, host); /* those who wait for its values are served at once */
+            copy_drop_shares(copy, host); /* so that blocked clients can be served at once */
         }
         copy_pass_age_on(copy);
         copy_free_hold(copy);
@@ -324,7 +325,7 @@ struct refill_steps {
 static void refill_step(const struct refill_steps *steps, const struct buf *payload)
 {
     if (payload->failed) {
-        abort(); /* a copy that lacks it would look whole */
+        abort(); /* a copy without this record would look complete */
     }
     copy_append(steps->host, steps->copy, steps->member,
                 (struct op){.kind = OP_REFILL_STEP, .payload = buf_bytes(payload)});

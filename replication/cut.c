@@ -17,7 +17,8 @@ void cuts_hear(struct cuts *cuts, uint64_t count)
 
 bool cuts_plan(struct cuts *cuts, uint64_t cut)
 {
-    /* In this order: whoever finds the counter at the cut afterwards also finds the plan. */
+    /* Store first, then read: a thread that later sees the counter at the cut also sees the plan.
+     */
     atomic_store(&cuts->planned, cut);
     return cuts_now(cuts) < cut;
 }

@@ -18,7 +18,7 @@
 /* Zeroed = a node that has just started. */
 struct cuts {
     _Atomic uint64_t counter;
-    _Atomic uint64_t planned; /* the last cut that transactions must not lie across; 0 = none */
+    _Atomic uint64_t planned; /* the latest cut that no transaction may straddle; 0 = none */
 };
 
 static inline uint64_t cuts_now(const struct cuts *cuts)
@@ -28,7 +28,7 @@ static inline uint64_t cuts_now(const struct cuts *cuts)
 
 /* Raises the counter to `count`, unless it is there already. */
 void cuts_advance(struct cuts *cuts, uint64_t count);
-/* The same for the count that another node has sent. */
+/* Like cuts_advance, for a count received from another node. */
 void cuts_hear(struct cuts *cuts, uint64_t count);
 
 /* Announces a cut. False: it is too late, because the counter has reached it. */

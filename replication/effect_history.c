@@ -15,7 +15,7 @@
 
 /* An effect is stored as its head, a uint32_t, and its payload. */
 #define HEAD_SIZE sizeof(uint32_t)
-#define HEAD_FLAGS_SHIFT 24 /* the size of the payload is below the flags */
+#define HEAD_FLAGS_SHIFT 24 /* the lower bits hold the size of the payload */
 
 static_assert(HISTORY_EFFECT_SIZE_MAX < 1u << HEAD_FLAGS_SHIFT, "a size fits into a head");
 

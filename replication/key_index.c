@@ -19,7 +19,7 @@ static uint64_t hash_of(struct bytes key)
     return XXH3_64bits(key.data, key.size) | UINT64_C(1) << 63;
 }
 
-/* Where the hash is, or belongs. */
+/* The cell that holds the hash, or the free cell where it belongs. */
 static uint64_t *find(const struct key_index *index, uint64_t hash)
 {
     size_t at = hash % index->capacity;

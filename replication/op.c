@@ -19,7 +19,7 @@ size_t op_size(const struct op *op)
 void op_encode_header(struct buf *out, const struct op *op)
 {
     assert(op_size(op) <= OP_HEADER_SIZE + BUS_FRAME_SIZE_MAX);
-    /* In one piece: each write to the buffer would load and store its end. */
+    /* A single write, because each write to the buffer would load and store the buffer's end. */
     const struct {
         uint32_t size;
         uint8_t kind, flags;
@@ -124,14 +124,15 @@ static bool is_place(struct op_place place)
     return place.part <= OP_PLACE_MAX && place.key / (OP_PLACE_MAX + 1) < DATABASES_MAX;
 }
 
-/* Whether the range goes forward; and not beyond values that it takes a part of. */
+/* True if the range goes forward. A range that covers part of some values must end within or right
+ * after those values. */
 static bool is_range(struct op_place from, struct op_place to)
 {
     if (to.key == from.key && to.part != 0) {
         return to.part > from.part;
     }
     bool within = from.part != 0 || to.part != 0;
-    bool last = (from.key & OP_PLACE_MAX) == OP_PLACE_MAX; /* of its database */
+    bool last = (from.key & OP_PLACE_MAX) == OP_PLACE_MAX; /* the last place of its database */
     return within ? to.part == 0 && (to.key == from.key + 1 || (last && to.key == 0))
                   : op_place_is_end(to) || to.key > from.key;
 }

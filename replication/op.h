@@ -1,9 +1,9 @@
 /*
- * The bytes of one operation of a replication stream. The stream towards a replica is a sequence of
- * operations. A position in it is a number of bytes, and always lies between two operations.
+ * The wire format of replication. The stream towards a replica is a sequence of *operations*. A
+ * position in a stream is a byte offset, and always lies between two operations.
  *
  *      size u32 | kind u8 | flags u8 | slot u16 | view epoch u64 | epoch u64 | sequence u64 |
- * payload
+ *      payload
  *
  * `size` counts the bytes after it. docs/internals/protocol.md, "Replication stream", is normative.
  */
@@ -22,51 +22,56 @@
 #define OP_MORE 3
 
 enum op_kind {
-    OP_EFFECT = 1,         /* payload: commands as RESP; sequence: where it brings the slot to */
-    OP_REFILL_BEGIN = 2,   /* a whole copy follows; sequence: bytes to reserve for it, or 0 */
-    OP_REFILL_KEY = 3,     /* payload: key bytes32, expire_at_ms u64, object dump bytes32;
-                              sequence: the number of its database, as in the next two on keys */
+    OP_EFFECT = 1,       /* payload: commands as RESP; sequence: the slot's after the effect */
+    OP_REFILL_BEGIN = 2, /* a whole copy follows; sequence: bytes to reserve for it, or 0 */
+    /* Payload: key bytes32, expire_at_ms u64, object dump bytes32. sequence: the key's database, as
+     * for OP_REFILL_DROP and OP_REFILL_PIECE. */
+    OP_REFILL_KEY = 3,
     OP_REFILL_END = 4,     /* the receiver now holds the slot as of `epoch` and `sequence`, and gets
                               every effect from here on */
-    OP_REFILL_DROP = 5,    /* payload: a key that does not exist, whatever was sent about it */
+    OP_REFILL_DROP = 5,    /* payload: a key to delete from what the refill has sent */
     OP_CONFIRM = 6,        /* from here on the sender waits for the receiver's acknowledgements */
-    OP_REFILL_OUTCOME = 7, /* payload: once (24 bytes), reply bytes32: see outcomes.h */
+    OP_REFILL_OUTCOME = 7, /* payload: write name (24 bytes), reply bytes32: see outcomes.h */
     OP_REFILL_PIECE = 8,   /* payload: as OP_REFILL_KEY, with a piece of the value as its dump */
     OP_REFILL_EFFECT = 9,  /* payload: a command on a key whose pieces have come or are coming */
     OP_CHECK = 10,         /* payload: run and range; the receiver compares, and changes nothing */
     OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE; level 1 */
-    OP_REFILL_STEP = 12,   /* payload: OP_STEP_PREPARE or OP_STEP_DECIDE as it was; level 1 */
+    OP_REFILL_STEP = 12,   /* payload: a stored OP_STEP_PREPARE or OP_STEP_DECIDE; level 1 */
     OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
-    OP_READS = 14, /* the receiver may answer reads, or no longer: see copy_reads.h; level 2 */
+    OP_READS = 14, /* allows or forbids the receiver to serve reads: see copy_reads.h; level 2 */
     /* only in data files */
-    OP_STORED_GONE = 64,   /* the node has given its copy up */
-    OP_STORED_RESUME = 65, /* the copy is again what the files gave for the place `epoch` and the
-                              limit `sequence`: see struct disk_target */
+    OP_STORED_GONE = 64, /* the node has dropped its copy */
+    /* The copy continues from an earlier state in the files, given by the place `epoch` and the
+     * limit `sequence`: see struct disk_target. */
+    OP_STORED_RESUME = 65,
 };
 
 enum op_flag {
     OP_FLAG_KEEP = 1,    /* OP_REFILL_END without a begin: the receiver's copy is equal already */
-    OP_FLAG_CONFIRM = 2, /* OP_REFILL_END: it is an OP_CONFIRM as well */
-    OP_FLAG_FIRST = 8,   /* OP_REFILL_PIECE: the receiver drops what came of the key before;
-                            OP_PART: the first part; `sequence` is the size of the whole */
-    OP_FLAG_LAST = 16,   /* OP_PART: the operation is complete, and stands where this part does */
-    OP_FLAG_ONCE = 4,    /* OP_EFFECT: the payload begins with the payload of an outcome */
-    OP_FLAG_TRANSACTION = 32, /* OP_EFFECT: before that, a step of a transaction; level 1 */
-    OP_FLAG_MISSED = 64,      /* OP_EFFECT: it is from the history, and nobody waits; level 2 */
-    OP_FLAG_READABLE = 128, /* OP_EFFECT, OP_READS: it may, as of `epoch` and `sequence`; level 2 */
+    OP_FLAG_CONFIRM = 2, /* OP_REFILL_END: also acts as an OP_CONFIRM */
+    /* OP_REFILL_PIECE: the receiver drops earlier pieces of the key. OP_PART: the first part;
+     * `sequence` is the size of the whole operation. */
+    OP_FLAG_FIRST = 8,
+    OP_FLAG_LAST = 16, /* OP_PART: the last part; the operation takes effect at this position */
+    OP_FLAG_ONCE = 4,  /* OP_EFFECT: the payload begins with an outcome, as in OP_REFILL_OUTCOME */
+    /* OP_EFFECT: a transaction step comes first in the payload; level 1. */
+    OP_FLAG_TRANSACTION = 32,
+    OP_FLAG_MISSED = 64, /* OP_EFFECT: resent from the history; no reply waits for it; level 2 */
+    /* OP_EFFECT, OP_READS: the receiver may serve reads, as of `epoch` and `sequence`; level 2. */
+    OP_FLAG_READABLE = 128,
 };
 
-/* Steps of a transaction over several slots: u8, then what is named here.
- * docs/internals/protocol.md, "Transactions over slots". */
+/* The steps of two-phase commit in a stream. Each is encoded as a u8, followed by the data named
+ * below. See docs/internals/protocol.md, "Transactions over slots". */
 enum op_step {
     OP_STEP_PREPARE = 1, /* struct prepared_effects: keep the effects unapplied */
-    OP_STEP_APPLY = 2,   /* name: apply them */
-    OP_STEP_DROP = 3,    /* name: drop them */
+    OP_STEP_APPLY = 2,   /* transaction name: apply the prepared effects */
+    OP_STEP_DROP = 3,    /* transaction name: drop the prepared effects */
     OP_STEP_DECIDE = 4,  /* struct decided, in the home slot; then the slot's own effects */
-    OP_STEP_FORGET = 5,  /* name, in the home slot: every slot has settled */
+    OP_STEP_FORGET = 5,  /* transaction name, in the home slot: every slot has committed */
 };
 
-/* An operation that is larger is sent in parts, between which the operations of other slots go. */
+/* A larger operation is sent in parts, so that operations of other slots can go in between. */
 #define OP_PART_SIZE (128u * 1024)
 
 struct write_name;
@@ -76,24 +81,25 @@ struct write_name;
 /* What one command has changed in a slot. Everything in it is borrowed. */
 struct effects {
     struct bytes text;        /* commands, as RESP */
-    struct bytes value;       /* a large value of them that was not copied; size 0 = none */
-    size_t value_at;          /* it stands before this place of the text */
+    struct bytes value;       /* a large argument that was not copied into `text`; size 0 = none */
+    size_t value_at;          /* the offset in `text` at which `value` belongs */
     const struct bytes *keys; /* that may have changed; NULL = any key of the slot */
     size_t key_count;
-    uint64_t hash;     /* XXH3 of the only one of them that has changed; 0 = not known */
+    uint64_t hash;     /* XXH3 of the key, if exactly one has changed; 0 = not known */
     uint16_t database; /* of the keys; DATABASE_ANY = several */
-    const struct write_name *write_name; /* NULL = none; else every copy keeps it, with `reply` */
+    /* NULL = none; otherwise every copy stores it with `reply`. */
+    const struct write_name *write_name;
     struct bytes reply;
 };
 
 struct op {
-    uint8_t kind;         /* enum op_kind */
-    uint8_t flags;        /* enum op_flag */
-    uint16_t slot;        /* 0 .. SLOT_COUNT - 1 */
-    uint64_t view_epoch;  /* of the sender's view when it sent this; effect: see copy_count */
-    uint64_t epoch;       /* effect: under which it was made; end, check: of the last effect */
-    uint64_t sequence;    /* likewise; refill of a key: the number of its database */
-    struct bytes payload; /* borrowed; decoded: from the input */
+    uint8_t kind;        /* enum op_kind */
+    uint8_t flags;       /* enum op_flag */
+    uint16_t slot;       /* 0 .. SLOT_COUNT - 1 */
+    uint64_t view_epoch; /* of the sender's view when it sent this; for an effect, see copy_count */
+    uint64_t epoch;    /* of the effect; for a refill's end or a check, of the slot's last effect */
+    uint64_t sequence; /* of the same effect as `epoch`; for a refilled key, its database */
+    struct bytes payload; /* borrowed; after op_decode it points into the input */
     /* op_encode: bytes to write after the payload, so that the caller need not join them;
      * op_decode: empty. */
     struct bytes more[OP_MORE];
@@ -104,14 +110,15 @@ size_t op_size(const struct op *op);
 /* Appends the encoding; out of memory shows in out->failed. */
 void op_encode(struct buf *out, const struct op *op);
 
-/* Appends the beginning of the encoding, which payload and more follow. */
+/* Appends only the header. The caller sends `payload` and `more` after it. */
 void op_encode_header(struct buf *out, const struct op *op);
 
 /* Decodes the first operation of `input` and sets *consumed to its whole size. 0, TORC_EAGAIN (not
  * all of it is there yet), or TORC_ECORRUPT (unknown kind, slot or size over the limit). */
 int op_decode(struct bytes input, struct op *out, size_t *consumed) TORC_MUST_USE;
 
-/* The same from a data file, which has two more kinds. There `view_epoch` is always a count. */
+/* Like op_decode, for a data file. It also accepts the OP_STORED kinds, and `view_epoch` is always
+ * a cut count (cut.h). */
 int op_decode_stored(struct bytes input, struct op *out, size_t *consumed) TORC_MUST_USE;
 
 /* Appends the payload of OP_REFILL_KEY or OP_REFILL_PIECE, except for the `dump_size` bytes of the
@@ -122,8 +129,8 @@ void op_encode_refill_key(struct buf *out, struct bytes key, uint64_t expire_at_
 int op_decode_refill_key(struct bytes payload, struct bytes *key, uint64_t *expire_at_ms,
                          struct bytes *dump) TORC_MUST_USE;
 
-/* A place in a slot: that of keys, and that of elements within their values. Both are cursors of a
- * scan, below 2^48; above that of keys stands the number of their database.
+/* A position within a slot's data: a scan cursor over the keys, and a scan cursor over the elements
+ * of their values. Both are below 2^48; the bits above the key cursor hold the database. See
  * docs/internals/protocol.md, "Digests". */
 struct op_place {
     uint64_t key;

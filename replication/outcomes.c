@@ -18,10 +18,10 @@ struct outcome {
     bool aged;
 };
 
-/* Of one origin, by ascending id. */
+/* The outcomes of one origin, by ascending id. */
 struct outcome_list {
     uint64_t origin;
-    uint64_t settled; /* the highest that was said */
+    uint64_t settled; /* the highest value that the origin has sent */
     struct outcome *items;
     size_t start; /* first in use */
     size_t end;
@@ -31,7 +31,7 @@ struct outcome_list {
 struct outcomes {
     struct outcome_list *lists;
     size_t list_count;
-    size_t client_count; /* of these, clients' */
+    size_t client_count; /* lists whose origin is a client */
 };
 
 static struct bytes reply_of(const struct outcome *outcome)
@@ -191,7 +191,7 @@ static struct outcome_list *add_list(struct outcomes *outcomes, uint64_t origin)
     return &lists[outcomes->list_count++];
 }
 
-/* Room for one more at the end. */
+/* Makes room for one more outcome at the end. False: there is no memory. */
 static bool make_room(struct outcome_list *list)
 {
     if (list->end < list->capacity) {
@@ -232,7 +232,7 @@ int outcomes_note(struct outcomes *outcomes, const struct write_name *write_name
     size_t at = lower_bound(list, write_name->id);
     struct outcome *item = &list->items[at];
     if (at < list->end && item->id == write_name->id) {
-        drop_reply(item); /* told again, by a refill */
+        drop_reply(item); /* a refill has sent the outcome again */
     } else {
         memmove(item + 1, item, (list->end - at) * sizeof(*item));
         list->end++;

@@ -1,9 +1,9 @@
 /*
- * The keys of one refill that are not simply sent once. A large key is sent in pieces, and the slot
- * is served between them. Once its first piece is sent, the primary also sends what is done to the
- * key, and the receiver does the same to the part it holds. A smaller key that was sent whole
- * because it had changed is DONE from the start, so that later changes are sent in the same way.
- * Internal to a copy; the caller holds the slot's lock.
+ * Tracks the large keys of one refill. A large key is sent in pieces, and the slot is served
+ * between the pieces. Once the first piece is sent, the primary also sends the effects on that key,
+ * and the receiver applies them to the part that it holds. A medium-sized key that was resent whole
+ * after a change is entered as DONE, so that its later changes are sent as effects too. Internal to
+ * a copy; the caller holds the slot's lock.
  *
  *      WAITING ─► ACTIVE ─► DONE        back to WAITING after a command that cannot be applied to
  *                                       the part that was sent

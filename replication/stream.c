@@ -1,8 +1,9 @@
 /*
- * A new connection goes on from the position in the replica's welcome, and all before it counts as
- * acknowledged. But if the welcome names a skip that is new here, all up to that counts as skipped.
- * A position before `acked` or after `sent` stops the stream until a view ends it: one in which the
- * peer is absent, down, at another incarnation, or no longer up.
+ * A new connection resumes at the position in the replica's welcome, and everything before that
+ * counts as acknowledged. But if the welcome reports a skip that the sender has not heard of,
+ * everything up to the skip counts as skipped. A position before `acked` or after `sent` stops the
+ * stream until a view ends it, that is, a view in which the peer is absent, down, at another
+ * incarnation, or no longer up.
  */
 #include "replication/stream.h"
 
@@ -72,8 +73,8 @@ int stream_ack(struct stream *stream, uint64_t position)
 static int remember_skipped(struct stream *stream, uint64_t position)
 {
     if (stream->skipped_count == STREAM_SKIPPED_MAX) {
-        /* Whoever waited for the oldest ones has most likely been told; who has not must not take
-         * them for acknowledged. */
+        /* Forget the older half. Replies that waited for those positions have most likely seen the
+         * skip; any that have not must not take them for acknowledged. */
         size_t half = STREAM_SKIPPED_MAX / 2;
         if (stream->forgotten < stream->skipped[half - 1]) {
             stream->forgotten = stream->skipped[half - 1];
@@ -155,7 +156,7 @@ int stream_resume(struct stream *stream, uint64_t position, uint64_t skipped)
     if (position < stream->acked || position > stream->sent || skipped > position) {
         return TORC_ESTALE;
     }
-    /* What lies beyond is sent again, and skipped again if it must be. */
+    /* Operations after `position` are resent, and the replica may skip them again. */
     while (stream->skipped_count > 0 && stream->skipped[stream->skipped_count - 1] > position) {
         stream->skipped_count--;
     }

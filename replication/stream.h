@@ -27,9 +27,9 @@ struct stream {
     uint64_t acked;
     uint64_t sent;
     uint64_t appended;
-    uint64_t forgotten; /* every position up to here counts as skipped: which ones were is no longer
-                           known */
-    uint64_t *skipped;  /* ends of the operations that the replica skipped, ascending; owned */
+    /* Every position up to here counts as skipped, because the exact list is lost. */
+    uint64_t forgotten;
+    uint64_t *skipped; /* ends of the operations that the replica skipped, ascending; owned */
     size_t skipped_count;
     size_t skipped_capacity;
 };
@@ -49,11 +49,11 @@ void stream_sent(struct stream *stream, size_t size);
 
 /* True if this node owns the slot by the newest view. */
 typedef bool stream_owns(const void *context, uint16_t slot);
-/* For a view that no longer counts on the replica; before stream_end. What the replica has not
- * acknowledged is safe without it in slots that this node owns, because this node has it. In all
- * other slots it counts as skipped: it may be that no node has it that may lead the slot. */
+/* Call it before stream_end, when a view no longer relies on the replica. Unacknowledged operations
+ * are safe in slots that this node owns, because this node has them. In all other slots they count
+ * as skipped, because perhaps no node that can become the primary has them. */
 void stream_abandon(struct stream *stream, stream_owns *owns, const void *context);
-/* Appends an operation after that, which is not sent. Returns its end. */
+/* After stream_abandon: accounts for an operation without sending it. Returns its end position. */
 uint64_t stream_append_abandoned(struct stream *stream, const struct op *op, bool owned);
 /* Ends the stream: everything that was not skipped counts as acknowledged, and the backlog is
  * freed. */
@@ -68,10 +68,10 @@ int stream_skip(struct stream *stream, uint64_t position) TORC_MUST_USE;
 /* True if the replica skipped, or may have skipped, an operation that ends in [first, last]. */
 bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t last);
 
-/* A new connection: the replica says how far it has come, and which position it skipped last (0 =
- * none). On 0, sending goes on from `position`. If the sender has not heard of the last skipped
- * position, everything up to it counts as skipped. TORC_ESTALE: the stream cannot go on, because
- * `position` lies before the backlog or after what was sent. */
+/* Resumes on a new connection. The replica has reported its position, and the last position that it
+ * skipped (0 = none). On success, sending continues from `position`. If that skip is new to the
+ * sender, everything up to it counts as skipped. 0, or TORC_ESTALE if `position` lies before the
+ * backlog or after what was sent. */
 int stream_resume(struct stream *stream, uint64_t position, uint64_t skipped) TORC_MUST_USE;
 
 #endif

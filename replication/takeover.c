@@ -1,14 +1,17 @@
 /*
- * 1. When all have answered the query, the new primary sends a stop to those that act. An old
- *    primary acts only if it served the slot, has missed no view, is not demoted, the new primary
- *    is up, and all other owners are attached to it.
- * 2. It takes the best standing among the owners or, if none is up, among the holders. Standings
- *    are ordered by completeness, epoch and sequence. If it is no holder, its own copy is void.
- * 3. It waits up to a second for what the old primary has under way. If another copy is still
- *    ahead, it fetches that. If none is complete, the slot begins empty. If any answer has a later
- *    effect of this very epoch, its sequence jumps past that.
- * 4. It attaches the other owners and the learners. It serves once all owners are attached and it
- *    is up.
+ * The steps of a takeover:
+ *
+ * - When all nodes have answered the query, the new primary sends a stop to the acting primaries.
+ *   An old primary acts only if it served the slot, has missed no view and is not demoted, the new
+ *   primary is up, and all other owners are attached to the old primary.
+ * - The new primary finds the best standing among the owners or, if no owner is up, among the
+ *   holders. Standings are ordered by completeness, epoch and sequence. If the new primary is not a
+ *   holder, its own copy is obsolete.
+ * - It waits up to a second for the old primary's effects in flight. If another copy is still
+ *   ahead, it fetches that copy. If no copy is complete, the slot begins empty. If any answer shows
+ *   a later effect of the present epoch, the new primary's sequence jumps past that effect.
+ * - It attaches the other owners and the learners. It serves once all owners are attached and it is
+ *   up itself.
  */
 #include "replication/takeover.h"
 
@@ -18,11 +21,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ASK_AGAIN_MS 2     /* after an answer that was no answer */
-#define BEHIND_AGAIN_MS 1  /* after one that said that more was on its way */
-#define FILES_AGAIN_MS 50  /* while nodes load their files */
-#define SEND_AGAIN_MS 3000 /* a slot that was promised and did not come */
-/* For what the old primary had under way, in a stream that lives; then the slot is sent for. */
+#define ASK_AGAIN_MS 2     /* retry delay after a failed request */
+#define BEHIND_AGAIN_MS 1  /* retry delay while effects are in flight to the peer */
+#define FILES_AGAIN_MS 50  /* retry delay while nodes load their files */
+#define SEND_AGAIN_MS 3000 /* until a requested copy that has not come is requested again */
+/* How long to wait for the old primary's effects in flight, before fetching the slot instead. */
 #define CATCH_UP_MS 1000
 #define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
 #define STANDING_SIZE 17
@@ -36,15 +39,15 @@ enum standing_flag {
 };
 
 struct ask {
-    bool wanted;  /* its answer is waited for before anything is resolved */
+    bool wanted;  /* no slot is resolved before this peer has answered */
     bool asked;   /* a request is under way */
-    uint8_t kind; /* which is it; enum request_kind */
-    bool acting;  /* by its answer it serves some of the slots */
-    bool behind;  /* by its answer it is to get more from whoever led a slot before: ask again */
+    uint8_t kind; /* of that request; enum request_kind */
+    bool acting;  /* the peer has answered that it still serves some of the slots */
+    bool behind;  /* the peer still awaits effects from an old primary: ask again */
     uint64_t again_ms;
-    uint64_t refused_ms; /* when it first gave no answer under this view; 0 = never */
-    size_t count;        /* of the send under way */
-    uint16_t *slots;     /* the same; owned */
+    uint64_t refused_ms; /* when a request first failed under this view; 0 = never */
+    size_t count;        /* slots in the REQUEST_SEND that is under way */
+    uint16_t *slots;     /* their indexes in takeover->slots; owned */
     struct buf answer;   /* to the query, or the stop: a standing for each of takeover->slots */
 };
 
@@ -53,13 +56,13 @@ struct takeover {
     const struct view *view; /* retained; NULL before the first */
     int self;
     uint16_t *peers;    /* of view->nodes */
-    uint16_t *slots;    /* asked about */
-    uint64_t *sent_for; /* parallel to slots: when it was sent for; 0 = not */
+    uint16_t *slots;    /* the slots to take over */
+    uint64_t *sent_for; /* parallel to slots: when the copy was requested; 0 = never */
     bool *resolved;     /* parallel to slots */
     size_t slot_count;
     size_t unresolved;
-    uint64_t answered_ms; /* when the last answer came, and nobody acted; 0 = not yet */
-    bool awaits_files;    /* nobody has a slot yet, so all are asked again */
+    uint64_t answered_ms; /* when all had answered and nobody was acting; 0 = not yet */
+    bool awaits_files;    /* no node has a copy of some slot yet, so all are asked again */
     struct ask **asks;    /* by peer */
     size_t ask_count;
 };
@@ -133,7 +136,7 @@ static void collect_slots(struct takeover *takeover)
             continue; /* not led by this node */
         }
         const struct copy *copy = host->lock(host->context, (uint16_t)slot);
-        /* Of one that is busy, ask anyway: that is needed if it has not got the view yet. */
+        /* Include a busy slot too, because it may not have installed the view yet. */
         if (copy == NULL || (copy->role == COPY_PRIMARY && copy->stage == COPY_ASKING)) {
             takeover->sent_for[takeover->slot_count] = 0;
             takeover->resolved[takeover->slot_count] = false;
@@ -146,15 +149,15 @@ static void collect_slots(struct takeover *takeover)
     takeover->unresolved = takeover->slot_count;
 }
 
-/* Then any node may have loaded one of its slots. */
+/* True if any node may have loaded one of our slots from its data files. */
 static bool may_await_files(const struct takeover *takeover)
 {
     return persistence_is_on(&takeover->view->persistence) &&
            takeover->view->nodes[takeover->self].status != NODE_UP;
 }
 
-/* Everybody that is up may have served a slot of ours under an earlier view; and those whose copies
- * count when nobody is up. */
+/* A node is queried if it is up, because it may have served one of our slots under an earlier view.
+ * So is a holder, whose copy counts when no owner is up. */
 static bool is_asked(const struct takeover *takeover, size_t node)
 {
     const struct view *view = takeover->view;
@@ -196,7 +199,7 @@ int takeover_begin(struct takeover *takeover, const struct copy_view *installed)
             takeover->asks[i]->wanted = false;
             takeover->asks[i]->acting = false;
             takeover->asks[i]->asked =
-                false; /* an answer to an older request is not taken for one */
+                false; /* so that the answer to an older request is ignored */
             takeover->asks[i]->again_ms = 0;
             takeover->asks[i]->refused_ms = 0;
             takeover->asks[i]->count = 0;
@@ -217,7 +220,7 @@ int takeover_begin(struct takeover *takeover, const struct copy_view *installed)
 
 /* ---- asking ---- */
 
-/* A query or a stop. */
+/* Encodes a REQUEST_QUERY or a REQUEST_STOP. */
 static bool write_query(const struct takeover *takeover, enum request_kind kind, struct buf *out)
 {
     write_u8(out, (uint8_t)kind);
@@ -228,7 +231,7 @@ static bool write_query(const struct takeover *takeover, enum request_kind kind,
     return !out->failed;
 }
 
-/* True if the slot is to be sent for from that peer now. */
+/* True if the slot's copy should be requested from that peer now. */
 static bool is_due(const struct takeover *takeover, size_t index, uint16_t peer, uint64_t now_ms)
 {
     const struct takeover_host *host = takeover->host;
@@ -310,7 +313,7 @@ uint64_t takeover_epoch(const struct takeover *takeover)
     return takeover->view == NULL ? 0 : takeover->view->epoch;
 }
 
-/* True if whoever gave these standings serves the slot at that index. */
+/* True if the node that sent these standings still serves the slot at that index. */
 static bool says_acting(const char *standings, size_t index)
 {
     return ((uint8_t)standings[index * STANDING_SIZE] & STANDING_ACTING) != 0;
@@ -334,10 +337,12 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
                 ask->acting = says_acting(answer.data, i);
             }
             if (!ask->acting || ask->kind == REQUEST_QUERY) {
-                ask->again_ms = 0; /* otherwise a long command goes on there */
+                /* Send the stop at once; after a stop, a long command is in the way. */
+                ask->again_ms = 0;
             }
         } else {
-            /* All new primaries ask it, and would keep it from catching up. */
+            /* Back off: all new primaries query this node, and would keep it from catching up with
+             * the view. */
             ask->refused_ms = ask->refused_ms == 0 ? now_ms : ask->refused_ms;
             const uint64_t backoff_ms = (now_ms - ask->refused_ms) / 4;
             ask->again_ms += backoff_ms < BACKOFF_MS_MAX ? backoff_ms : BACKOFF_MS_MAX;
@@ -383,14 +388,14 @@ static bool answer_of_peer(const struct takeover *takeover, uint16_t peer, size_
     return true;
 }
 
-/* The same of one node of the view. */
+/* Like answer_of_peer, for an index into view->nodes. */
 static bool answer_of(const struct takeover *takeover, uint16_t node, size_t index,
                       struct standing *out)
 {
     return answer_of_peer(takeover, takeover->peers[node], index, out);
 }
 
-/* The answers of those whose copies count. */
+/* Collects the standings of the slot's holders, whose copies count. */
 static void collect_answers(const struct takeover *takeover, size_t index,
                             const uint16_t holders[COPIES_MAX], size_t count,
                             struct copy_answers *out)
@@ -411,7 +416,7 @@ static void collect_answers(const struct takeover *takeover, size_t index,
     }
 }
 
-/* Copies from files count at any node. */
+/* A copy that was loaded from files counts, whichever node has it. */
 static void collect_restored(const struct takeover *takeover, size_t index,
                              struct copy_answers *out)
 {
@@ -427,7 +432,7 @@ static void collect_restored(const struct takeover *takeover, size_t index,
     }
 }
 
-/* See struct copy_answers. Every node that is up has answered, also the one that has acted. */
+/* Computes `acted` of struct copy_answers. The acting primary is up, so it is among the answers. */
 static uint64_t find_acted(const struct takeover *takeover, size_t index)
 {
     uint64_t acted = 0;
@@ -441,7 +446,7 @@ static uint64_t find_acted(const struct takeover *takeover, size_t index)
     return acted;
 }
 
-/* Those who lack something of what the source has are asked again. */
+/* Marks the holders that are behind the source, so that they are queried again. */
 static void ask_again(struct takeover *takeover, size_t index, const uint16_t holders[COPIES_MAX],
                       size_t count, const struct standing *source)
 {
@@ -472,7 +477,7 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     bool resolved = copy_resolve(copy, host->copies, &answers);
     struct standing ours = copy_standing(copy);
     if (resolved && copy->stage == COPY_FETCHING) {
-        ours = answers.best; /* as it will be */
+        ours = answers.best; /* our standing after the fetch */
     }
     for (size_t i = 0; i < count && resolved; i++) {
         struct standing theirs;
@@ -493,7 +498,7 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     return resolved;
 }
 
-/* All have answered. True if somebody serves the slot. */
+/* True if another node still serves the slot. Call it when all have answered. */
 static bool is_served(const struct takeover *takeover, size_t index)
 {
     for (size_t i = 0; i < takeover->ask_count; i++) {
@@ -571,7 +576,8 @@ size_t takeover_tick(struct takeover *takeover, uint64_t now_ms)
 
 /* ---- answering ---- */
 
-/* A long command holds the slot: it is served here until that ends, whatever the view says. */
+/* Answers for a slot that a long command holds. The slot counts as served here until the command
+ * ends, whatever the view says. */
 static void write_busy(struct buf *out, enum request_kind kind)
 {
     if (kind == REQUEST_SEND) {
@@ -614,7 +620,7 @@ int takeover_serve(const struct takeover_host *host, uint16_t asker, uint64_t ow
     if (epoch != own_epoch) {
         return TORC_ESTALE;
     }
-    bool same = true; /* a view may be on its way into the copies */
+    bool same = true; /* false while a view is being installed in the copies */
     while (reader_left(&reader) > 0) {
         uint16_t slot = read_u16(&reader);
         if (slot >= SLOT_COUNT) {

@@ -1,15 +1,16 @@
 /*
- * How a node takes over the slots that a view makes it primary of. It asks every other node that is
- * up. The answer says that the node has installed this very view, how far its copies of the slots
- * go, and which of the slots it still serves (it *acts*). When all have answered, the node tells
- * those that act to stop. If another copy goes further than its own, it has that one sent. Then it
- * attaches the owners (copy_step), and serves the slot.
+ * Failover and handover: how a node takes over the slots of which a view makes it the primary. It
+ * queries every other node that is up. Each answer confirms that the node has installed the same
+ * view, and gives the standings of its copies and the slots that it still serves as *acting*
+ * primary. When all have answered, the new primary tells the acting primaries to stop. If another
+ * copy is ahead of its own, it fetches that copy. Then it attaches the owners (copy_step), and
+ * serves the slot.
  *
  *      new view ─► query ─► all have answered ─► stop ─► resolve ─► (send) ─► copy_step ─► serving
  *      old primary: serves ............................┘
  *
- * It does not wait for nodes that are not up: the view that says so was accepted only after their
- * leases had run out. Pure. One owner, the control thread or the simulator; but any thread may call
+ * It does not wait for nodes that are not up, because a view marks a node so only after its lease
+ * has run out. Pure. One owner, the control thread or the simulator; but any thread may call
  * takeover_serve.
  */
 #ifndef TORC_REPLICATION_TAKEOVER_H
@@ -46,15 +47,15 @@ struct takeover_host {
 /* NULL without memory. The host is borrowed until takeover_destroy. */
 struct takeover *takeover_create(const struct takeover_host *host);
 void takeover_destroy(struct takeover *takeover);
-/* Begins anew, after a view was installed in every copy. Retains the view and copies `peers`. 0, or
- * TORC_ENOMEM (nothing is taken over until it is called again). */
+/* Starts over, after a view was installed in every copy. Retains the view and copies `peers`. 0, or
+ * TORC_ENOMEM (nothing is taken over until a later call succeeds). */
 int takeover_begin(struct takeover *takeover, const struct copy_view *installed) TORC_MUST_USE;
 /* Appends the next request to that peer, if there is one. There is no next request until
  * takeover_answered has been called for the last one. */
 enum takeover_request {
     TAKEOVER_NOTHING,
     TAKEOVER_QUESTION,
-    TAKEOVER_STOP, /* the peer stops serving slots: nobody serves them until they are taken over */
+    TAKEOVER_STOP, /* urgent: the peer stops serving slots, which are unserved until taken over */
 };
 enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer, uint64_t now_ms,
                                        struct buf *out);
@@ -66,9 +67,9 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
 uint64_t takeover_epoch(const struct takeover *takeover);
 /* True if slots wait for an answer of that peer. */
 bool takeover_waits_for(const struct takeover *takeover, uint16_t peer);
-/* Resolves the slots that can be resolved. Returns how many are left. */
+/* Calls copy_resolve for each slot whose answers are complete. Returns how many slots are left. */
 size_t takeover_tick(struct takeover *takeover, uint64_t now_ms);
-/* Forgets the answers: nodes may have loaded files since. */
+/* Discards the answers and queries again, because nodes may have loaded data files since. */
 void takeover_ask_again(struct takeover *takeover);
 /* Returns how many slots are not resolved yet. */
 size_t takeover_unresolved(const struct takeover *takeover);

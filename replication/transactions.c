@@ -7,12 +7,12 @@
 
 #include <stdlib.h>
 
-/* Both lists hold encoded entries. There is at most one that is prepared, and decided ones last for
- * a few round trips, so a search is short. */
+/* Both lists hold encoded records. At most one record is prepared, and decided records last only a
+ * few round trips, so a linear search is short. */
 struct transactions {
     struct buf prepared;    /* size 0 = none */
     struct bytes keys;      /* in `prepared` */
-    struct key_index index; /* of those */
+    struct key_index index; /* of `keys` */
     struct buf decided;     /* one after the other */
 };
 
@@ -175,7 +175,7 @@ static struct transactions *get(struct transactions **transactions)
 static void check_memory(const struct buf *list)
 {
     if (list->failed) {
-        abort(); /* the same */
+        abort(); /* the copies would differ */
     }
 }
 

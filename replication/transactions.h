@@ -1,11 +1,11 @@
 /*
- * What a copy of a slot keeps about transactions over several slots. Every member of the slot has
- * the same. Pure; the slot's lock.
+ * The two-phase commit records in a copy of a slot. They are replicated, so every member has the
+ * same records. Pure; the caller holds the slot's lock.
  *
- *      prepared   effects that are not applied until the transaction is decided. While a slot has
- *                 them it takes no write, so there are never two
- *      decided    in the *home slot*: a transaction that counts. Each prepared slot must still hear
- *                 of it; then it is forgotten
+ *      prepared   effects that stay unapplied until the transaction is decided. The slot takes no
+ *                 write meanwhile, so there is at most one such record
+ *      decided    in the *home slot*: a transaction that has committed. The record is dropped when
+ *                 every prepared slot has received the commit
  */
 #ifndef TORC_REPLICATION_TRANSACTIONS_H
 #define TORC_REPLICATION_TRANSACTIONS_H
@@ -18,9 +18,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Names one attempt: a transaction that begins again has a new name. */
+/* Identifies one attempt: a transaction that restarts gets a new name. */
 struct transaction_name {
-    uint64_t run;    /* of the node that began it: one run of one node */
+    uint64_t run;    /* identifies the coordinator's node and process run */
     uint64_t number; /* that node counts its attempts; 1 is the first */
     uint16_t home;   /* the slot in which it is decided */
 };
@@ -46,23 +46,23 @@ struct prepared_effects {
 
 struct decided {
     struct transaction_name name;
-    struct bytes slots; /* u16 each: those that were prepared */
+    struct bytes slots; /* the slots that have prepared, u16 each */
 };
 
-/* Both are encoded the same way for the stream, for refills, and in memory. */
+/* Both kinds of record have the same encoding in the stream, in refills and in memory. */
 void prepared_encode(struct buf *out, const struct prepared_effects *prepared);
-/* All of that but the effects, which come last. */
+/* Encodes everything except the effects, which come last. */
 void prepared_encode_head(struct buf *out, const struct prepared_effects *prepared);
 int prepared_decode(struct bytes input, struct prepared_effects *out) TORC_MUST_USE;
 void decided_encode(struct buf *out, const struct decided *decided);
-/* Reads one from the front of `input`, and moves `input` past it. */
+/* Reads one record from the front of `input`, and moves `input` past it. */
 int decided_decode(struct bytes *input, struct decided *out) TORC_MUST_USE;
 
 struct transactions;
 
-/* `transactions` may be NULL in all of these: there are none. */
+/* In the functions below, `transactions` may be NULL, which means no records. */
 void transactions_destroy(struct transactions *transactions);
-/* True if there is nothing in it. */
+/* True if there are no records. */
 bool transactions_empty(const struct transactions *transactions);
 bool transactions_has_prepared(const struct transactions *transactions);
 /* The name of the transaction that has prepared. False: there is none. */

@@ -1,12 +1,13 @@
 /*
- * The keys of a slot whose last write a member may not have acknowledged. A read of any other key
- * need not wait for that member. It may name too many keys, and never too few. Pure.
+ * The keys of a slot whose last write a member may not have acknowledged yet. A read of any other
+ * key need not wait for that member. The set may have false positives, but no false negatives.
+ * Pure.
  *
  *      the member's stream:  ... acknowledged | older | newer |
  *                                             older_end       position
  *
- * Two Bloom filters take turns, so that keys are forgotten also in a slot that always has a write
- * under way.
+ * Two Bloom filters take turns, so that keys leave the set even in a slot that always has a write
+ * in flight.
  */
 #ifndef TORC_REPLICATION_UNFINISHED_H
 #define TORC_REPLICATION_UNFINISHED_H
@@ -15,7 +16,7 @@
 #include <stdint.h>
 
 struct unfinished {
-    uint64_t older, newer; /* the bits of keys */
+    uint64_t older, newer; /* the two Bloom filters */
     uint64_t older_end;    /* position in the stream */
 };
 
@@ -33,7 +34,8 @@ static inline struct unfinished unfinished_until(uint64_t position)
     return (struct unfinished){.older = UNFINISHED_ANY_KEY, .older_end = position};
 }
 
-/* Before a write is appended behind `position`. `older_is_done`: older_end is acknowledged. */
+/* Adds a write's keys, before the write is appended at `position`. `older_is_done` says that
+ * older_end has been acknowledged. */
 static inline void unfinished_add(struct unfinished *keys, uint64_t bits, uint64_t position,
                                   bool older_is_done)
 {

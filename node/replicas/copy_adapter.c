@@ -22,11 +22,11 @@
 #include <string.h>
 #include <time.h>
 
-#define PARTS_BACKLOG_MAX (384u * 1024) /* writes to other slots queue behind so much */
+#define PARTS_BACKLOG_MAX (384u * 1024) /* the most that parts put ahead of other slots' writes */
 #define ROOM_LOOK_NS 100000
-#define PIECE_SIZE_MAX (1024u * 1024) /* of a piece, even if all are sent at once */
-/* A refill reserves its memory from this part of --memory on, or from so many bytes. Smaller ones
- * fit into the overshoot, and credits bound their sum: see memory/replica_room.h. */
+#define PIECE_SIZE_MAX (1024u * 1024) /* however large the budget is */
+/* A refill reserves memory if the slot has 1/LARGE_SLOT_SHARE of --memory, or LARGE_SLOT_BYTES.
+ * Smaller slots fit into the overshoot, and credits bound their sum: see memory/replica_room.h. */
 #define LARGE_SLOT_SHARE 256
 #define LARGE_SLOT_BYTES (1024u * 1024)
 
@@ -59,8 +59,8 @@ static bool stream_has_room(void *context, struct replica_stream *stream)
            refills_backlog_max(adapter->worker);
 }
 
-/* True of the end of a transaction that is decided: the members have all that matters, and usually
- * soon get something else. */
+/* True for the last steps of a decided transaction. They can ride along with the next operation,
+ * because the members already have what a failover needs. */
 static bool may_wait(const struct op *op)
 {
     return op->kind == OP_EFFECT && (op->flags & OP_FLAG_TRANSACTION) != 0 &&
@@ -91,8 +91,8 @@ static void append_whole(struct copy_adapter *adapter, struct replica_stream *st
     }
 }
 
-/* Waits until the stream has sent most of what it has, so that the operations of other slots find
- * it short. Only helpers may wait, and nobody waits for a stream that ends. */
+/* Waits until the stream's backlog is short, so that the operations of other slots are not delayed.
+ * Only helpers may wait, and not for a stream that is closing. */
 static void await_room(const struct copy_adapter *adapter, const struct replica_stream *stream)
 {
     while (atomic_load_explicit(&stream->backlog_size, memory_order_relaxed) > PARTS_BACKLOG_MAX &&
@@ -184,7 +184,7 @@ static void data_journal_end(void *context, uint16_t index, bool undo)
     }
     keyspace_journal_undo(slot_keys(slot));
     if (!transactions_prepared(slot->copy.transactions, &prepared)) {
-        held_events_drop(slot); /* after a vote, they wait for the decision with the effects */
+        held_events_drop(slot); /* after a vote, the events must wait for the decision */
     }
 }
 
@@ -209,7 +209,7 @@ static bool is_select(const struct bytes *argv, size_t argc)
     return argc == 2 && bytes_equal(argv[0], BYTES_LITERAL("SELECT"));
 }
 
-/* The keyspace that it names. NULL: a primary would not send this. */
+/* The keyspace that the SELECT names. NULL: the number is invalid. */
 static struct keyspace *selected(const struct copy_adapter *adapter, const struct bytes *argv,
                                  struct keyspace *keys)
 {
@@ -240,8 +240,8 @@ struct application {
     bool failed; /* a command has replied with an error */
 };
 
-/* Executes the command of an effect. False: a primary would not send this; or it has failed; or it
- * takes long, and adapter->deferred says so. */
+/* Executes one command of an effect. False if the command is invalid, has failed, or takes long
+ * (which sets adapter->deferred). */
 static bool apply_command(void *context, const struct bytes *argv, size_t argc)
 {
     struct application *application = context;
@@ -274,7 +274,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         /* the disk gets the effect afterwards */
                         .may_consume = worker->is_helper &&
                                        !slot_of(adapter, application->slot)->copy.is_logged};
-    /* The previous primary has executed the transaction, and its events stayed there. */
+    /* After a failover: the events stayed at the previous primary, so raise them here. */
     if (TORC_UNLIKELY(adapter->settles) &&
         slot_of(adapter, application->slot)->held_events == NULL) {
         call.events = worker->events;
@@ -367,7 +367,7 @@ struct key_search {
     uint64_t database; /* of the next command */
 };
 
-/* False: any key may have changed. */
+/* Collects the keys of one command. False: any key may have changed. */
 static bool add_keys(void *context, const struct bytes *argv, size_t argc)
 {
     struct key_search *search = context;
@@ -652,7 +652,7 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     return fits;
 }
 
-/* What has arrived counts as keys and values, and no longer as reserved. */
+/* Releases the reservation for data that has arrived, which now counts as keys and values. */
 static void release_arrived(const struct copy_adapter *adapter, uint16_t index, bool has_ended)
 {
     struct slot *slot = slot_of(adapter, index);

@@ -1,6 +1,7 @@
 /*
- * Gives the copies of replication/ access to this node's data and streams. Each thread that works
- * on slots has its own adapter. All callbacks are called with the slot's lock held.
+ * Connects the pure replication code to this node: implements the callbacks of struct copy_host and
+ * struct takeover_host with the node's keyspaces and streams. Each thread that works on slots has
+ * its own adapter. All callbacks are called with the slot's lock held.
  */
 #ifndef TORC_NODE_REPLICAS_COPY_ADAPTER_H
 #define TORC_NODE_REPLICAS_COPY_ADAPTER_H
@@ -15,11 +16,12 @@ struct worker;
 struct copy_adapter {
     struct node *node;
     struct worker *worker; /* NULL: the control thread's adapter, which applies no effects */
-    bool settles;   /* it applies a transaction at the primary: only such effects have events */
-    bool may_defer; /* see `deferred` */
-    bool deferred;  /* an effect was not applied, or not all of it, because it takes long */
-    size_t applied; /* commands of that effect that were */
-    size_t skipped; /* commands of the next effect that were applied already */
+    /* Is committing a transaction at the primary: only then do effects raise events. */
+    bool settles;
+    bool may_defer;          /* a long effect may be left to a helper */
+    bool deferred;           /* an effect was not applied, or only in part, because it takes long */
+    size_t applied;          /* commands of the deferred effect that were applied */
+    size_t skipped;          /* commands of the next effect that were applied already */
     uint64_t appended_bytes; /* by this thread, to any stream */
     uint64_t appended_keys;  /* by this thread, for refills */
     struct copy_host copies;

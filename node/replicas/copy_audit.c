@@ -13,8 +13,8 @@
 #define STEP_US 250              /* of a worker's time in each tick of 10 ms */
 #define RANGE_BYTES (16u * 1024) /* of a slot, under its lock: some hundred small keys */
 #define ACKS_LIMIT_MS 10000      /* a replica that no reply waits for may be out of reach */
-#define RUN_SHIFT 24             /* room for so many runs (in bits) after the incarnation */
-#define LOGGED_MAX 16            /* slots in each run; TORC.CHECK STATUS shows all */
+#define RUN_SHIFT 24             /* low bits of a run's number; the incarnation is above them */
+#define LOGGED_MAX 16 /* differing slots logged in each run; TORC.CHECK STATUS shows all */
 
 struct copy_audit *copy_audit_create(void)
 {
@@ -44,7 +44,7 @@ bool copy_audit_is_running(const struct copy_audit *check)
 
 /* ---- beginning ---- */
 
-/* By the view, for a slot that a long command holds. */
+/* True if the view makes this node the primary. For a slot that is too busy to be locked. */
 static bool should_lead(const struct view *view, const struct node_id *self, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];

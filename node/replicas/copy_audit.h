@@ -26,7 +26,7 @@ struct worker;
 /* What this node, as a replica, has found in the latest run of one primary. Counts are of
  * ranges. */
 struct copy_audit_received {
-    uint64_t run;      /* its number at the primary; 0 = none so far */
+    uint64_t run;      /* the run's number at the primary; 0 = none so far */
     uint64_t compared; /* includes the differing ones */
     uint64_t passed;   /* not compared, because this node was not following the primary there */
     uint64_t differing;
@@ -39,10 +39,11 @@ struct copy_audit {
     _Atomic unsigned workers_left;   /* workers that have not finished */
     _Atomic uint64_t slots_to_check; /* slots that this node led at the start */
     _Atomic uint64_t slots_checked;
-    _Atomic uint64_t slots_gone;    /* slots that it did not lead any more when their turn came */
-    _Atomic uint64_t ranges_sent;   /* counted once for each replica */
-    _Atomic uint64_t ranges_unsent; /* likewise; the replica was still being filled */
-    uint8_t led[SLOT_COUNT / 8];    /* the slots to check; constant while a run is under way */
+    _Atomic uint64_t slots_gone;  /* slots that it did not lead any more when their turn came */
+    _Atomic uint64_t ranges_sent; /* counted once for each replica */
+    /* Ranges not sent, because the replica was still being filled. */
+    _Atomic uint64_t ranges_unsent;
+    uint8_t led[SLOT_COUNT / 8]; /* the slots to check; constant while a run is under way */
 
     pthread_mutex_t lock;
     uint64_t run_count;                             /* lock; runs that this node has started */
@@ -71,8 +72,8 @@ int copy_audit_start(struct node *node, uint64_t *run) TORC_MUST_USE;
  * seconds after the last check if one of them does not. Any thread. */
 bool copy_audit_is_running(const struct copy_audit *check);
 
-/* This worker. _is_due says whether it still has a part of a run to do; _step does up to a quarter
- * of a millisecond of it. */
+/* copy_audit_is_due is true while this worker has work left in a run. copy_audit_step does up to a
+ * quarter of a millisecond of that work. */
 bool copy_audit_is_due(const struct worker *worker);
 void copy_audit_step(struct worker *worker, uint64_t now_ms);
 

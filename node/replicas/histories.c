@@ -9,11 +9,11 @@
 #define MIB (UINT64_C(1) << 20)
 
 #define LOOK_MS 90      /* less than the tick of an idle worker */
-#define LOOK_PLACES 512 /* some 20 us; all slots have had their turn after 3 s */
+#define LOOK_PLACES 512 /* slots checked at a time: about 20 us, and all slots within 3 s */
 
-/* A slot is large from the first size on if it has that share of the node's keys and values, so
- * that writes to evenly filled slots never pay for a history. From the second size on it always is.
- */
+/* A slot is large if it has HISTORY_SLOT_BYTES_MIN and also 1/NODE_SHARE of the node's data, so
+ * that writes to evenly filled slots never pay for a history. From SLOT_BYTES_ALWAYS on it is
+ * always large. */
 #ifndef HISTORY_SLOT_BYTES_MIN
 #define HISTORY_SLOT_BYTES_MIN MIB
 #endif
@@ -42,8 +42,8 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* A slot's part of the memory for long histories. No key is evicted for it, and no write refused.
- */
+/* A slot's part of the memory for long histories. It comes from free memory only, so it causes no
+ * eviction and no refused write. */
 static uint64_t spare_bytes(const struct node *node, uint64_t slot_bytes)
 {
     const uint64_t limit = ledger_mark(node, MARK_LIMIT);
@@ -78,7 +78,7 @@ static void look_at(struct worker *worker, uint32_t place, uint64_t large_bytes)
     if (!slot_try_lock(slot)) {
         return;
     }
-    /* A slot whose size swings around the bound keeps its history. */
+    /* Hysteresis: a slot whose size hovers around the threshold keeps its history. */
     const uint64_t bytes = databases_memory(slot_keys(slot));
     const bool is_large = bytes >= (slot->copy.has_history ? large_bytes / 2 : large_bytes);
     const uint64_t size = copy_limit_history(&slot->copy, is_large ? histories_limits(node, bytes)

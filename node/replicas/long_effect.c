@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define QUEUE_BYTES_MAX (64u * 1024 * 1024) /* then the whole stream waits */
+#define QUEUE_BYTES_MAX (64u * 1024 * 1024) /* beyond this, the whole stream waits */
 
 struct long_effect {
     struct task task;
@@ -21,7 +21,7 @@ struct long_effect {
     unsigned shard;
     size_t applied;    /* commands of the first effect that the worker has applied */
     struct buf ops;    /* being applied, by the helper */
-    struct buf queued; /* slot->effects_lock */
+    struct buf queued; /* guarded by slot->effects_lock */
 };
 
 /* ---- on the helper ---- */
@@ -30,8 +30,8 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
 {
     struct slot *slot = effect->slot;
     int64_t before = (int64_t)databases_memory(slot_keys(slot));
-    /* While a large value is applied, others must not make room for it among the node's own keys.
-     */
+    /* Count a large value as a replica's data in advance, so that other threads do not evict this
+     * node's own keys for it. */
     int64_t expected = op->payload.size < CONSUME_SIZE_MIN ? 0 : (int64_t)op->payload.size;
     atomic_fetch_add_explicit(&helper->node->ledger.copied, expected, memory_order_relaxed);
     enum copy_verdict verdict =
@@ -45,7 +45,7 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
         log_error(&helper->node->log,
                   "an effect on slot %u was acknowledged and cannot be applied: stopping",
                   slot->copy.index);
-        abort(); /* the primary counts on it */
+        abort(); /* the primary relies on our acknowledgement */
     }
 }
 
@@ -63,7 +63,7 @@ static void apply_all(const struct long_effect *effect, struct worker *helper)
     }
 }
 
-/* Takes what has queued up. False, and the slot has no long effect any more, if that is nothing. */
+/* Takes the queued operations. If there are none, ends the slot's long effect and returns false. */
 static bool take_queued(struct long_effect *effect)
 {
     struct slot *slot = effect->slot;
@@ -84,7 +84,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     struct long_effect *effect = (struct long_effect *)task;
     helper->adapter->skipped = effect->applied;
     do {
-        if (!stopping || effect->slot->copy.is_logged) { /* the files must get it */
+        if (!stopping || effect->slot->copy.is_logged) { /* the data files must get the effects */
             apply_all(effect, helper);
         }
     } while (take_queued(effect));

@@ -132,7 +132,7 @@ void slot_guard_events(struct worker *worker, const struct slot *slot)
         return;
     }
     slot_collect_acks(worker, slot, &events->acks);
-    if (!events->guarded) { /* only the oldest term can be lost */
+    if (!events->guarded) { /* keep the oldest term: if any term is lost, that one is */
         answer_guard(events, worker->term);
     }
     event_queue_add(worker);

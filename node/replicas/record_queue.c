@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define BLOCK_FULL (16u * 1024) /* bytes from which on whole records go to a new block */
+#define BLOCK_FULL (16u * 1024) /* records that would exceed this size go to a new block */
 #define NO_DATABASE UINT_MAX
 
 enum block_kind {
@@ -20,12 +20,12 @@ enum block_kind {
 struct record_block {
     struct record_block *next, *previous;
     enum block_kind kind;
-    unsigned database; /* that its bytes have selected */
+    unsigned database; /* selected at the end of `bytes` */
     struct buf bytes;
     size_t size, memory; /* as the queue has counted them */
 };
 
-/* After the block's bytes have changed. */
+/* Updates the queue's totals after the block's bytes have changed. */
 static void count(struct record_queue *queue, struct record_block *block)
 {
     const size_t memory = sizeof(*block) + block->bytes.capacity;
@@ -36,7 +36,7 @@ static void count(struct record_queue *queue, struct record_block *block)
     block->memory = memory;
 }
 
-/* In front of `later`; NULL: at the end. NULL without memory. */
+/* Inserts a block before `later`, or at the end if `later` is NULL. NULL without memory. */
 static struct record_block *add_block(struct record_queue *queue, enum block_kind kind,
                                       struct record_block *later)
 {
@@ -63,7 +63,7 @@ static void drop_first(struct record_queue *queue)
     free(block);
 }
 
-/* Each block selects for itself: those of other queues may come between two. */
+/* Each block selects its database itself, because blocks of other queues may come in between. */
 static void select_database(struct record_block *block, unsigned database)
 {
     if (block->database != database) {
@@ -144,7 +144,7 @@ void record_queue_take(struct record_queue *queue, size_t size_max, struct buf *
             drop_first(queue);
         }
         if (was_within && !queue->within_record) {
-            return; /* other queues have waited for this */
+            return; /* the record is complete: let other queues have their turn */
         }
     }
 }

@@ -1,10 +1,12 @@
 /*
- * The records of an RDB file that wait for their reader. A record may come in pieces, and others
- * may be added meanwhile: they wait behind it. Pure; one thread at a time.
+ * Buffers the RDB records of a snapshot until the exporting node reads them. A large record may be
+ * added in pieces. Records that are added meanwhile queue behind its end. Pure; one thread at a
+ * time.
  *
  *      whole records ── piece ── piece ── open end ── whole records ── ...
  *
- * The reader may put what it takes between records of other queues, unless `within_record` is set.
+ * The reader may interleave what it takes with records of other queues, except while
+ * `within_record` is set.
  */
 #ifndef TORC_NODE_REPLICAS_RECORD_QUEUE_H
 #define TORC_NODE_REPLICAS_RECORD_QUEUE_H
@@ -20,8 +22,8 @@ struct record_block;
 /* Zeroed = empty. */
 struct record_queue {
     struct record_block *first;
-    size_t size;        /* bytes that wait */
-    size_t memory;      /* bytes that they take */
+    size_t size;        /* bytes of records in the queue */
+    size_t memory;      /* bytes allocated for them */
     bool within_record; /* what was taken so far ends in the middle of a record */
     bool failed;        /* something was not added for lack of memory: take nothing more */
 };
@@ -33,7 +35,7 @@ void record_queue_add(struct record_queue *queue, unsigned database, struct byte
 /* Begins a record that comes in pieces. Returns its open end, which belongs to the queue. NULL
  * without memory. */
 struct record_block *record_queue_open(struct record_queue *queue, unsigned database);
-/* Takes the piece over. After the last one, `end` must not be used. */
+/* Takes the piece over. After the last piece, `end` must not be used. */
 void record_queue_add_piece(struct record_queue *queue, struct record_block *end, struct buf *piece,
                             bool is_last);
 

@@ -16,25 +16,25 @@
 #define ROUND_IDLE_MAX 512        /* slots in a row with nothing to send; also half a millisecond */
 
 #define LOOK_US 10000        /* between checks of slots that wait for something other than bytes */
-#define RATE_BURST_US 100000 /* unused bytes of the rate are kept for so long */
+#define RATE_BURST_US 100000 /* unused allowance of the rate is saved up for so long */
 #define UNBOUNDED 1e18       /* bytes; the allowance without a rate */
 
 /* While there are clients, a round is short, and is followed by a rest of REST_FACTOR times its
  * length. Clients may keep the cores busy, and refills add to that load, at the receiver too. */
 #define ROUND_BYTES_ASKED (32u * 1024)
 #define REST_FACTOR 45
-#define REST_US_MAX 80000 /* at most: the process may have been stopped in a round */
+#define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
 #define ASKED_US 50000    /* for so long after a command, the worker counts as having clients */
 #define BACKLOG_MAX_ASKED (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
-#define STARVED_US 100000 /* without progress: then streams may get longer */
+#define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */
 
-/* The refill of a large slot rests too, but less: its writes are sent in full meanwhile, and its
- * receiver holds two copies. Its streams are kept short enough for a wait of about a millisecond.
- */
+/* The refill of a large slot pauses too, but less, because its writes are sent in full meanwhile,
+ * and its receiver holds two copies. Its backlog is kept short enough that a write waits about a
+ * millisecond. */
 #define LARGE_SLOT_BYTES (1024u * 1024)
-#define LARGE_TIME_PART 4   /* it takes at most this part of the worker's time */
-#define LARGE_BURST_US 2500 /* its part of the time between two ticks */
+#define LARGE_TIME_PART 4   /* large slots get at most 1/LARGE_TIME_PART of the worker's time */
+#define LARGE_BURST_US 2500 /* their share of the time between two ticks */
 #define BACKLOG_MAX_LARGE (192u * 1024)
 
 /* ---- sets of places ---- */
@@ -130,7 +130,8 @@ static void count_large_time(struct refills *refills, uint64_t now_us, bool aske
     }
 }
 
-/* Credits may be delayed. Without one, a member gets slots until it says that it is full. */
+/* True if the member has memory for a refill. Credits may be delayed; without a current credit, a
+ * member gets slots until it reports that it is full. */
 static bool has_credit(const struct node *node, const struct copy_member *member)
 {
     const struct replica_room *room = &peers_at(node->peers, member->peer)->room;
@@ -142,9 +143,9 @@ static bool has_credit(const struct node *node, const struct copy_member *member
 }
 
 /* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
- * A slot that moves waits for all of its receivers, or it would take the memory of one without
- * being able to move. An owner never waits, since the slot is not served without it. Returns a bit
- * for each member whose refill may begin. */
+ * A moving slot waits until all its receivers have room, or it would use up one receiver's memory
+ * without being able to move. An owner never waits, since the slot is not served without it.
+ * Returns a bit for each member whose refill may begin. */
 static unsigned find_receivers(const struct node *node, struct copy *copy)
 {
     unsigned receivers = 0;
@@ -163,8 +164,8 @@ static unsigned find_receivers(const struct node *node, struct copy *copy)
     return receivers;
 }
 
-/* Slot lock held. Takes the slot off the credit of those receivers whose refill has begun, unless
- * they reserve it themselves. */
+/* Slot lock held. Subtracts the slot's size from the credit of each receiver whose refill has
+ * begun, unless that receiver reserves the memory itself. */
 static void charge(const struct node *node, const struct slot *slot, unsigned receivers)
 {
     for (size_t i = 0; i < slot->copy.member_count; i++) {
@@ -179,8 +180,8 @@ static void charge(const struct node *node, const struct slot *slot, unsigned re
 
 /* ---- taking steps ---- */
 
-/* A hold keeps the keys from being sent. The refill gets its turn before the next one. Slot lock
- * held. */
+/* While a transaction has the hold, no keys can be sent. Registers the refill as a waiter, so that
+ * it gets its turn before the next transaction. Slot lock held. */
 static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn)
 {
     struct refills *refills = worker->refills;
@@ -195,8 +196,7 @@ static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn
     }
 }
 
-/* Does copy_step with a slice of a large slot, and takes the time that this costs. Slot lock held.
- */
+/* Sends a slice of a large slot, and charges the time to large_time_us. Slot lock held. */
 static bool step_large(struct worker *worker, struct slot *slot)
 {
     struct refills *refills = worker->refills;
@@ -229,7 +229,8 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
-    /* A catch-up has to be faster than the writes to its slot, and the history bounds it. */
+    /* A catch-up is not throttled: it must outrun the slot's writes, and the history bounds its
+     * size. */
     const bool may_wait = served && !copy_has_member_catching_up(&slot->copy);
     const bool is_large =
         may_send && may_wait && databases_memory(slot_keys(slot)) >= LARGE_SLOT_BYTES;
@@ -245,11 +246,12 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     charge(worker->node, slot, receivers);
     bool urgent = pending && copy_is_urgent(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
-    /* A syncing node's slots are all urgent. One that waits must not hide one that has begun. */
+    /* All slots of a syncing node are urgent. A full peer must not make us skip a slot that has
+     * begun. */
     uint16_t lacking =
         pending && !waiting && slot->copy.may_serve ? copy_lacking(&slot->copy) : COPY_PEER_NONE;
     if (!served && slot_leads(slot)) {
-        atomic_store(&worker->view_came, true); /* operations may be held for this slot */
+        atomic_store(&worker->view_came, true); /* operations may be waiting for this slot */
         handover_stats_note_taken(&worker->node->handovers, clock_monotonic_us());
     }
     await_hold(worker, slot, may_send && pending);
@@ -306,8 +308,8 @@ static bool take_in(struct worker *worker)
     return due || marked;
 }
 
-/* True if nothing can be sent for the slot in this round, because its peer's stream is full, or its
- * memory. */
+/* True if nothing can be sent for the slot in this round, because its peer's stream or memory is
+ * full. */
 static bool has_no_room(const struct refills *refills, uint32_t place)
 {
     uint16_t peer = refills->lacking[place];

@@ -1,14 +1,15 @@
 /*
- * Sends members of slots the data that they lack, so that they can be attached. Each worker does
- * this for the slots whose streams it sends: a little at a time, one slot after the other.
+ * Schedules refills and catch-ups, which send a slot's members the data that they lack. Each worker
+ * does this for the slots whose streams it sends: a little at a time, one slot after the other.
  *
  * Clients come first. --migration-rate limits the bytes that are sent for slots in service, and a
  * worker with clients spends only a part of its time on refills. Urgent slots (copy_is_urgent) do
  * not wait. These are slots that no node serves until their refill is done, and slots whose refill
- * has begun, since every write to them is sent in full meanwhile. Only a large slot that is served
- * rests between its slices.
+ * has begun, since every write to them is sent in full meanwhile. Only a large slot that is being
+ * served pauses between its slices.
  *
- * One for each worker. Only its thread may touch it, except for the fields marked otherwise.
+ * Each worker has one instance. Only that worker may touch it, except for the fields marked
+ * otherwise.
  */
 #ifndef TORC_NODE_REPLICAS_REFILLS_H
 #define TORC_NODE_REPLICAS_REFILLS_H
@@ -42,24 +43,26 @@ struct refills {
 
     _Atomic uint32_t left; /* any thread may read: slots that recently had members to attach */
 
-    bool again;                      /* call refills_step again at once */
-    struct refill_set pending;       /* slots that may have members to attach */
-    struct refill_set urgent;        /* the urgent ones of them */
-    struct refill_set waiting;       /* those of them that may get on without anything being sent */
-    uint16_t lacking[REFILL_PLACES]; /* for pending slots: see copy_lacking */
+    bool again;                /* call refills_step again at once */
+    struct refill_set pending; /* slots that may have members to attach */
+    struct refill_set urgent;  /* the pending slots that are urgent */
+    /* The pending slots that can progress without sending: see copy_awaits. */
+    struct refill_set waiting;
+    uint16_t lacking[REFILL_PLACES];       /* for pending slots: see copy_lacking */
     uint64_t without_room[NODES_MAX / 64]; /* in this round: peers whose streams are full */
-    double allowance;        /* bytes that may still be sent; negative: too much was */
+    double allowance;                      /* bytes that may still be sent; negative = overdrawn */
     uint64_t allowed_us;     /* when `allowance` was last computed; this and the following times:
                                 monotonic clock */
     uint64_t look_at_us;     /* when to look at the waiting slots next */
-    uint64_t rest_until_us;  /* while there are clients, no refill is begun before */
+    uint64_t rest_until_us;  /* while there are clients, no refill begins before this time */
     uint64_t sent_us;        /* when something was last sent */
     uint64_t asked_until_us; /* until then the worker counts as having clients */
     uint64_t commands_seen;
-    struct slot *awaited; /* a hold keeps its refill from going on: see slot_turns.h; NULL = none */
-    size_t backlog_max;   /* for now: keep the streams so short; 0 = as usual */
-    int64_t large_time_us;     /* that refills of large slots may still take; negative: they rest */
-    uint64_t large_counted_us; /* when that was last computed */
+    /* A slot whose refill waits for a transaction: see slot_turns.h; NULL = none. */
+    struct slot *awaited;
+    size_t backlog_max;        /* temporary limit on a stream's backlog; 0 = the default */
+    int64_t large_time_us;     /* time budget for refills of large slots; negative = they pause */
+    uint64_t large_counted_us; /* when large_time_us was last computed */
 };
 
 /* True if some slot may have members to attach. */

@@ -14,15 +14,17 @@
 #include <stdlib.h>
 
 #ifndef SNAPSHOT_STEP_BYTES
-#define SNAPSHOT_STEP_BYTES (16u * 1024) /* of keys and values: about 50 microseconds */
+/* Of keys and values in one scan step: about 50 microseconds. */
+#define SNAPSHOT_STEP_BYTES (16u * 1024)
 #endif
 #define PIECE_BYTES (30u * 1024)    /* of a big value: nearly fills a buffer of a power of two */
-#define SLOT_STEP_BYTES 32          /* what a look at a slot counts as */
-#define QUEUED_ENOUGH (64u * 1024)  /* the scan waits until the reader has taken these */
-#define STALL_BYTES_MAX (16u << 20) /* that a worker saves at once, if no helper can */
-#define COST_PER_BYTE 4             /* of saving a value, against copying it */
-#define OVERSHOOT_SHARE_PERCENT 3   /* of --memory, beside what is free */
-#define UNLIMITED_BYTES_MIN (256u << 20) /* without --memory: this, or as much as the data */
+#define SLOT_STEP_BYTES 32          /* what visiting a slot costs of the step's budget */
+#define QUEUED_ENOUGH (64u * 1024)  /* with so many bytes queued, the scan waits for the reader */
+#define STALL_BYTES_MAX (16u << 20) /* the most that a worker saves at once, if no helper can */
+#define COST_PER_BYTE 4             /* cost of saving a value, relative to copying it */
+#define OVERSHOOT_SHARE_PERCENT 3   /* of --memory, usable on top of the free memory */
+/* Without --memory the limit is this, or the size of the data. */
+#define UNLIMITED_BYTES_MIN (256u << 20)
 
 #define NO_MEMORY "there is no memory"
 #define NEW_VIEW                                                                                   \
@@ -33,20 +35,21 @@
 #define TOO_LARGE "a large value that was not saved yet has been evicted or changed"
 
 struct snapshot {
-    struct spinlock lock; /* nothing else is taken under it */
-    /* lock; node->snapshot_cut is written under it too */
+    struct spinlock lock; /* no other lock is taken while it is held */
+    /* guarded by `lock`, as are writes to node->snapshot_cut */
     struct snapshot_terms terms; /* of the present snapshot, or the last one */
     const struct view *view;     /* of terms.epoch; retained; NULL = there has been none */
-    const char *failure;         /* of that one; NULL = none */
+    const char *failure;         /* why that snapshot has failed; NULL = it has not */
     struct record_queue queue;
-    size_t queue_charged;             /* bytes of it that are in the ledger */
-    struct record_block *scanned_end; /* of the big value that the scan is in; NULL = none */
-    uint64_t offset;                  /* bytes that were read */
-    uint64_t read_ms;                 /* monotonic clock */
-    uint32_t next_slot;               /* all before it are saved */
+    size_t queue_charged; /* bytes of `queue` that are entered in the ledger */
+    /* Open end of the big value that the scan is saving; NULL = none. */
+    struct record_block *scanned_end;
+    uint64_t offset;    /* bytes that were read */
+    uint64_t read_ms;   /* monotonic clock */
+    uint32_t next_slot; /* all earlier slots are saved */
     bool was_read;
     /* any thread */
-    _Atomic bool has_remains; /* slots may have parts of a snapshot that has ended */
+    _Atomic bool has_remains; /* slots may still hold state of a snapshot that has ended */
 };
 
 /* A big value that is being saved in pieces. */
@@ -57,20 +60,22 @@ struct big_value {
 
 /* A slot that has passed the cut, and has keys to save. Slot lock. */
 struct slot_snapshot {
-    struct snapshot_sink sink; /* first, so that one is the other */
+    struct snapshot_sink sink; /* must be first: the callbacks cast it to slot_snapshot */
     struct node *node;
-    struct keyspace *keys; /* of database 0; a refill gives the slot others */
+    struct keyspace *keys; /* of database 0; a refill may replace the slot's own keyspaces */
     uint64_t cut;
     enum rdb_family family;
-    size_t stall_left;             /* bytes that the present changes may have saved */
-    struct keyspace *scanned_keys; /* where the scan is within a big value; NULL = it is not */
+    size_t stall_left; /* bytes that may still be saved for the present changes */
+    /* Keyspace of the big value that the scan is saving; NULL = none. */
+    struct keyspace *scanned_keys;
     struct buf scanned_key;
     struct big_value scanned;
 };
 
 /* ---- the queue and its memory ---- */
 
-/* False: that snapshot has ended, and nothing is locked. */
+/* Locks the snapshot if the one for `cut` still runs. False: it has ended, and nothing is locked.
+ */
 static bool lock_running(struct node *node, uint64_t cut)
 {
     spin_lock(&node->snapshot->lock);
@@ -81,7 +86,7 @@ static bool lock_running(struct node *node, uint64_t cut)
     return runs;
 }
 
-/* `failure` NULL: it is complete, or no longer wanted. */
+/* Ends the snapshot. `failure` is NULL if it is complete, or no longer wanted. */
 static void stop(struct node *node, uint64_t cut, const char *failure)
 {
     struct snapshot *snapshot = node->snapshot;
@@ -216,7 +221,7 @@ static bool charge(struct snapshot_sink *sink, int64_t bytes)
 
 /* ---- slots ---- */
 
-/* False if the slot has come here since that view, or has been elsewhere meanwhile. */
+/* True if this node has been the slot's primary without a break since that epoch. */
 static bool is_led_since(const struct slot *slot, uint64_t epoch)
 {
     return slot->copy.role == COPY_PRIMARY && slot->copy.refills_from <= epoch;
@@ -238,7 +243,7 @@ static void drop_part(struct slot *slot)
 
 void snapshot_before_transaction(struct node *node, struct slot *slot)
 {
-    /* In this order, against that of snapshot_begin. */
+    /* Read the counter first: snapshot_begin accesses the two in the opposite order. */
     const uint64_t now = cuts_now(&node->cuts);
     const uint64_t cut = atomic_load(&node->snapshot_cut);
     if (now < cut || slot->passed_cut == cut || !lock_running(node, cut)) {
@@ -269,7 +274,7 @@ void snapshot_before_transaction(struct node *node, struct slot *slot)
 
 void snapshot_before_changes(const struct worker *thread, struct slot *slot)
 {
-    /* A transaction that has taken the slot before the cut is part of it, if it commits. */
+    /* A transaction that locked the slot before the cut belongs in the snapshot, if it commits. */
     if (slot_leads(slot) && !copy_has_writer(&slot->copy)) {
         snapshot_before_transaction(thread->node, slot);
     }
@@ -353,7 +358,7 @@ static bool scan_part(struct slot_snapshot *part, size_t *budget)
     return keys == NULL || part->sink.failed;
 }
 
-/* False: it has to go on there later. */
+/* Saves part of a slot. False: the slot is not finished, so the scan must return to it. */
 static bool scan_slot(struct worker *worker, struct slot *slot, const struct snapshot_terms *terms,
                       size_t *budget, struct answer *answer)
 {
@@ -366,7 +371,8 @@ static bool scan_slot(struct worker *worker, struct slot *slot, const struct sna
         stop(worker->node, cut, NEW_VIEW);
         return false;
     }
-    /* Once the slot has passed the cut, a transaction may have it: what that changes is saved. */
+    /* Once the slot has passed the cut, a transaction may lock it: keys are saved before they
+     * change. */
     snapshot_before_changes(worker, slot);
     const bool is_done = slot_leads(slot) && slot->passed_cut == cut &&
                          (slot->snapshot == NULL || scan_part(slot->snapshot, budget));
@@ -388,7 +394,7 @@ static bool is_primary(const struct node *node, const struct view *view, uint32_
            node_id_equal(&view->nodes[owners[0]].id, &node->id);
 }
 
-/* Returns the slot at which to go on. `view` is that of the beginning. */
+/* Returns the slot at which to continue. `view` is the view in which the snapshot began. */
 static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms,
                      const struct view *view, uint32_t slot, struct answer *answer)
 {
@@ -451,7 +457,8 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
     }
     const bool is_in_time = is_free && cuts_plan(&node->cuts, terms->cut);
     if (is_free && !is_in_time) {
-        atomic_store(&node->snapshot_cut, 0); /* no slot has seen it: they take the lock */
+        /* No slot has acted on the cut, because that needs the lock. */
+        atomic_store(&node->snapshot_cut, 0);
     }
     spin_unlock(&snapshot->lock);
     view_release(view);
@@ -467,7 +474,7 @@ static enum snapshot_progress explain(struct snapshot *snapshot, struct snapshot
     return SNAPSHOT_FAILED;
 }
 
-/* 0: that snapshot does not run. */
+/* The cut of the snapshot with this id; 0 if that snapshot is not running. */
 static uint64_t cut_of(struct node *node, uint64_t id)
 {
     spin_lock(&node->snapshot->lock);
@@ -500,7 +507,7 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     spin_unlock(&snapshot->lock);
 
     cuts_advance(&node->cuts, cut);
-    /* A node that has come before the cut would not know that transactions must not lie across. */
+    /* A node that joined before the cut would not know that transactions must not straddle it. */
     const bool is_early = is_first && atomic_load(&node->epoch) != terms.epoch;
     slot = scans ? scan(worker, &terms, view, slot, answer) : slot;
     answer_guard(answer, worker->term);
@@ -538,9 +545,9 @@ void snapshot_end(struct node *node, uint64_t id)
     stop(node, cut_of(node, id), NULL);
 }
 
-/* ---- life ---- */
+/* ---- cleaning up ---- */
 
-/* False: a slot was busy. */
+/* Frees the slots' state of ended snapshots. False: a slot was busy, so call again. */
 static bool drop_remains(struct node *node)
 {
     bool all = true;

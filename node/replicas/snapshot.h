@@ -1,15 +1,16 @@
 /*
- * This node's part of an export: the slots that it leads, as they were at a cut
- * (replication/cut.h), as records of an RDB file. One at a time. Any thread. Why it is one moment:
- * docs/internals/proof.md.
+ * This node's part of an RDB export: the slots of which it is the primary, as they were at a cut
+ * (replication/cut.h), encoded as RDB records. A key is saved when the reader's scan reaches it, or
+ * just before it changes. A node runs one snapshot at a time. Any thread. docs/internals/proof.md
+ * shows why the export is a consistent point in time.
  *
  *      snapshot_begin ──► the counter reaches the cut ──► snapshot_read ... ──► done, or failed
  *
  *      a slot passes the cut ─┬─► a key is about to change ─┬─► queue ──► the reader
  *                             └─► the reader's scan ────────┘
  *
- * It fails rather than delay a client or cost it a key: for lack of memory, and if a slot leaves
- * before it is saved.
+ * A snapshot never delays a client or evicts a key. Instead it fails if memory runs short, or if a
+ * slot moves away before it is saved.
  */
 #ifndef TORC_NODE_REPLICAS_SNAPSHOT_H
 #define TORC_NODE_REPLICAS_SNAPSHOT_H
@@ -18,13 +19,13 @@
 #include "node/core/worker.h"
 #include "node/store/rdb/rdb_record.h"
 
-#define SNAPSHOT_IDLE_MS 10000 /* without a read: the reader is taken for dead */
+#define SNAPSHOT_IDLE_MS 10000 /* after so long without a read, the reader counts as dead */
 
 struct call;
 
 /* 0 or TORC_ENOMEM. */
 int snapshot_create(struct node *node) TORC_MUST_USE;
-/* Before the stores are destroyed. */
+/* Call it before the stores are destroyed. */
 void snapshot_destroy(struct node *node);
 
 /* ---- for the reader ---- */
@@ -32,14 +33,14 @@ void snapshot_destroy(struct node *node);
 struct snapshot_terms {
     uint64_t id; /* not 0 */
     uint64_t cut;
-    uint64_t epoch;  /* of the view that says which slots belong to it */
-    uint64_t reader; /* the node that collects it: its index in that view */
+    uint64_t epoch;  /* of the view that decides which slots this node exports */
+    uint64_t reader; /* the collecting node, as an index in that view */
     enum rdb_family family;
 };
-/* NULL, or why it cannot begin now. */
+/* Returns NULL, or the reason why the snapshot cannot begin now. */
 const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms) TORC_MUST_USE;
 
-/* The numbers travel between nodes. */
+/* These values are part of the protocol between nodes. */
 enum snapshot_progress {
     SNAPSHOT_MORE = 0,
     SNAPSHOT_WITHIN_RECORD = 1, /* the next bytes must follow these directly */
@@ -53,12 +54,14 @@ struct snapshot_read {
     struct buf bytes;
     const char *error; /* with SNAPSHOT_FAILED; static */
 };
-/* Passes the cut, scans on for a moment, and appends records to read->bytes. They are committed
- * once *answer may leave. */
+/* Advances the node's counter to the cut, scans a little further, and appends records to
+ * read->bytes. The records are known to be committed once *answer has its acknowledgements and the
+ * lease. */
 enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
                                      struct answer *answer);
 void snapshot_end(struct node *node, uint64_t id);
-/* One worker, regularly: ends a snapshot that cannot go on, and frees what it has left. */
+/* Ends a snapshot that cannot continue, and frees what it has left. One worker calls it regularly.
+ */
 void snapshot_tick(struct node *node, uint64_t now_ms);
 
 /* ---- for whoever changes keys; the slot's lock is held ---- */
@@ -71,11 +74,11 @@ static inline bool snapshot_is_on(const struct node *node)
 /* Call it once before changes that belong together: a command, an eviction. If the counter has
  * reached the cut, the slot passes it now, unless a transaction has written in it. */
 void snapshot_before_changes(const struct worker *thread, struct slot *slot);
-/* The same when a transaction gets the slot, in which nothing uncommitted is left. */
+/* Like snapshot_before_changes, when a transaction locks a slot that has no uncommitted changes. */
 void snapshot_before_transaction(struct node *node, struct slot *slot);
-/* True if the call is deferred (call_defer), because it would have to save much. */
+/* True if the call was deferred to a helper (call_defer), because it must first save much data. */
 bool snapshot_defers(struct call *call) TORC_MUST_USE;
-/* The same for a call that changes all keys of its slot. */
+/* Like snapshot_defers, for a call that changes all keys of its slot. */
 bool snapshot_defers_flush(struct call *call) TORC_MUST_USE;
 /* snapshot_before_changes and snapshot_defers. False: the call is deferred. */
 bool snapshot_admits(struct slot *slot, struct call *call) TORC_MUST_USE;

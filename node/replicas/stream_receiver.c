@@ -27,7 +27,8 @@ struct encoded {
     struct buf *whole; /* NULL = in the input */
 };
 
-/* Moves a large operation out of the input, with all that is before it; copies a small one. */
+/* Gets the operation into a buffer of its own. A small operation is copied. A large one takes over
+ * the input buffer, which consumes everything before the operation. */
 static void take_input(struct bus_connection *bus, const struct encoded *encoded, struct buf *out)
 {
     struct bytes all = buf_bytes(&bus->in);
@@ -46,7 +47,8 @@ static void take_input(struct bus_connection *bus, const struct encoded *encoded
     bus->input_taken = true;
 }
 
-/* Of the keys that the operation may change: a refill builds a second copy. Slot lock held. */
+/* The memory of the keyspaces that the operation may change, including a refill's second keyspace.
+ * Slot lock held. */
 static int64_t copied_size(const struct slot *slot, const struct op *op)
 {
     return (int64_t)(databases_memory(slot_keys(slot)) +
@@ -88,7 +90,8 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
     return verdict;
 }
 
-/* A part of a large operation. After the last one `op` is the operation itself. */
+/* Adds a part of a large operation. After the last part, `op` is the whole operation, and is
+ * applied. */
 static enum copy_verdict take_part(struct bus_connection *bus, struct op *op)
 {
     struct buf *whole = NULL;
@@ -134,8 +137,8 @@ static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
     return at;
 }
 
-/* Applies operations until one is incomplete, must wait, or breaks the stream; or until the input
- * was taken. Returns the bytes used. */
+/* Applies operations until one is incomplete, must wait, or breaks the stream, or until take_input
+ * has replaced the input buffer. Returns the bytes used. */
 static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *broken)
 {
     struct worker *worker = bus->worker;
@@ -186,7 +189,8 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
     return 0;
 }
 
-/* Primaries of older releases cannot be told. */
+/* True if acknowledgements should say that memory is full. Older releases do not understand that.
+ */
 static bool reports_full(struct node *node)
 {
     return ledger_is_full(node) && node_may_use(node, FEATURE_CAPACITY);
@@ -199,7 +203,8 @@ static void acknowledge(struct bus_connection *bus)
     transport_want_send(&bus->transport);
 }
 
-/* What the writer has not taken yet is synced together, so it needs only one entry. */
+/* Records which disk position must be synced before the present stream position is acknowledged.
+ * All data that the disk's writer has not taken yet is synced together, and shares one entry. */
 static void await_sync(struct bus_connection *bus)
 {
     struct disk *disk = &bus->worker->node->disk;
@@ -240,7 +245,7 @@ static bool advance_acked(struct bus_connection *bus)
 
 void stream_receiver_tick(struct bus_connection *bus)
 {
-    /* A helper at work is a sign of life. A disk that hangs is none. */
+    /* Send a sign of life while a helper applies an effect, but not while the disk hangs. */
     if (advance_acked(bus) || bus->reported_full != reports_full(bus->worker->node) ||
         (bus->acked != bus->position && bus->unsynced_count == 0)) {
         acknowledge(bus);
@@ -282,8 +287,8 @@ void stream_receive(struct bus_connection *bus, bool *broken)
                      disk_position(&bus->worker->node->disk));
     }
     peer_receive_apply_end(bus->peer, bus->shard, bus->position, skipped);
-    /* An operation may be so large that it takes a while to arrive. Until then, tell the sender
-     * again what it knows, so that it does not take this node for dead. */
+    /* A large operation may take a while to arrive. Meanwhile repeat the last acknowledgement, so
+     * that the sender does not take this node for dead. */
     uint64_t now_ms = bus->position != before ? 0 : clock_monotonic_ms();
     if (advance_acked(bus) ||
         (bus->unsynced_count == 0 && now_ms >= bus->reported_ms + SIGN_OF_LIFE_MS)) {

@@ -13,13 +13,14 @@
  * yet. *broken: the connection must be closed, because the peer has sent invalid data or a newer
  * connection has replaced this one. */
 void stream_receive(struct bus_connection *bus, bool *broken);
-/* Regularly. Repeats the last acknowledgement if the node has become full since, or has room again.
- */
+/* Call it regularly. Repeats the last acknowledgement if the node's memory has become full since,
+ * or has room again. */
 void stream_receiver_tick(struct bus_connection *bus);
 
 /* With --persist always, only what is synced is acknowledged. Call this after a sync. */
 void streams_follow_disk(struct worker *worker);
-/* A welcome acknowledges all that the stream has brought. False: not all of it is synced. */
+/* False while part of the received stream is not synced to disk. The stream must not resume then,
+ * because the welcome would acknowledge all of it. */
 bool stream_may_resume(const struct bus_connection *bus);
 
 #endif

@@ -14,7 +14,7 @@
 
 #define RECONNECT_DELAY_MS 50
 #define READ_SIZE (16u * 1024)
-#define PATIENCE_MS 50 /* of operations that may wait; less than half of the shortest timeout */
+#define PATIENCE_MS 50 /* longest delay of lazy operations; under half of the shortest timeout */
 
 enum sender_state { SENDER_IDLE, SENDER_GREETING, SENDER_OPEN };
 
@@ -23,7 +23,7 @@ struct stream_sender {
     struct peer *peer;
     struct replica_stream *stream; /* the stream that the connection is for */
     enum sender_state state;
-    bool replica_is_full; /* it counts in the ledger */
+    bool replica_is_full; /* counted in the ledger's full_count */
     bool is_bare;         /* see trunks_connect */
     struct transport transport;
     struct buf in;
@@ -56,7 +56,7 @@ static void note_full(struct stream_sender *sender, bool is_full)
 
 static void sender_close(struct stream_sender *sender)
 {
-    note_full(sender, false); /* the replica says it again on the next connection */
+    note_full(sender, false); /* the replica reports it again on the next connection */
     transport_close(&sender->transport);
     trunks_note_closed(sender->worker->node, &sender->is_bare);
     sender->state = SENDER_IDLE;
@@ -222,7 +222,7 @@ static bool accept_welcome(struct stream_sender *sender, const struct frame *fra
     struct welcome welcome;
     if (frame->kind != FRAME_WELCOME || welcome_decode(frame->payload, &welcome) != TORC_OK ||
         !node_id_equal(&welcome.node_id, &sender->peer->id) ||
-        /* An earlier run still answers: what it acknowledges, the node does not have. */
+        /* An earlier incarnation is answering: the present one lacks what it acknowledges. */
         welcome.incarnation < atomic_load(&sender->peer->incarnation)) {
         return false;
     }
@@ -251,7 +251,8 @@ static int accept_ack(struct stream_sender *sender, enum ack_kind kind, uint64_t
         return stream_skip(&stream->stream, number);
     }
     if (kind != ACK_REFUSED) {
-        note_full(sender, kind == ACK_UP_TO_FULL); /* before any reply leaves */
+        /* Before the acknowledgement releases any reply. */
+        note_full(sender, kind == ACK_UP_TO_FULL);
         return stream_ack(&stream->stream, number);
     }
     if (number >= SLOT_COUNT) {
@@ -281,8 +282,8 @@ static bool accept_acks(struct stream_sender *sender)
         }
     }
     publish_acks(stream);
-    /* A slot sees a skip only when the acknowledgements have passed it. They may wait for a disk.
-     */
+    /* A slot sees a skip only once the acknowledged position has passed it, which may take a disk
+     * sync. */
     const bool skips = stream->stream.acked > acked &&
                        stream_was_skipped(&stream->stream, acked + 1, stream->stream.acked);
     spin_unlock(&stream->lock);

@@ -15,7 +15,7 @@ struct worker;
 /* NULL without memory. */
 struct stream_sender *stream_sender_create(struct worker *worker, struct peer *peer);
 void stream_sender_destroy(struct stream_sender *sender);
-/* Connects if there is a stream, and sends what is new in it, unless that may wait. */
+/* Connects if there is a stream, and sends its new operations, unless they may all be delayed. */
 void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms);
 
 #endif
