@@ -1,10 +1,10 @@
 /*
- * What a script may use: Lua's allocator, which bounds its memory, and the count of its work, by
- * which the host is asked often enough whether the script has to stop.
+ * Enforces a script's limits. Lua's allocator bounds the memory. A count of the work done ensures
+ * that the host is asked often enough whether the script has to stop.
  *
- * Lua's hook counts instructions, but not what they cost. To compare two strings or to find the
- * next key of a table is one instruction, and takes as long as the string or table is large. So the
- * larger the largest block of memory is, the fewer steps lie between two checks.
+ * Lua's hook counts instructions, but not what they cost. Comparing two strings, or finding the
+ * next key of a table, is one instruction whose time grows with the string or table. So the larger
+ * the largest block of memory is, the fewer instructions run between two checks.
  */
 #include "node/scripts/engine_state.h"
 
@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define STEPS_BETWEEN_CHECKS (WORK_BETWEEN_CHECKS / WORK_OF_STEP) /* at most: about 10 us */
-#define SCAN_BETWEEN_CHECKS (32u * 1024 * 1024) /* bytes that these steps may go through */
+#define SCAN_BETWEEN_CHECKS (32u * 1024 * 1024) /* bytes that those steps may scan */
 #define LARGE_BLOCK_SIZE (SCAN_BETWEEN_CHECKS / STEPS_BETWEEN_CHECKS)
 #define SPARE_BYTES_MAX (64 * 1024)
 
@@ -25,7 +25,7 @@ static void on_count(lua_State *lua, lua_Debug *activation)
     engine_check(lua);
 }
 
-/* Has the running thread check after the right number of steps. */
+/* Sets Lua's hook to check again after the right number of instructions. */
 static void set_hook(struct engine *engine)
 {
     size_t steps = STEPS_BETWEEN_CHECKS;
@@ -72,7 +72,8 @@ void budget_begin(struct engine *engine, const struct engine_limits *limits,
     engine->work = 0;
     engine->used_max = engine->used + limits->memory_max;
     engine->churn_left = limits->churn_max;
-    /* Who allows much memory does not keep others waiting. */
+    /* A high memory limit means that no other work waits for this thread, so checks can be rarer.
+     */
     const bool is_alone = limits->memory_max > SCAN_BETWEEN_CHECKS && !host->shares_thread;
     engine->scan_max = is_alone ? limits->memory_max : SCAN_BETWEEN_CHECKS;
     budget_switch(engine, engine->lua);
@@ -93,14 +94,14 @@ enum engine_result budget_end(struct engine *engine)
 
 /* ---- blocks ---- */
 
-/* Which list has blocks for so many bytes; SPARE_LISTS: none has. */
+/* The free list for blocks of this size; SPARE_LISTS = none. */
 static inline size_t list_for(size_t size)
 {
-    const size_t list = (size - 1) / SPARE_STEP; /* also for 0 */
+    const size_t list = (size - 1) / SPARE_STEP; /* size 0 wraps around to no list */
     return list < SPARE_LISTS ? list : SPARE_LISTS;
 }
 
-/* Scripts ask for many small blocks, which the next script wants again. */
+/* Allocates from the free lists, because every script needs many small blocks. */
 static void *take_block(struct engine *engine, size_t size)
 {
     const size_t list = list_for(size);
@@ -148,14 +149,14 @@ static void *resize_block(struct engine *engine, void *block, size_t old_size, s
     }
     void *moved = take_block(engine, size);
     if (moved == NULL) {
-        return size < old_size ? block : NULL; /* Lua relies on that */
+        return size < old_size ? block : NULL; /* Lua assumes that shrinking cannot fail */
     }
     memcpy(moved, block, old_size < size ? old_size : size);
     leave_block(engine, block, old_size);
     return moved;
 }
 
-/* Counts a large block that comes (1) or goes (-1). */
+/* Counts a large block that is allocated (`change` 1) or freed (-1). */
 static void count_block(struct engine *engine, size_t size, int change)
 {
     if (size < LARGE_BLOCK_SIZE) {
@@ -185,7 +186,8 @@ static bool may_grow(struct engine *engine, size_t more)
     if (engine->host == NULL) {
         return true;
     }
-    /* Some of Lua's own functions only ever call us. They build strings, which soon are large. */
+    /* Count allocation as work: some of Lua's functions loop without running the hook, but allocate
+     * ever larger strings. */
     if (engine_add_work(engine, more) && more >= LARGE_BLOCK_SIZE) {
         return false;
     }

@@ -9,10 +9,10 @@
 #include "node/scripts/script_worker.h"
 #include "node/store/keys/databases.h"
 
-#define LIBRARY_TIME_US 5000000        /* that a helper gives a library: it has loaded elsewhere */
+#define LIBRARY_TIME_US 5000000 /* a helper's time to load a library that is known to be valid */
 #define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about SCRIPT_SLICE_US to fill */
 
-/* ---- its commands ---- */
+/* ---- the script's commands ---- */
 
 static const struct command *find_command(const struct called_script *called,
                                           const struct bytes *argv, size_t argc)
@@ -39,7 +39,7 @@ static bool may_be_called(const struct call *call, const struct command *command
            command->group != GROUP_TRANSACTIONS && command->route != ROUTE_LOCAL;
 }
 
-/* Why the command is not executed; NULL if it is. */
+/* The error if the script may not execute the command; otherwise NULL. */
 static const char *find_fault(const struct called_script *called, const struct command *command,
                               size_t argc)
 {
@@ -128,7 +128,8 @@ bool called_script_permits(void *context, const struct bytes *argv, size_t argc)
 
 /* ---- the script ---- */
 
-/* Refuses what the script's first line rules out. True if it has replied. */
+/* Refuses the call if the flags in the script's first line rule it out. True: an error was replied.
+ */
 static bool refuse(const struct called_script *called)
 {
     const unsigned flags = called->script->flags;
@@ -164,7 +165,7 @@ struct engine_limits script_limits(const struct worker *thread)
                              : (struct engine_limits){SCRIPT_MEMORY_SHORT, CHURN_SHORT};
 }
 
-/* Sets called->script if it is LOAD_READY. */
+/* Sets called->script if the result is LOAD_READY. */
 static enum load_result load(struct called_script *called, uint16_t slot)
 {
     struct call *call = called->call;

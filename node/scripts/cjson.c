@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STACK_EACH 6 /* places that one level needs */
+#define STACK_EACH 6 /* Lua stack slots that one level of nesting needs */
 
 const struct json_options json_defaults = {.encode_depth_max = 1000,
                                            .decode_depth_max = 1000,
@@ -145,7 +145,7 @@ static void put_table(struct output *out, const struct json_options *options, in
     put(out, "]");
 }
 
-/* The value on top of the stack. */
+/* Encodes the value on top of the stack. */
 static void put_value(struct output *out, const struct json_options *options, int depth)
 {
     lua_State *lua = out->lua;
@@ -218,7 +218,7 @@ static int hex4(const char *at)
     return value;
 }
 
-/* Reads \uXXXX, perhaps two of them, and writes UTF-8. Returns what was read; 0 = invalid. */
+/* Reads \uXXXX or a surrogate pair, and writes UTF-8. Returns the bytes read; 0 = invalid. */
 static size_t read_unicode(const char *at, struct output *out)
 {
     int code = hex4(at + 2);
@@ -312,8 +312,7 @@ static bool take_word(struct json_reader *reader, const char *word)
     return true;
 }
 
-/* Numbers that JSON does not know: infinite ones, hexadecimal ones and those with a zero in
- * front. */
+/* True for numbers that JSON lacks: inf, nan, hexadecimal, or with a leading zero. */
 static bool is_invalid_number(const char *at)
 {
     at += *at == '+' || *at == '-';
@@ -353,7 +352,8 @@ static const char *name_token(const struct json_reader *reader)
     return "invalid token";
 }
 
-/* Checks strings too, so that the error is that of the string. */
+/* Raises the error for an unexpected token. A string is parsed first, so that its own error wins.
+ */
 static void unexpected(struct json_reader *reader, const char *expected)
 {
     if (reader->at < reader->end && *reader->at == '"') {
@@ -577,7 +577,7 @@ static int encode_invalid_numbers(lua_State *lua)
     return 1;
 }
 
-/* The options belong to the script, so there is nothing to copy. */
+/* cjson.new. Each script has its own options anyway, so this returns the same table. */
 static int new_library(lua_State *lua)
 {
     lua_getfield(lua, LUA_GLOBALSINDEX, "cjson");

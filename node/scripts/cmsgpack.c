@@ -5,7 +5,7 @@
 #include <math.h>
 #include <string.h>
 
-#define DEPTH_MAX 16 /* what is deeper is packed as nil, as in Redis */
+#define DEPTH_MAX 16 /* deeper values are packed as nil, as in Redis */
 
 /* ---- packing ---- */
 
@@ -82,7 +82,7 @@ static size_t count_pairs(lua_State *lua, bool *is_array)
     return count;
 }
 
-/* The value on top of the stack, which it removes. */
+/* Packs the value on top of the stack, and pops it. */
 static void put_value(struct output *out, int depth)
 {
     lua_State *lua = out->lua;
@@ -253,8 +253,8 @@ static void push_value(struct unpacker *from)
     }
 }
 
-/* Puts up to `limit` values on the stack, 0 = all. `tells`: first the offset of what is left, -1 =
- * nothing. */
+/* Pushes up to `limit` values; 0 = all. With `tells`, they are preceded by the offset of the
+ * remaining input, or -1 if none remains. */
 static int unpack_values(lua_State *lua, lua_Integer limit, lua_Integer offset, bool tells)
 {
     struct bytes data;

@@ -30,7 +30,7 @@ static bool text_is_confined(struct worker *worker, struct bytes text)
     if (text.size > CONFINED_TEXT_SIZE_MAX) {
         return false;
     }
-    /* The engine finds a text that it has compiled much faster than SHA-1 would name it. */
+    /* Looking the text up in the engine is much faster than computing its SHA-1. */
     const struct script *compiled =
         worker->scripts == NULL ? NULL : engine_find(worker->scripts->engine, text);
     bool is_confined;

@@ -1,5 +1,6 @@
-/* Tells the requests of a pipeline which scripts are confined (confinement.h). Each script is
- * analysed once, and the answer is kept with its text. */
+/* Tells the request layer whether a call of a script is confined to its declared keys
+ * (confinement.h), so that a pipeline need not stop for it. Each script is analysed once, and the
+ * result is cached with its text. */
 #ifndef TORC_NODE_SCRIPTS_CONFINED_CALL_H
 #define TORC_NODE_SCRIPTS_CONFINED_CALL_H
 
@@ -11,7 +12,7 @@
 struct command;
 struct worker;
 
-/* See node->script_is_confined, through which other modules call it. */
+/* Other modules call this through node->script_is_confined. */
 bool script_is_confined(struct worker *worker, const struct command *command,
                         const struct bytes *argv, size_t argc);
 

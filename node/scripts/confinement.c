@@ -1,7 +1,7 @@
 /*
- * A parser for Lua 5.1 (reference manual, section 8) that follows a few kinds of values through
- * expressions and local variables. The table of keys and the means to call commands may be used
- * only in the ways that it knows. Any other use is a doubt, and the first doubt ends the parsing.
+ * A parser for Lua 5.1 (reference manual, section 8) that tracks a few kinds of values through
+ * expressions and local variables. KEYS and redis.call may be used only in ways that the parser
+ * understands. Any other use is a *doubt*, which ends the parsing: the script is then not confined.
  */
 #include "node/scripts/confinement.h"
 
@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#define DEPTH_MAX 100  /* of blocks and expressions within each other */
+#define DEPTH_MAX 100  /* nesting of blocks and expressions */
 #define LOCALS_MAX 200 /* in scope at one time */
 #define WORDS_MAX 4    /* first arguments of a command: its name, subcommand and number of keys */
 #define KEY_INDEX_END 64
@@ -27,12 +27,12 @@ enum kind {
     KIND_IPAIRS,   /* or pairs */
     KIND_REGISTER, /* redis.register_function */
 
-    /* Whoever gets one of these could reach other keys, so they must not escape. */
+    /* Untracked code could reach other keys through the kinds below, so they must not escape. */
     KIND_KEYS,     /* the table of the declared keys */
     KIND_ITERATOR, /* ipairs(KEYS), which returns that table */
     KIND_API,      /* the table `redis` */
     KIND_CALL,     /* redis.call and redis.pcall */
-    KIND_ENTRY,    /* a function of a library that takes its first argument for the keys */
+    KIND_ENTRY,    /* a library function that treats its first argument as the keys */
 };
 
 struct value {
@@ -49,12 +49,12 @@ struct analysis {
     const struct command_table *commands;
     bool is_library;
     bool in_doubt;
-    struct token token; /* the next one; TOKEN_END once there is a doubt */
-    struct bytes rest;  /* behind it */
+    struct token token; /* the next token; TOKEN_END once there is a doubt */
+    struct bytes rest;  /* the text after `token` */
     unsigned depth;
     struct local locals[LOCALS_MAX];
     size_t local_count;
-    size_t first_own_local; /* those before it belong to enclosing functions */
+    size_t first_own_local; /* earlier locals belong to enclosing functions */
 };
 
 static const struct value plain = {.kind = KIND_PLAIN};
@@ -116,7 +116,7 @@ static struct bytes expect_name(struct analysis *analysis)
 
 /* ---- values and variables ---- */
 
-/* The value goes where it is not followed. */
+/* Call it when a value flows to a place where it is not tracked. */
 static void escape(struct analysis *analysis, struct value value)
 {
     if (value.kind >= KIND_KEYS) {
@@ -173,8 +173,8 @@ static struct value variable(struct analysis *analysis, struct bytes name)
     return (struct value){.kind = kind_of_global(analysis, name)};
 }
 
-/* A variable keeps its kind for good, so only plain ones may be assigned to. An element of KEYS is
- * not plain either. */
+/* A variable never changes its kind, so only plain variables may be assigned to. An element of KEYS
+ * is not plain either. */
 static void assign_to(struct analysis *analysis, struct value target)
 {
     if (target.kind != KIND_PLAIN) {
@@ -209,7 +209,7 @@ struct arguments {
     size_t count;
     enum kind first, last;
     struct bytes words[WORDS_MAX]; /* empty unless it is a literal */
-    uint64_t keys;                 /* a bit for each that is a declared key */
+    uint64_t keys;                 /* a bit for each argument that is a declared key */
 };
 
 static bool is_key(const struct arguments *arguments, size_t index)
@@ -224,7 +224,8 @@ static bool command_is_confined(const struct command_table *commands,
                                 const struct arguments *arguments)
 {
     const struct command *command = command_find(commands, arguments->words[0]);
-    /* The keys of a form depend on words that need not be literals. */
+    /* Where the keys of a command with several forms are depends on arguments that may not be
+     * literals. */
     if (command == NULL || (command->flags & COMMAND_HAS_FORMS) != 0) {
         return false;
     }
@@ -244,8 +245,8 @@ static bool command_is_confined(const struct command_table *commands,
             return false;
         }
     }
-    /* The last expression may give more values. If it can give a key, one of the next few is one.
-     * Of all the words, command_keys_end reads only the number of keys. */
+    /* The last expression may yield more values. If any of them is a key, then so is one of the
+     * first WORDS_MAX. Of the arguments, command_keys_end reads only the number of keys. */
     const size_t argc = arguments->count + (is_open ? WORDS_MAX : 0);
     const size_t end = command_keys_end(command, arguments->words, argc);
     for (size_t i = first; i < end; i = command_key_next(command, i)) {
@@ -581,7 +582,7 @@ static void repeat_statement(struct analysis *analysis)
     const size_t outer_count = analysis->local_count;
     statements(analysis);
     expect(analysis, "until");
-    plain_expression(analysis); /* it sees the variables of the block */
+    plain_expression(analysis); /* the condition sees the block's variables */
     analysis->local_count = outer_count;
 }
 

@@ -18,13 +18,14 @@
 
 struct command_table;
 
-/* A longer text is not read, so that a worker can afford this. */
+/* A longer text is not analysed, so that the analysis is cheap enough for a worker. */
 #define CONFINED_TEXT_SIZE_MAX (64u * 1024)
 
-/* Of the text of EVAL. For a text that does not compile, the answer means nothing. */
+/* True if this text of an EVAL is confined. The result is meaningless if the text does not compile.
+ */
 bool confinement_of_script(const struct command_table *commands, struct bytes text);
-/* True if all functions of the library are confined. They must call their first parameter `keys`
- * or `KEYS`. */
+/* True if all functions of the library are confined. Their first parameter must be named `keys` or
+ * `KEYS`. */
 bool confinement_of_library(const struct command_table *commands, struct bytes text);
 
 #endif

@@ -1,5 +1,5 @@
-/* The library `coroutine`. Each coroutine counts its instructions by itself, from zero, so many
- * short ones would never be checked. Here every switch is a check. */
+/* The library `coroutine`. Lua counts the instructions of each coroutine separately, from zero, so
+ * a script with many short coroutines would never be checked. Here every switch is a check. */
 #include "node/scripts/engine_state.h"
 
 /* As coroutine.status says; NULL for "suspended". */
@@ -18,8 +18,8 @@ static const char *why_not_resumable(lua_State *lua, lua_State *thread)
     return lua_gettop(thread) == 0 ? "dead" : NULL;
 }
 
-/* Gives the coroutine the `count` values on top of the stack, and puts there what it yields or
- * returns. False: an error lies there instead. */
+/* Resumes the coroutine with the `count` values on top of the stack, and pushes what it yields or
+ * returns. False: an error was pushed instead. */
 static bool switch_to(lua_State *lua, lua_State *thread, int count)
 {
     struct engine *engine = engine_of(lua);
@@ -29,7 +29,8 @@ static bool switch_to(lua_State *lua, lua_State *thread, int count)
         lua_pushfstring(lua, "cannot resume %s coroutine", status);
         return false;
     }
-    /* Nothing catches an error of a coroutine that does not run: Lua would end the process. */
+    /* A memory error in a coroutine that is not running cannot be caught: Lua would end the
+     * process. */
     engine->must_allocate = true;
     const bool fits = lua_checkstack(thread, count) != 0;
     engine->must_allocate = false;

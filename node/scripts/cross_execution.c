@@ -16,11 +16,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HELPER_SLICE_US 10000 /* then a helper too has the calls so far executed */
-#define UNASKED_MAX                                                                                \
-    (256u * 1024) /* bytes that a script takes on a worker, which cannot wait for room */
+#define HELPER_SLICE_US 10000     /* after this, even a helper stops to execute the pending calls */
+#define UNASKED_MAX (256u * 1024) /* bytes allowed on a worker, which cannot wait for memory */
 
-/* Why a script ends before its time. */
+/* Why a script is stopped early. */
 enum stop {
     STOP_NONE,
     STOP_ABANDONED,
@@ -30,18 +29,18 @@ enum stop {
 };
 
 struct cross_execution {
-    struct called_script called; /* first: it is the context of the engine's host too */
+    struct called_script called; /* must be first: it is also the context of the engine's host */
     struct cross_script *script;
     struct script_worker *own;
     struct script_run *run;        /* while a helper runs it; else NULL */
     uint64_t slice_ends_us;        /* monotonic clock */
-    size_t unasked;                /* bytes that it has taken since it last asked for room */
-    struct open_function function; /* listed from its beginning on, if it is one */
+    size_t unasked;                /* bytes allocated since the last call of headroom_await */
+    struct open_function function; /* for FUNCTION STATS; registered only for a function */
     enum stop stop;
     enum engine_result result;
 };
 
-/* It may be another one after each suspension. */
+/* The thread may change with each suspension. */
 static struct worker *thread_of(const struct cross_execution *self)
 {
     return self->called.call->worker;
@@ -95,14 +94,14 @@ static bool must_stop(void *context)
     struct cross_execution *self = context;
     struct worker *thread = thread_of(self);
     if (self->run != NULL) {
-        activity_advance(&thread->activity); /* it can be killed, so it is not stuck */
+        activity_advance(&thread->activity); /* for the watchdog: killable, so not stuck */
         headroom_pass_turn(thread);
         look_for_kill(self);
         if (atomic_load_explicit(&thread->node->stopping, memory_order_relaxed)) {
             self->stop = STOP_NODE_STOPS;
         }
     }
-    /* The script may be in a loop only because of a reply that it has assumed. */
+    /* The script may be looping only because of a wrongly guessed reply. */
     const bool assumes = self->script->calls.round_count > 0;
     if ((assumes || !thread->is_helper) && clock_monotonic_us() >= self->slice_ends_us) {
         return !suspend(self, assumes ? CROSS_WANTS_ROUND : CROSS_WANTS_HELPER);
@@ -119,7 +118,7 @@ static void check_footprint(struct cross_execution *self)
     }
 }
 
-/* A command that the transaction executes. False: the script has to end. */
+/* Passes a command to the transaction, and suspends if need be. False: the script has to end. */
 static bool call_in_round(struct cross_execution *self, const struct script_call *call,
                           struct buf *out)
 {
@@ -165,14 +164,14 @@ static bool move_value(struct cross_execution *self, const struct script_call *m
     call.need = NEEDS_SUCCESS;
     struct buf pushed = {0};
     if (call_in_round(self, &call, &pushed) && buf_size(&pushed) > 0 && *buf_head(&pushed) == '-') {
-        self->script->calls.misled = true; /* the value should have stayed where it was */
+        self->script->calls.misled = true; /* the push has failed, so the pop was wrong */
     }
     buf_deinit(&pushed);
     return true;
 }
 
-/* A command without keys. It changes nothing but the script's messages and database, so it need not
- * wait for the commands before it. */
+/* Executes a command without keys. It changes nothing but the script's messages and database, so it
+ * need not wait for the commands before it. */
 static void call_here(struct cross_execution *self, const struct invocation *request,
                       struct reply_writer *reply)
 {
@@ -225,7 +224,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     if (!splits || !move_value(self, &call, reply->out)) {
         (void)call_in_round(self, &call, reply->out);
     }
-    /* The script may not wait for the reply, so the plan of the round tallies an error. */
+    /* The script might not wait for the reply, so errors are counted by the round's plan. */
     call_tally_called(&self->script->tally, command, 0);
     call_tally_note_reply(&self->script->tally, buf_bytes(reply->out));
 }
@@ -257,9 +256,9 @@ static void run(void *context)
     call_tally_end_script(&self->script->tally, buf_bytes(self->called.call->reply->out));
 }
 
-/* ---- outside of it ---- */
+/* ---- outside of the fiber ---- */
 
-/* The script has not replied. */
+/* Ends a script that has stopped without a reply. */
 static enum cross_state end_unfinished(const struct cross_execution *self)
 {
     struct reply_writer *reply = self->called.call->reply;
@@ -299,7 +298,7 @@ static void resume(void *context, bool abandons)
     if (abandons) {
         self->stop = STOP_ABANDONED;
     } else if (!on_helper && engine_is_bloated(self->own->engine)) {
-        script->state = CROSS_WANTS_HELPER; /* one step of its collector may take long */
+        script->state = CROSS_WANTS_HELPER; /* one step of garbage collection may take long */
         return;
     } else {
         self->run = called_script_show(&self->called, script->home);
@@ -309,7 +308,7 @@ static void resume(void *context, bool abandons)
     assert(has_ended || !abandons);
     if (self->run != NULL) {
         script_run_end(self->run);
-        look_for_kill(self); /* else the next helper would not know */
+        look_for_kill(self); /* or the next helper would miss the kill */
         self->run = NULL;
     }
     if (has_ended) {

@@ -6,20 +6,20 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define SCRIPT_BYTES_MAX (8 * 1024 * 1024) /* compiled scripts that are kept */
+#define SCRIPT_BYTES_MAX (8 * 1024 * 1024) /* limit of the cache of compiled scripts */
 #define SCRIPT_COUNT_MAX 1024
 #define REPLY_KEPT 4096
 #define GARBAGE_MAX (8 * 1024 * 1024)
 #define CHUNK_NAME "@user_script"
 #define PIECE_SIZE 512 /* of text that is compiled between two checks */
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 static int describe_error(lua_State *lua);
 static int call_guarded(lua_State *lua);
 
-/* Lua makes these texts where nothing catches an error. It would end the process if it had to
- * allocate them, and the script had used up its memory. */
+/* Lua creates these strings where no handler catches an error. If it had to allocate them after the
+ * script has used up its memory, it would end the process. So they are kept interned. */
 static void keep_late_errors(lua_State *lua)
 {
     lua_createtable(lua, 2, 0);
@@ -217,8 +217,9 @@ struct source {
     bool begun;
 };
 
-/* Lua's compiler counts no steps, and long chains of `or` or `elseif` take quadratic time. This
- * must run no Lua code: a garbage collection would free the name of the chunk. */
+/* Feeds the compiler in pieces, and checks between them: the compiler runs no hook, and long chains
+ * of `or` or `elseif` take quadratic time. Must run no Lua code, because a garbage collection would
+ * free the name of the chunk. */
 static const char *read_piece(lua_State *lua, void *context, size_t *size)
 {
     struct source *source = context;
@@ -249,7 +250,7 @@ bool engine_compile(lua_State *lua, struct bytes text, const char *name)
 
 int engine_keep(lua_State *lua)
 {
-    /* A table loses entries if it gets only a part of the memory to grow. */
+    /* A Lua table loses entries if an allocation fails in the middle of a resize. */
     engine_of(lua)->must_allocate = true;
     const int place = luaL_ref(lua, LUA_REGISTRYINDEX);
     engine_of(lua)->must_allocate = false;
@@ -276,7 +277,7 @@ static int compile(lua_State *lua)
     return 0;
 }
 
-/* Faults of the text raise no error. */
+/* Syntax errors are not raised, so an error during compilation means a lack of memory. */
 static int reply_no_memory(lua_State *lua)
 {
     const struct compilation *compilation = lua_touserdata(lua, 1);
@@ -362,7 +363,7 @@ static void push_list(lua_State *lua, const struct bytes *values, size_t count)
     }
 }
 
-/* Where an error was raised: not in functions of C, but in the one that called them. */
+/* Finds the Lua line that raised an error, skipping C functions. */
 static bool find_line(lua_State *lua, lua_Debug *place)
 {
     for (int level = 1; level <= 3; level++) {
@@ -377,7 +378,7 @@ static bool find_line(lua_State *lua, lua_Debug *place)
     return true;
 }
 
-/* Turns what was raised into {err, source, line}. */
+/* The error handler: turns the raised value into {err, source, line}. */
 static int describe_error(lua_State *lua)
 {
     lua_Debug place;
@@ -433,7 +434,7 @@ static int run(lua_State *lua)
     return 0;
 }
 
-/* Replies with the error that lies on the stack. It may be anything. */
+/* Replies with the error on the stack, which may be any value. */
 static int reply_failure(lua_State *lua)
 {
     const struct run *run = lua_touserdata(lua, 1);
@@ -472,7 +473,7 @@ struct guarded {
     void *argument;
 };
 
-/* Calls a function that would otherwise have to become a value of Lua each time. */
+/* A trampoline, so that no Lua closure has to be allocated for each function. */
 static int call_guarded(lua_State *lua)
 {
     const struct guarded *guarded = lua_touserdata(lua, 1);
@@ -481,8 +482,8 @@ static int call_guarded(lua_State *lua)
     return guarded->function(lua);
 }
 
-/* Calls function(argument, the value at place 2), and allocates nothing before errors are caught.
- * False: it has raised one, which is on top of the stack. */
+/* Calls function(argument, the value at index 2) in protected mode, without allocating first.
+ * False: the function has raised an error, which is on top of the stack. */
 static bool try_call(lua_State *lua, lua_CFunction function, void *argument)
 {
     struct guarded guarded = {function, argument};
@@ -492,7 +493,7 @@ static bool try_call(lua_State *lua, lua_CFunction function, void *argument)
     return lua_pcall(lua, 2, 0, 1) == 0;
 }
 
-/* KEYS and ARGV of the last script may be large. */
+/* Drops KEYS and ARGV of the last script first, because they may be large. */
 static int collect_garbage(lua_State *lua)
 {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, GLOBALS);
@@ -539,7 +540,8 @@ enum engine_result engine_guard(struct engine *engine, const struct engine_task 
     lua_pushnil(lua);
     budget_begin(engine, task->limits, task->host);
     bool done = try_call(lua, task->function, task->argument);
-    /* To read the error may run its metamethods, which may raise another. That one is not read. */
+    /* Reading the error may run its metamethods, which may raise a second error. That one is not
+     * read. */
     for (bool first = true; !done && !engine->stopped && !engine->over; first = false) {
         out->end = out->start + start;
         if (!first) {

@@ -1,14 +1,15 @@
 /*
  * Runs Lua scripts as Redis does: one Lua state, with the sandbox, the libraries and the conversion
- * of values. It knows no node: what `redis.call` does is up to the host. One thread at a time. The
- * host may suspend a script within any of its functions, on a fiber that has the engine to itself.
+ * of values. The engine knows nothing of the node: the *host* supplies what `redis.call` does. One
+ * thread at a time. The host may suspend a script within any callback, on a fiber that has the
+ * engine to itself.
  *
  *      engine_load ──► engine_run ──► host.call ... ──► one reply
  *
- * A script cannot keep anything for the next one, has no way to files, and is bounded in memory.
- * Functions of libraries (library.h) run in the same way.
- * The host is asked again and again whether the script has to stop, also while it is compiled.
- * A script that nests calls and values as deeply as Lua allows needs ENGINE_STACK_SIZE.
+ * A script cannot leave state for the next script, has no access to files, and is bounded in
+ * memory. Functions of libraries (library.h) run in the same way. The engine polls the host to
+ * learn whether the script must stop, even while compiling. A script that nests calls and values as
+ * deeply as Lua allows needs ENGINE_STACK_SIZE of stack.
  */
 #ifndef TORC_NODE_SCRIPTS_ENGINE_H
 #define TORC_NODE_SCRIPTS_ENGINE_H
@@ -42,14 +43,14 @@ enum script_flag {
 /* The flag of that name; 0 = there is none. */
 unsigned script_flag_of(struct bytes name);
 const char *script_flag_name(unsigned flag);
-/* Those in the first line of a script; 0 if that line is wrong. */
+/* The flags in the first line of a script; 0 if that line is invalid. */
 unsigned script_flags_of_text(struct bytes text);
 
 /* A compiled script, or a function of a library. */
 struct script {
     struct script *next;
-    const char *name;         /* the SHA-1 of the text, or the function's own */
-    int function;             /* in Lua's registry */
+    const char *name;         /* the SHA-1 of the text, or the function's name */
+    int function;             /* its reference in Lua's registry */
     unsigned flags;           /* enum script_flag */
     bool in_library;          /* keys and values are its parameters, instead of KEYS and ARGV */
     struct bytes text;        /* of a script */
@@ -61,26 +62,28 @@ struct engine_host {
     void *context;
     /* Executes a command, and writes its reply. */
     void (*call)(void *context, const struct bytes *argv, size_t argc, struct reply_writer *reply);
-    /* Has the script to end now? Asked after every command, and after some 10 us of other work.
-     * Also asked from within Lua's allocator, so it must not use the engine. */
+    /* True if the script must end now. Called after every command, and after about 10 us of other
+     * work. Also called from within Lua's allocator, so it must not use the engine. */
     bool (*must_stop)(void *context);
-    /* Before the script takes so much more memory. False: it must not. NULL: it always may. */
+    /* Called before the script allocates `size` more bytes; false refuses them. May be NULL. */
     bool (*make_room)(void *context, size_t size);
     void (*log)(void *context, int level, struct bytes text); /* level: 0 debug ... 3 warning */
     /* True if there is such a command: redis.acl_check_cmd. */
     bool (*knows)(void *context, const struct bytes *argv, size_t argc);
     /* True if the caller may run this known command. */
     bool (*permits)(void *context, const struct bytes *argv, size_t argc);
-    /* Others wait for the thread, although the limits are wide. So must_stop is asked as often as
-     * under narrow limits, and the script's garbage stays when it ends: see engine_is_bloated. */
+    /* Other work waits for this thread, although the memory limits are high. So must_stop is called
+     * as often as under low limits, and garbage is not collected at the end: see engine_is_bloated.
+     */
     bool shares_thread;
-    /* Older nodes will load this library too, so it must load without the name `server`. */
+    /* Nodes of older releases will load this library too, so it must not rely on the name `server`.
+     */
     bool has_older_nodes;
 };
 
 struct engine_limits {
-    size_t memory_max; /* what the script may use at once */
-    size_t churn_max;  /* and all that it may ask for: it takes time to fill */
+    size_t memory_max; /* bytes in use at any time */
+    size_t churn_max;  /* bytes allocated in total, which bounds the time */
 };
 
 struct engine_arguments {
@@ -90,30 +93,31 @@ struct engine_arguments {
     uint64_t seed; /* of math.random */
 };
 
-/* Bytes that scripts and libraries keep, when garbage was last collected. */
+/* The bytes that scripts and libraries used after the last garbage collection. */
 size_t engine_memory(const struct engine *engine);
-/* True if it has grown by megabytes since then. To collect that takes long. */
+/* True if the heap has grown by megabytes since the last collection, so that the next takes long.
+ */
 bool engine_is_bloated(const struct engine *engine);
 
 /* For host.call: what the script does with the reply. */
 enum reply_use {
     REPLY_USED,
     REPLY_CHECKED, /* redis.call, whose result is dropped: only an error matters */
-    REPLY_IGNORED, /* the same with redis.pcall */
+    REPLY_IGNORED, /* redis.pcall, whose result is dropped */
 };
 enum reply_use engine_reply_use(const struct engine *engine);
 
 enum engine_result {
     ENGINE_REPLIED,
-    ENGINE_STOPPED,   /* the host wanted it; there is no reply */
-    ENGINE_NO_MEMORY, /* the script wanted more than it may use; there is no reply */
+    ENGINE_STOPPED,   /* must_stop has returned true; there is no reply */
+    ENGINE_NO_MEMORY, /* the script has exceeded its limits; there is no reply */
 };
 
 /* The script if it has been compiled, or NULL. Borrowed until the next engine_load. */
 const struct script *engine_find(const struct engine *engine, struct bytes text);
 
-/* Compiles the script, or finds it among those that were. Borrowed until the next call. NULL: it
- * failed, and *result says how. With ENGINE_REPLIED an error was replied. */
+/* Compiles the script, or finds it in the engine's cache. Borrowed until the next call. NULL:
+ * loading has failed, and *result says how; ENGINE_REPLIED then means that an error was replied. */
 const struct script *engine_load(struct engine *engine, struct bytes text,
                                  const struct engine_limits *limits, const struct engine_host *host,
                                  struct reply_writer *reply,

@@ -1,15 +1,15 @@
 /*
- * EVAL and its kin. What the client sends is executed at its node, without a slot. That turns it
- * into a command for the slot of its keys, with the text of the script:
+ * EVAL, EVALSHA, FCALL and their _RO forms. The client's node handles the command without a slot,
+ * and rewrites it to an internal command for the slot of its keys, with the text of the script:
  *
  *      torc.eval text <declared keys> <all keys> key ... argument ... caller
  *      torc.fcall function ... for a function of a library
  *
- * The caller is the user whose rules the script obeys (access/script_access.h). In a transaction,
- * EVAL itself has it as an additional last argument.
+ * The caller is the user whose ACL rules apply (access/script_access.h). In a transaction, EVAL
+ * itself carries the caller as an additional last argument.
  *
- * A script that declares no keys begins at the node that was asked. When it wants one, nothing has
- * happened yet, and it begins again in the slot of that key.
+ * A script that declares no keys starts at the client's node. If it then uses a key, it has changed
+ * nothing yet, and is restarted in the slot of that key.
  */
 #include "base/error.h"
 #include "base/limits.h"
@@ -39,17 +39,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEYS_AT 4     /* in torc.eval */
-#define WANTS_KEY '?' /* before a key: what torc.eval.local says instead of a reply */
+#define KEYS_AT 4     /* index of the first key in torc.eval */
+#define WANTS_KEY '?' /* torc.eval.local returns this byte and a key instead of a reply */
 
-/* ---- what it is rewritten to ---- */
+/* ---- rewriting ---- */
 
 struct eval {
     struct rewrite rewrite;
     struct known_script *script; /* whose text is in the arguments; or NULL */
     const struct bytes *tail;    /* the client's arguments, which belong at `tail_at` */
     size_t tail_at;
-    char caller[USER_NAME_SIZE_MAX]; /* the user may be deleted before a helper reads it */
+    char caller[USER_NAME_SIZE_MAX]; /* a copy: the user may be deleted before a helper reads it */
     struct bytes argv[];
 };
 
@@ -62,7 +62,7 @@ static void release(struct rewrite *rewrite)
     free(eval);
 }
 
-/* A command of `count` arguments and the caller. */
+/* Allocates a command with `count` arguments, plus the caller. */
 static struct eval *create(struct call *call, const char *name, size_t count)
 {
     const size_t argc = count + 1;
@@ -91,12 +91,13 @@ static bool complete(struct rewrite *rewrite)
     return true;
 }
 
-/* The client's arguments fill the command from `at` on. Has the worker carry it out. */
+/* Fills the command from index `at` on with the client's arguments, and hands it to the worker. */
 static void finish(struct call *call, struct eval *eval, size_t at, const struct bytes *tail)
 {
     eval->tail = tail;
     eval->tail_at = at;
-    /* The key that a script has asked for belongs to the worker, and does not last. */
+    /* Copy at once if a script has asked for a key: that key is in a buffer that the worker reuses.
+     */
     if (at == KEYS_AT && large_route_is_due(call->worker, call->argc)) {
         eval->rewrite.complete = complete;
     } else {
@@ -112,8 +113,8 @@ static const char *name_of_row(const struct script_request *request)
                                 : "torc.eval";
 }
 
-/* The script in the slot of its keys; `key` is that of a script without keys, else NULL. Takes
- * `known` over. */
+/* Sends the script to the slot of its keys. `key` is the key that a script without declared keys
+ * has asked for, else NULL. Takes the reference to `known` over. */
 static void begin_in_slot(struct call *call, const struct script_request *request,
                           struct known_script *known, const struct bytes *key)
 {
@@ -138,7 +139,8 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
 
 static const struct asker local_asker;
 
-/* The request goes on as this command of a script; argv is NULL without memory. */
+/* Replaces the request's command with `argv`, and restarts the request. `argv` is NULL without
+ * memory. */
 static void become(struct request *request, size_t argc, const struct bytes *argv)
 {
     struct buf text = {0};
@@ -159,7 +161,8 @@ static void become(struct request *request, size_t argc, const struct bytes *arg
     failed ? request_fail(request, "ERR out of memory") : request_start(request);
 }
 
-/* A helper has executed a script without keys. If it wanted one, it begins again in its slot. */
+/* A helper has run a script without keys. If the script needed a key, restarts it in that key's
+ * slot. */
 static void deliver_local(struct request *request)
 {
     const struct bytes wanted = buf_bytes(&request->answer.bytes);
@@ -187,7 +190,7 @@ static void deliver_local(struct request *request)
 
 static const struct asker local_asker = {.deliver = deliver_local};
 
-/* The whole script without keys, by a helper. */
+/* Has a helper run a script without keys, from the beginning. */
 static void begin_long(struct call *call, const struct script_request *request,
                        struct known_script *known)
 {
@@ -243,7 +246,7 @@ static bool has_functions(const struct call *call)
     return call->keys != NULL || worker_is_current(call->worker);
 }
 
-/* A part of a transaction: it cannot go elsewhere any more. */
+/* Runs a script inside a transaction, where it can no longer be sent to another slot. */
 static void run_inner(struct call *call, const struct script_request *request)
 {
     struct bytes key;
@@ -263,7 +266,7 @@ static void run_inner(struct call *call, const struct script_request *request)
     }
 }
 
-/* Takes `known` over, from which the text is; it may be NULL. */
+/* Takes over the reference to `known`, which owns the text; it may be NULL. */
 static void evaluate(struct call *call, struct script_request *request, struct known_script *known)
 {
     struct bytes key;
@@ -274,7 +277,7 @@ static void evaluate(struct call *call, struct script_request *request, struct k
         return;
     }
     const enum script_result result = request->is_function && !has_functions(call)
-                                          ? SCRIPT_TOO_LONG /* for now */
+                                          ? SCRIPT_TOO_LONG /* not yet */
                                           : script_run(call, request, &key);
     if (result == SCRIPT_NEEDS_KEY) {
         begin_in_slot(call, request, known, &key);
@@ -291,7 +294,7 @@ static bool remember(struct call *call, struct bytes text)
     char sha[SHA1_TEXT_SIZE];
     bool takes_long;
     if (text.size >= REQUEST_LARGE) {
-        return true; /* the helper that compiles it does so */
+        return true; /* the helper that compiles it will cache it */
     }
     const struct script *script =
         script_worker_compile(call->worker, text, SLOT_COUNT, call->reply, &takes_long);
@@ -302,7 +305,7 @@ static bool remember(struct call *call, struct bytes text)
     } else {
         return false;
     }
-    if (call->inner) { /* a slot is locked: the other nodes ask when they need it */
+    if (call->inner) { /* a slot is locked, so tell no other node: they ask when they need it */
         (void)script_cache_add(call->worker->node->scripts, text, sha, false);
     } else {
         known_scripts_add(call->worker, text, sha, false);
@@ -361,8 +364,8 @@ void fcall_ro_command(struct call *call)
 
 /* ---- by SHA-1 ---- */
 
-/* Another node has returned the text, or nobody has: the same request becomes the execution of
- * the script. Its request is "torc.script.find sha readonly count key ... argument ...". */
+/* Continues an EVALSHA after the other nodes were asked for the script: runs it, or replies
+ * NOSCRIPT. The request is "torc.script.find sha readonly count key ... argument ...". */
 static void deliver_text(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -443,7 +446,7 @@ void evalsha_ro_command(struct call *call)
     evalsha(call, true);
 }
 
-/* ---- where it is executed ---- */
+/* ---- the internal commands ---- */
 
 static void run_in_slot(struct call *call, bool is_function)
 {

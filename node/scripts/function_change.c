@@ -19,33 +19,33 @@
 #include <string.h>
 
 #define LOAD_TIME_US 500000   /* for one library, as in Redis */
-#define PLAN_TIME_US 30000000 /* for all libraries of a dump; nobody can kill it */
+#define PLAN_TIME_US 30000000 /* for all libraries of a dump, because loading cannot be killed */
 
-/* A library that is to be there afterwards. */
+/* A library that the change adds or replaces. */
 struct new_library {
     struct buf text;
     struct buf setting; /* "library:NAME" */
     struct buf value;   /* of the setting */
 };
 
-/* One in a set of names. */
+/* An entry in a set of names. */
 struct name {
     struct chained by_text;
-    struct name *next; /* of all in the plan */
+    struct name *next; /* in the list of all names of the plan */
     size_t size;
     char text[];
 };
 
-/* What a change comes to. */
+/* The work of turning a change into edits of the settings. */
 struct plan {
     struct worker *helper;
     enum function_change change;
-    const struct library_set *set; /* the libraries that there are */
+    const struct library_set *set; /* the existing libraries */
     struct reply_writer *reply;
     struct new_library *libraries;
     size_t count, capacity;
     struct chains library_names;  /* of the new libraries */
-    struct chains function_names; /* of those that were loaded so far, in lower case */
+    struct chains function_names; /* of the functions loaded so far, in lower case */
     struct name *names;
     uint64_t ends_us; /* monotonic clock */
 };
@@ -109,7 +109,7 @@ static bool reply_no_memory(const struct plan *plan)
     return false;
 }
 
-/* Refuses early what the cluster would refuse: a small dump may expand to any size. */
+/* Checks the cluster's size limits early, because a small dump may decompress to any size. */
 static bool check_size(const struct plan *plan, size_t bytes)
 {
     const bool fits = plan->count <= SETTINGS_COUNT_MAX && bytes <= SETTINGS_BYTES_MAX;
@@ -158,7 +158,7 @@ static bool add_library(struct plan *plan, struct bytes text)
     return result == TORC_OK;
 }
 
-/* Adds a function, whose name no other library may have afterwards. */
+/* Adds a function, unless another library will have one of that name after the change. */
 static bool add_function(struct plan *plan, const char *name)
 {
     const struct known_function *known = library_set_function(plan->set, bytes_of(name));
@@ -175,8 +175,8 @@ static bool add_function(struct plan *plan, const char *name)
     return result == TORC_OK;
 }
 
-/* Runs the library's code, and notes the value of its setting. The library is unloaded at once,
- * since each may keep as much memory as a script. */
+/* Runs the library's code, and builds the value of its setting. The library is unloaded at once,
+ * because each library may hold as much memory as a script. */
 static bool load(struct plan *plan, struct new_library *library)
 {
     static const struct engine_limits limits = {SCRIPT_MEMORY_MAX, SIZE_MAX};
@@ -285,7 +285,7 @@ static size_t encode(const struct plan *plan, struct bytes text, struct buf *out
     for (size_t i = 0; i < plan->set->library_count; i++) {
         const struct bytes name = plan->set->libraries[i].name;
         if (is_removed(plan, name, text)) {
-            /* The name of the setting lies before that of the library. */
+            /* The library's name points into the setting's name, just after the prefix. */
             const size_t prefix = strlen(SETTING_LIBRARY);
             edits[count++] = (struct setting_edit){.name = {name.data - prefix, name.size + prefix},
                                                    .remove = true};
@@ -327,7 +327,7 @@ static void end_plan(struct plan *plan)
 
 /* ---- the task of a helper ---- */
 
-/* The context of the shared change: one byte for the kind, then the text. */
+/* change->context holds one byte for the kind of change, then the text. */
 struct planning {
     struct task task;
     struct shared_change *change;

@@ -1,8 +1,8 @@
 /*
- * Changes of the cluster's libraries of functions. A helper tries the new libraries out and says
- * what is to change in the settings of the cluster; then all nodes agree on that. If another change
- * of the settings came first, it is planned anew, so two clients cannot load what does not go
- * together.
+ * FUNCTION LOAD, DELETE, FLUSH and RESTORE. Libraries are stored in the cluster's settings. A
+ * helper test-loads the new libraries and computes the edits to the settings, on which the cluster
+ * then agrees. If another change of the settings came first, the edits are computed again, so two
+ * clients cannot load libraries that conflict.
  */
 #ifndef TORC_NODE_SCRIPTS_FUNCTION_CHANGE_H
 #define TORC_NODE_SCRIPTS_FUNCTION_CHANGE_H
@@ -13,7 +13,7 @@ struct call;
 
 enum function_change {
     FUNCTION_LOAD,         /* text: of the library */
-    FUNCTION_LOAD_REPLACE, /* the same */
+    FUNCTION_LOAD_REPLACE, /* text: of the library */
     FUNCTION_DELETE,       /* text: name of the library */
     FUNCTION_FLUSH,
     FUNCTION_RESTORE_APPEND, /* text: what FUNCTION DUMP returns */
@@ -21,7 +21,7 @@ enum function_change {
     FUNCTION_RESTORE_FLUSH,
 };
 
-/* For the handler of a client's command: the reply comes later. The text is copied. */
+/* Starts the change from a command's handler; the reply comes later. The text is copied. */
 void function_change_begin(struct call *call, enum function_change change, struct bytes text);
 
 #endif

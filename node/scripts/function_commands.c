@@ -110,7 +110,7 @@ void function_restore_command(struct call *call)
     change(call, kind, call->argv[2]);
 }
 
-/* ---- what there is ---- */
+/* ---- listing and dumping ---- */
 
 void function_dump_command(struct call *call)
 {

@@ -1,7 +1,7 @@
 /*
- * Lua keeps one copy of each string, in a hash table, and its hash looks at 32 bytes at most. Texts
- * that differ in a few bytes, as JSON records do, share one chain and take quadratic time.
- * So the linker sends the library's calls of luaS_newlstr here.
+ * Replaces Lua's string interning. Lua keeps one copy of each string in a hash table, and its hash
+ * looks at 32 bytes at most. So strings that differ in a few bytes, as JSON records do, share one
+ * chain and take quadratic time. The linker redirects Lua's calls of luaS_newlstr here.
  */
 #include "node/scripts/lua_layout.h"
 
@@ -23,8 +23,8 @@ bool intern_fits(lua_State *lua)
     return shared->allocate == budget_allocate && shared->engine == engine_of(lua);
 }
 
-/* The hash decides the order of `pairs` and of cjson.encode. Up to any usual size of a key it is
- * that of Redis 7: Lua's, over all bytes. */
+/* The hash determines the order of `pairs` and of cjson.encode. So for strings of any usual size it
+ * is the hash of Redis 7: Lua's own, but over all bytes. */
 static unsigned hash_of(const char *text, size_t size)
 {
     if (size > BYTEWISE_SIZE_MAX) {
@@ -78,13 +78,14 @@ struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t si
         work += WORK_OF_ELEMENT;
         string = string->next;
     }
-    /* The allocator does not see the work of making a string that is there already. */
+    /* Count the work here: finding an existing string allocates nothing, so the allocator misses
+     * it. */
     (void)engine_add_work(shared->engine, work);
     if (string == NULL) {
         return add(lua, wanted, hash);
     }
     if ((string->marks & ~shared->white & WHITES) != 0) {
-        string->marks ^= WHITES; /* it was garbage, which the collector has not swept yet */
+        string->marks ^= WHITES; /* revive garbage that the collector has not swept yet */
     }
     return string;
 }

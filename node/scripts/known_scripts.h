@@ -12,13 +12,14 @@ struct worker;
 
 #define UNKNOWN_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
 
-/* False while there are nodes that know no scripts: then the error was replied. */
+/* False, with an error replied, while the cluster has nodes of a release without scripts. */
 bool known_scripts_allowed(struct call *call);
-/* `loaded`: by SCRIPT LOAD. A helper tells no other node. */
+/* Caches the script, and tells the other nodes unless this is a helper. `loaded`: the script came
+ * by SCRIPT LOAD. */
 void known_scripts_add(struct worker *worker, struct bytes text, const char sha[SHA1_TEXT_SIZE],
                        bool loaded);
-/* Ends the long scripts of this node, or the functions of libraries, that have written nothing;
- * replies. */
+/* SCRIPT KILL, or with `functions` FUNCTION KILL: ends this node's long-running scripts that have
+ * written nothing, and replies. */
 void scripts_kill(struct call *call, bool functions);
 
 #endif

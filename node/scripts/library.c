@@ -98,11 +98,12 @@ static int refuse(lua_State *lua, const char *text)
 
 struct registration {
     struct bytes name, description;
-    int callback; /* place on the stack; 0 = none yet */
+    int callback; /* index on the Lua stack; 0 = none yet */
     unsigned flags;
 };
 
-/* The text at that place, which stays there. False if it is none. */
+/* Reads the string at stack index `place`, without removing it. False if the value is not a string.
+ */
 static bool read_text(lua_State *lua, int place, struct bytes *out)
 {
     if (lua_isstring(lua, place) == 0) {
@@ -135,7 +136,7 @@ static const char *read_flags(lua_State *lua, int place, unsigned *flags)
     }
 }
 
-/* The value of a named argument lies at `place`, and is kept there. */
+/* Reads a named argument, whose value is at stack index `place` and stays there. */
 static const char *read_argument(lua_State *lua, struct bytes name, int place,
                                  struct registration *out)
 {
@@ -161,7 +162,7 @@ static const char *read_argument(lua_State *lua, struct bytes name, int place,
     return "ERR unknown argument given to redis.register_function";
 }
 
-/* {function_name = ..., callback = ...}, alone on the stack. */
+/* Reads the form {function_name = ..., callback = ...}, which is alone on the stack. */
 static const char *read_table(lua_State *lua, struct registration *out)
 {
     int place = 1;
@@ -206,7 +207,7 @@ static const char *read_registration(lua_State *lua, struct registration *out)
                : "ERR second argument to redis.register_function must be a function";
 }
 
-/* False if the library has registered that name before, in any case of letters. */
+/* Reserves a function name. False if the library has registered it before, ignoring case. */
 static bool take_name(lua_State *lua, struct bytes name)
 {
     char *lower = lua_newuserdata(lua, name.size);
@@ -225,7 +226,7 @@ static bool take_name(lua_State *lua, struct bytes name)
     return !taken;
 }
 
-/* False without memory. */
+/* Makes room for one more function. False without memory. */
 static bool make_place(struct library *library)
 {
     if (library->count < library->capacity) {
@@ -286,8 +287,8 @@ static int register_function(lua_State *lua)
 
 /* ---- loading ---- */
 
-/* All libraries have one table of globals. While one is loaded it shows little more than
- * redis.register_function, as in Redis; afterwards what scripts see. */
+/* All libraries share one table of globals. While a library loads, the table shows little more than
+ * redis.register_function, as in Redis. Afterwards it shows the globals of scripts. */
 static void show_globals(lua_State *lua, int which)
 {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, LIBRARY_GLOBALS);
@@ -297,7 +298,7 @@ static void show_globals(lua_State *lua, int which)
     lua_pop(lua, 2);
 }
 
-/* The place stays taken: luaL_ref gives free ones to scripts. */
+/* Stores false, not nil, or luaL_ref would give this registry index to a script. */
 static void forget_names(lua_State *lua)
 {
     lua_pushboolean(lua, 0);
@@ -323,7 +324,7 @@ void add_libraries(lua_State *lua)
     forget_names(lua);
 }
 
-/* Gives the table `redis` of a loading library Valkey's name too, or takes that away. */
+/* Adds or removes `server`, Valkey's alias of `redis`, for a library that is loading. */
 static void name_server(lua_State *lua, bool named)
 {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, LOADING_GLOBALS);
@@ -363,7 +364,7 @@ static int load(lua_State *lua)
     return 0;
 }
 
-/* The error lies at place 2. */
+/* The error is at stack index 2. */
 static int reply_failure(lua_State *lua)
 {
     struct loading *loading = lua_touserdata(lua, 1);

@@ -18,14 +18,14 @@ struct library {
  * replied. */
 bool library_read_name(struct bytes text, struct buf *name, struct reply_writer *reply);
 
-/* Runs the code behind the first line. NULL: it failed, and *result says how. With ENGINE_REPLIED
- * an error was replied, otherwise there is no reply. */
+/* Runs the code after the first line. NULL: loading has failed, and *result says how. With
+ * ENGINE_REPLIED an error was replied, otherwise there is no reply. */
 struct library *library_load(struct engine *engine, struct bytes text,
                              const struct engine_limits *limits, const struct engine_host *host,
                              struct reply_writer *reply, enum engine_result *result) TORC_MUST_USE;
 /* NULL is allowed. */
 void library_unload(struct engine *engine, struct library *library);
-/* NULL if it has no such function. The case of letters does not count, as in Redis. */
+/* NULL if the library has no such function. Names are case-insensitive, as in Redis. */
 const struct script *library_find(const struct library *library, struct bytes function);
 
 #endif

@@ -29,7 +29,8 @@ void library_encode(const struct library *library, struct bytes text, struct buf
     buf_append(out, text.data, text.size);
 }
 
-/* Begins to read a value. Returns the number of functions; 0: a newer release has written it. */
+/* Reads the head of a setting's value. Returns the number of functions; 0 for a newer release's
+ * format. */
 static size_t read_head(struct reader *reader, struct bytes value)
 {
     reader_init(reader, value);

@@ -14,7 +14,7 @@
 
 struct known_library {
     struct bytes name, text;
-    size_t first, count;    /* its functions */
+    size_t first, count;    /* its range in library_set.functions */
     struct library *loaded; /* by the thread's engine; or NULL */
     enum script_reach reach;
 };
@@ -23,7 +23,7 @@ struct known_function {
     struct bytes name;
     struct bytes description; /* data NULL = none */
     unsigned flags;           /* enum script_flag */
-    size_t library;           /* index */
+    size_t library;           /* index in library_set.libraries */
 };
 
 /* Names and texts are borrowed from the settings. Zeroed = empty. */
@@ -31,23 +31,22 @@ struct library_set {
     const struct settings *settings; /* retained; NULL = none */
     struct known_library *libraries; /* sorted by name */
     size_t library_count;
-    struct known_function *functions; /* library by library */
+    struct known_function *functions; /* grouped by library */
     size_t function_count;
-    const struct known_function **by_name; /* in any case of letters */
+    const struct known_function **by_name; /* sorted without regard to case */
 };
 
-/* Goes over to other settings, and takes over the reference; NULL = none. What the engine has
- * loaded stays loaded where the text is the same. False: there is no memory, and the set is empty.
- */
+/* Rebuilds the set from new settings, and takes over their reference; NULL = none. A library whose
+ * text is unchanged stays loaded in the engine. False: there is no memory, and the set is empty. */
 bool library_set_follow(struct library_set *set, const struct settings *settings,
                         struct engine *engine) TORC_MUST_USE;
-/* Has the engine forget what it has loaded. */
+/* Unloads all libraries from the engine. */
 void library_set_unload(struct library_set *set, struct engine *engine);
 void library_set_deinit(struct library_set *set, struct engine *engine);
 
 /* NULL if there is none. */
 struct known_library *library_set_find(const struct library_set *set, struct bytes name);
-/* The same for a function; the case of letters does not count, as in Redis. */
+/* NULL if there is no such function. Names are case-insensitive, as in Redis. */
 const struct known_function *library_set_function(const struct library_set *set, struct bytes name);
 
 struct library_totals {
@@ -57,7 +56,7 @@ struct library_totals {
 /* Counts the libraries in the settings; NULL = none. Any thread. */
 struct library_totals library_totals_of(const struct settings *settings);
 
-/* Appends them as an RDB file has them. Any thread. */
+/* Appends the libraries in RDB format. Any thread. */
 void libraries_write_rdb(const struct settings *settings, struct buf *out);
 
 /* Appends the value of the library's setting. */

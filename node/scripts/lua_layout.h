@@ -1,7 +1,8 @@
 /*
- * How Lua 5.1.5 lays out its private structs. That release, of 2012, is the last of Lua 5.1; the
- * build accepts no other. Only for what Lua has no interface for: engine_reply_use, and intern.c
- * and table_steps.c, to which the linker sends some of the calls within Lua's library (--wrap).
+ * The layout of the private structs of Lua 5.1.5. That release, of 2012, is the last of Lua 5.1,
+ * and the build accepts no other. Use this only where Lua has no interface: in engine_reply_use,
+ * and in intern.c and table_steps.c, to which the linker redirects some of Lua's internal calls
+ * (--wrap).
  */
 #ifndef TORC_NODE_SCRIPTS_LUA_LAYOUT_H
 #define TORC_NODE_SCRIPTS_LUA_LAYOUT_H
@@ -12,7 +13,7 @@
 struct interned {
     struct interned *next;
     unsigned char type, marks, keyword;
-    unsigned char weakness; /* ours, where Lua has padding: see table_steps.c; 0 = not known */
+    unsigned char weakness; /* our field, in Lua's padding: see table_steps.c; 0 = not known */
     unsigned hash;
     size_t size;
 };
@@ -33,7 +34,7 @@ struct tagged {
     int type;
 };
 
-/* Lua's Node: one place of a hash part. Zeroed = it was never used. */
+/* Lua's Node: one entry of a hash part. Zeroed = never used. */
 struct table_entry {
     struct tagged value, key;
     struct table_entry *next; /* in the chain of keys that collide */
@@ -69,7 +70,7 @@ struct function_head {
     unsigned char type, marks, is_c;
 };
 
-/* Lua's CallInfo: a call under way. That of its caller lies before it, in an array. */
+/* Lua's CallInfo: a call under way. Frames are in an array, with the caller's just before. */
 struct frame {
     struct tagged *base, *function, *top;
     const uint32_t *next_instruction; /* of a function in Lua, while it calls another one */

@@ -1,6 +1,6 @@
 /*
  * Splits the text of a Lua 5.1 program into tokens (reference manual, section 2.1). It agrees with
- * Lua on every text that compiles, and ends on any other. Pure; allocates nothing.
+ * Lua on every text that compiles, and terminates on any other text. Pure; allocates nothing.
  */
 #ifndef TORC_NODE_SCRIPTS_LUA_TOKENS_H
 #define TORC_NODE_SCRIPTS_LUA_TOKENS_H
@@ -18,8 +18,8 @@ enum token_kind {
 
 struct token {
     enum token_kind kind;
-    /* Borrowed from the program. Of a string it is the value, or empty if that is not written as it
-     * is: with escapes, or in long brackets. */
+    /* Borrowed from the program. For a string this is its value, or empty if the string has escapes
+     * or long brackets. */
     struct bytes text;
 };
 

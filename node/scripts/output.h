@@ -1,5 +1,6 @@
-/* A string that grows, kept by Lua: it is freed also if Lua leaves the function by an error. Lives
- * in one place of the stack, which must stay where it is. */
+/* A growing string buffer for C functions that scripts call. Lua owns the memory, so it is freed
+ * even if an error unwinds the function. The buffer occupies one slot of the Lua stack, which must
+ * not be moved. */
 #ifndef TORC_NODE_SCRIPTS_OUTPUT_H
 #define TORC_NODE_SCRIPTS_OUTPUT_H
 
@@ -8,16 +9,16 @@
 
 struct output {
     lua_State *lua;
-    int place; /* on the stack */
+    int place; /* index on the Lua stack */
     char *data;
     size_t size, capacity;
 };
 
-/* Takes a new place on top of the stack. */
+/* Pushes the buffer on the stack. */
 void output_init(struct output *out, lua_State *lua);
-/* Room for `size` more bytes. */
+/* Makes room for `size` more bytes. */
 void output_reserve(struct output *out, size_t size);
-/* Room for `size` more bytes, which count as written. */
+/* Extends the string by `size` bytes, and returns them for the caller to fill. */
 char *output_add(struct output *out, size_t size);
 void output_append(struct output *out, const void *data, size_t size);
 /* Puts the string on the stack. */

@@ -21,7 +21,7 @@ void matcher_init(struct matcher *matcher, lua_State *lua, struct bytes text, st
     matcher->count = 0;
 }
 
-/* As engine_work, for so many characters. */
+/* Like engine_work, for `count` characters. */
 static inline void count_characters(const struct matcher *matcher, ptrdiff_t count)
 {
     if (engine_add_work(matcher->engine, WORK_OF_CHARACTER * (size_t)count)) {
@@ -222,8 +222,8 @@ static bool is_frontier(const struct matcher *matcher, const char *at, const cha
     return !in_set((unsigned char)before, set, end) && in_set((unsigned char)after, set, end);
 }
 
-/* Handles what begins with '%' and is no single character. *handled: it was such a thing. Returns
- * where the text goes on, or NULL; *pattern moves behind it. */
+/* Matches %b, %f or a back reference, and sets *handled if the item is one of these. Returns where
+ * the text continues, or NULL, and moves *pattern past the item. */
 static const char *match_special(struct matcher *matcher, const char *at, const char **pattern,
                                  bool *handled)
 {

@@ -1,7 +1,7 @@
 /*
- * Lua's patterns (Lua 5.1 reference manual, section 5.4.1). Lua's own code for them cannot be
- * interrupted, and some patterns take for ever. This one counts its work (engine_state.h). Used
- * within a script: errors are Lua errors.
+ * Lua's pattern matching (Lua 5.1 reference manual, section 5.4.1). Lua's own matcher cannot be
+ * interrupted, and some patterns run practically for ever. This matcher counts its work
+ * (engine_state.h). It runs within a script, so errors are Lua errors.
  */
 #ifndef TORC_NODE_SCRIPTS_PATTERN_H
 #define TORC_NODE_SCRIPTS_PATTERN_H
@@ -32,12 +32,12 @@ struct matcher {
 };
 
 void matcher_init(struct matcher *matcher, lua_State *lua, struct bytes text, struct bytes pattern);
-/* The end of what the pattern matches from `at` on; NULL if it does not. */
+/* Matches the pattern at `at`. Returns the end of the match, or NULL. */
 const char *matcher_try(struct matcher *matcher, const char *at, const char *pattern);
 /* Puts capture `index` on the stack. If there are none, 0 is the whole match. */
 void matcher_push(struct matcher *matcher, int index, const char *from, const char *to);
-/* Puts all on the stack, or the whole match if there are none and `from` is not NULL. Returns how
- * many. */
+/* Pushes all captures, or the whole match if there are none and `from` is not NULL. Returns the
+ * number of values. */
 int matcher_push_all(struct matcher *matcher, const char *from, const char *to);
 
 #endif

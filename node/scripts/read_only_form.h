@@ -1,4 +1,5 @@
-/* Tells which calls of scripts may pass a pause of writes: those with the flag `no-writes`. */
+/* Finds the calls of scripts that may run during CLIENT PAUSE WRITE: those whose script has the
+ * flag `no-writes`. */
 #ifndef TORC_NODE_SCRIPTS_READ_ONLY_FORM_H
 #define TORC_NODE_SCRIPTS_READ_ONLY_FORM_H
 
@@ -7,7 +8,7 @@
 struct command;
 struct worker;
 
-/* See node->script_read_only_form, through which other modules call it. */
+/* Other modules call this through node->script_read_only_form. */
 const struct command *script_read_only_form(struct worker *worker, const struct command *command,
                                             struct bytes script);
 

@@ -15,7 +15,7 @@ static int raise(lua_State *lua, const char *text)
     return lua_error(lua);
 }
 
-/* Reads the arguments of redis.call. NULL, or what is wrong with them. */
+/* Reads the arguments of redis.call. Returns the error, or NULL. */
 static const char *read_arguments(lua_State *lua, struct engine *engine, size_t count)
 {
     if (count == 0) {
@@ -46,7 +46,8 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
         }
         total += engine->argv[i].size;
     }
-    /* The arguments may all be one long string, which the command then copies each time. */
+    /* Limit the total: a script may pass one long string many times, and the command copies each.
+     */
     engine->over = engine->over || total > engine->churn_left;
     if (engine->over || engine->stopped) {
         engine_check(lua);
@@ -71,7 +72,7 @@ static int call_command(lua_State *lua, bool raises)
     engine->host->call(engine->host->context, engine->argv, count, &reply);
     lua_settop(lua, 0); /* the arguments may fill the stack */
     engine_check(lua);
-    buf_append(&engine->reply, "", 1); /* so that no line goes on for ever */
+    buf_append(&engine->reply, "", 1); /* a zero byte ends any search for a line's end */
     if (engine->reply.failed) {
         return raise(lua, "ERR out of memory");
     }
@@ -81,8 +82,8 @@ static int call_command(lua_State *lua, bool raises)
     return raises && failed ? lua_error(lua) : 1;
 }
 
-/* True if the frame's function is in Lua, and executes `return f(...)`. Lua replaces such a frame
- * only if f is in Lua too. */
+/* True if the frame is of a Lua function that is executing `return f(...)`. Lua replaces such a
+ * frame only if f is a Lua function too. */
 static bool makes_tail_call(const struct frame *frame)
 {
     const struct function_head *function = frame->function->pointer;
@@ -175,7 +176,7 @@ static int write_log(lua_State *lua)
     text.data = lua_tolstring(lua, -1, &text.size);
     const struct engine_host *host = engine_of(lua)->host;
     host->log(host->context, (int)level, text);
-    engine_work(lua, 64 * WORK_OF_STEP); /* a system call */
+    engine_work(lua, 64 * WORK_OF_STEP); /* the cost of a system call */
     return 0;
 }
 
@@ -192,7 +193,7 @@ static int set_protocol(lua_State *lua)
     return 0;
 }
 
-/* Replicas always get what a script has changed. */
+/* redis.set_repl only checks its argument: replicas always get what a script has changed. */
 static int set_replication(lua_State *lua)
 {
     const lua_Number flags = lua_tonumber(lua, 1);

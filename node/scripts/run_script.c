@@ -19,9 +19,9 @@
 #include <string.h>
 
 #define WANTED_KEPT (64 * 1024) /* bytes of the buffer for the wanted key */
-#define QUICK_COMMANDS_MAX 16   /* before the clock is read again */
+#define QUICK_COMMANDS_MAX 16   /* quick commands between two readings of the clock */
 
-#define SMALL_WRITE_SIZE 4096 /* commands ask for room by themselves before they copy more */
+#define SMALL_WRITE_SIZE 4096 /* commands that copy more reserve their memory themselves */
 
 /* The memory that grows with a script's commands, in bytes. */
 struct footprint {
@@ -31,23 +31,23 @@ struct footprint {
 
 /* A script that is being executed. */
 struct execution_of_script {
-    struct called_script called; /* first: it is the context of the engine's host too */
-    struct call *call;           /* the same as there */
+    struct called_script called; /* must be first: it is also the context of the engine's host */
+    struct call *call;           /* the same as called.call */
     struct script_worker *own;
-    struct script_run *run;          /* of a helper; else NULL */
-    const struct key_groups *groups; /* when it began */
-    bool wants_group;        /* it wants a key of a key group, which a cluster client cannot know */
+    struct script_run *run;          /* on a helper; else NULL */
+    const struct key_groups *groups; /* as they were when the script began */
+    bool wants_group;        /* has used a key of a key group, which cluster clients cannot route */
     uint16_t slot;           /* SLOT_COUNT = none */
-    uint64_t ends_us;        /* monotonic clock; 0 = whenever it does */
-    bool journaled;          /* there is a way back, to `before` */
-    struct call before;      /* when the journal began */
-    size_t effects_before;   /* bytes */
+    uint64_t ends_us;        /* monotonic clock; 0 = no deadline */
+    bool journaled;          /* changes can be undone, back to `before` */
+    struct call before;      /* the call when the journal began */
+    size_t effects_before;   /* size of the effects at that time */
     unsigned quick_commands; /* executed since the clock was read */
     bool was_quick;          /* the command that was just executed */
-    bool wants_key;          /* there is no slot, and own->wanted is asked for */
-    bool crosses;            /* it wants a key of another slot, and may have it */
+    bool wants_key;          /* has no slot, and has asked for the key in own->wanted */
+    bool crosses;            /* needs another slot, and will restart as a transaction */
     bool killed, stopping, too_long, too_large;
-    struct footprint first, last; /* of a helper: at the start, and after the last command */
+    struct footprint first, last; /* on a helper: at the start, and after the last command */
 };
 
 /* ---- commands of a script ---- */
@@ -58,7 +58,7 @@ static bool may_begin_again(const struct call *call)
     return (!call->inner || call->may_cross) && !call->from_replica && call->session != NULL;
 }
 
-/* The script needs another slot. Returns the error for the case that it cannot begin again. */
+/* The script needs another slot. Returns the error to use if it cannot restart as a transaction. */
 static const char *leave_slot(struct execution_of_script *execution)
 {
     const struct call *call = execution->call;
@@ -120,7 +120,7 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     return true;
 }
 
-/* Before the first write. False: there is no memory. */
+/* Starts the undo journal before the first write. False: there is no memory. */
 static bool prepare_way_back(struct execution_of_script *execution)
 {
     struct call *call = execution->call;
@@ -129,7 +129,7 @@ static bool prepare_way_back(struct execution_of_script *execution)
         atomic_store(&execution->run->has_written, true);
     }
     if (execution->journaled || call->inner) {
-        return true; /* the outer command has one */
+        return true; /* the outer command has a journal */
     }
     if (keyspace_journal_begin(call->keys) != TORC_OK) {
         return false;
@@ -209,7 +209,8 @@ static uint64_t growth(uint64_t before, uint64_t now)
     return now > before ? now - before : 0;
 }
 
-/* A helper's script may go on for ever. If it has taken too much, it fails as a whole. */
+/* Calls a command on a helper, where a script may run for ever. If the script's memory exceeds
+ * FOOTPRINT_MAX, it is aborted and undone. */
 static void call_and_measure(void *context, const struct bytes *argv, size_t argc,
                              struct reply_writer *reply)
 {
@@ -243,7 +244,7 @@ static bool must_stop(void *context)
         execution->call->worker->headroom.refused) {
         return true;
     }
-    if (execution->was_quick) { /* to read the clock would take as long again */
+    if (execution->was_quick) { /* reading the clock would cost as much as the command */
         execution->was_quick = false;
         return false;
     }
@@ -252,7 +253,8 @@ static bool must_stop(void *context)
         execution->too_long = clock_monotonic_us() >= execution->ends_us;
         return execution->too_long;
     }
-    activity_advance(&execution->call->worker->activity); /* it can be killed, so it is not stuck */
+    /* For the watchdog: killable, so not stuck. */
+    activity_advance(&execution->call->worker->activity);
     headroom_pass_turn(execution->call->worker);
     execution->killed = execution->run != NULL && !execution->called.has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);
@@ -304,7 +306,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     } else if (execution->killed) {
         reply_error(call->reply, SCRIPT_KILLED " script: %s", name);
     } else if (execution->too_long) {
-        reply_error(call->reply, "ERR out of memory"); /* there was none for a way back */
+        reply_error(call->reply, "ERR out of memory"); /* for the undo journal */
     } else {
         reply_error(call->reply, SCRIPT_MEMORY_ERROR, SCRIPT_MEMORY_MAX >> 20, name);
     }
@@ -359,7 +361,7 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     if (execution->run != NULL) {
         script_run_end(execution->run);
     }
-    call->keys = keys; /* what the script has selected, it has selected for itself */
+    call->keys = keys; /* a SELECT in the script does not affect the caller */
     return outcome;
 }
 
@@ -371,7 +373,7 @@ enum script_result script_run(struct call *call, const struct script_request *re
     struct headroom *room = &call->worker->headroom;
     const bool could_undo = room->can_undo;
     room->can_undo = true;
-    call->may_consume = false; /* its commands get Lua's strings */
+    call->may_consume = false; /* the arguments of its commands are Lua's strings */
     enum script_result result = SCRIPT_REPLIED;
     const enum load_result loaded =
         called_script_init(&execution.called, call, request, execution.slot);

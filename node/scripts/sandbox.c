@@ -9,7 +9,8 @@
 
 /* ---- tables that cannot be changed ---- */
 
-static const char shown_key; /* its address is the key in the metatable of such a table */
+/* Its address is the metatable key under which a proxy keeps the real table. */
+static const char shown_key;
 
 static int refuse_change(lua_State *lua)
 {
@@ -18,7 +19,7 @@ static int refuse_change(lua_State *lua)
 
 void protect_table(lua_State *lua)
 {
-    lua_newtable(lua); /* always empty */
+    lua_newtable(lua); /* the proxy, which stays empty */
     lua_createtable(lua, 0, 4);
     lua_pushvalue(lua, -3);
     lua_setfield(lua, -2, "__index");
@@ -67,7 +68,7 @@ void check_changeable(lua_State *lua)
     }
 }
 
-/* ---- Lua's own functions, with something before them ---- */
+/* ---- wrappers of Lua's own functions ---- */
 
 void override(lua_State *lua, const char *name, lua_CFunction function)
 {
@@ -150,7 +151,7 @@ static int set_metatable(lua_State *lua)
     return 1;
 }
 
-/* As in Redis, an error that is a table with a text is caught as the text. */
+/* pcall. As in Redis, an error of the form {err = text} is returned as the text. */
 static int protected_call(lua_State *lua)
 {
     luaL_checkany(lua, 1);
@@ -171,8 +172,8 @@ static int protected_call(lua_State *lua)
     return lua_gettop(lua);
 }
 
-/* Upvalue: the handler of the script. It is not called for a script that has to end, because then
- * nothing would interrupt it. */
+/* Upvalue: the script's xpcall handler. It is not called for a script that has to end, because
+ * nothing could interrupt the handler then. */
 static int handle_error(lua_State *lua)
 {
     if (engine_of(lua)->stopped || engine_of(lua)->over) {
@@ -216,7 +217,7 @@ static int load_string(lua_State *lua)
     return load_text(lua, text, size, luaL_optstring(lua, 2, text));
 }
 
-/* The function returns the text piece by piece. */
+/* load(f), where f returns the text piece by piece. */
 static int load_pieces(lua_State *lua)
 {
     size_t size;
@@ -255,10 +256,10 @@ static int collect_garbage(lua_State *lua)
     }
     if (option == 4) {
         lua_pushboolean(lua, lua_gc(lua, LUA_GCSTEP, 1));
-        engine_check(lua); /* it may have gone through all that there is */
+        engine_check(lua); /* one step may have scanned the whole heap */
         return 1;
     }
-    lua_pushinteger(lua, 0); /* it happens by itself */
+    lua_pushinteger(lua, 0); /* other options are ignored: collection is automatic */
     return 1;
 }
 
@@ -300,7 +301,7 @@ static int to_number(lua_State *lua)
     return call_overridden(lua);
 }
 
-/* In Lua's own function the count overflows. */
+/* Replaces Lua's unpack, in which the count can overflow. */
 static int unpack(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -377,7 +378,7 @@ void add_base(lua_State *lua)
 
 /* ---- math ---- */
 
-/* The same numbers as in Redis, which uses those of drand48(3). */
+/* Gives the same sequence as Redis, which uses the generator of drand48(3). */
 static int random_number(lua_State *lua)
 {
     struct engine *engine = engine_of(lua);

@@ -20,7 +20,8 @@ bool known_scripts_allowed(struct call *call)
     return false;
 }
 
-/* A node that misses it can still ask. */
+/* Tells the other nodes of a script. A node that misses the message can still ask for the script.
+ */
 static void announce(struct worker *worker, struct bytes text, bool loaded)
 {
     const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
@@ -70,7 +71,8 @@ void script_load_command(struct call *call)
          !takes_long)) {
         return;
     }
-    /* If a long text turns out to be faulty, EVALSHA says so where it is known. */
+    /* A long text is announced before it is compiled. If it is invalid, EVALSHA reports the error.
+     */
     if (takes_long && call->may_defer) {
         announce(call->worker, text, true);
         call->outcome = CALL_TAKES_LONG;
@@ -140,7 +142,8 @@ void scripts_kill(struct call *call, bool functions)
             ended++;
         }
     }
-    /* Scripts across slots may only be waiting for the one that was just ended. */
+    /* Kill scripts across slots only if nothing else was killed: they may just be waiting for that
+     * script. */
     const enum script_kind kind = functions ? KIND_FUNCTION : KIND_SCRIPT;
     const unsigned across = ended > 0 ? 0 : script_watches_kill(&node->script_watches, kind);
     others += across != 0;

@@ -12,16 +12,15 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define SHORT_TEXT_SIZE                                                                            \
-    (16 * 1024)               /* of a script that compiles within milliseconds, whatever it says */
-#define COMPILE_TIME_US 50000 /* that a worker gives a longer one; it keeps the result */
-#define SPARE_MS 1000         /* for which an engine is kept that no script has needed */
+#define SHORT_TEXT_SIZE (16 * 1024) /* any text up to this size compiles within milliseconds */
+#define COMPILE_TIME_US 50000 /* a worker's time to compile a longer text, which it then caches */
+#define SPARE_MS 1000         /* an unused spare engine is kept for so long */
 
 _Static_assert(THREAD_STACK_SIZE >= 4 * (size_t)ENGINE_STACK_SIZE, "sanitizers make frames larger");
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
-/* Also those behind it. NULL is allowed. */
+/* Destroys `own` and the spares linked to it. NULL is allowed. */
 static void destroy(struct script_worker *own)
 {
     while (own != NULL) {
@@ -77,7 +76,7 @@ static void dispose(struct task *task, struct worker *helper, bool stopping)
     destroy(((struct disposal *)task)->own);
 }
 
-/* To free a large heap takes too long for a worker. */
+/* Destroys on a helper, because freeing a large heap takes too long for a worker. */
 static void destroy_later(struct worker *worker, struct script_worker *own)
 {
     struct disposal *disposal =
@@ -114,7 +113,7 @@ void script_worker_tick(struct worker *worker, uint64_t now_ms)
     while (*spare != NULL && now_ms < (*spare)->returned_ms + SPARE_MS) {
         spare = &(*spare)->next;
     }
-    if (*spare != NULL) { /* and all behind it, which came back even earlier */
+    if (*spare != NULL) { /* with the rest of the list, which is even older */
         destroy_later(worker, *spare);
         *spare = NULL;
     }
@@ -145,8 +144,8 @@ void script_worker_log(struct worker *worker, int level, struct bytes text)
 struct compiler {
     struct worker *worker;
     uint16_t slot;
-    uint64_t ends_us;       /* of a worker; monotonic clock; 0 = not begun */
-    struct script_run *run; /* of a helper; NULL = not begun */
+    uint64_t ends_us;       /* on a worker; monotonic clock; 0 = not begun */
+    struct script_run *run; /* on a helper; NULL = not begun */
 };
 
 static bool never(void *context)
@@ -283,7 +282,8 @@ const struct script *script_worker_function(struct worker *worker, struct bytes 
     if (library->loaded == NULL) {
         return NULL;
     }
-    /* Usually the functions have the same order here and there, but the code may do as it likes. */
+    /* The library usually registers its functions in the same order as at FUNCTION LOAD, but need
+     * not. */
     const size_t index = (size_t)(known - set->functions) - library->first;
     const struct script *found =
         index < library->loaded->count ? library->loaded->functions[index] : NULL;

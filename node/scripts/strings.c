@@ -178,7 +178,7 @@ static int replace(lua_State *lua)
     const char *at = text.data;
     ptrdiff_t count = 0;
     struct matcher matcher;
-    struct output out; /* a luaL_Buffer takes 8 KiB of stack, and replacements may call us again */
+    struct output out; /* not a luaL_Buffer, which takes 8 KiB of stack: replacements may recurse */
     matcher_init(&matcher, lua, text, pattern);
     output_init(&out, lua);
     output_reserve(&out, text.size);
@@ -256,7 +256,7 @@ void add_string_functions(lua_State *lua)
     override(lua, "char", call_with_numbers);
     override(lua, "format", format);
     protect_table(lua);
-    /* ("text"):method() */
+    /* For method calls on strings, such as ("text"):rep(2). */
     lua_pushliteral(lua, "");
     (void)lua_getmetatable(lua, -1);
     lua_pushvalue(lua, -3);

@@ -1,9 +1,10 @@
 /*
- * The library `struct`: numbers and strings as bytes, as C lays them out. Source: its documentation
- * (http://www.inf.puc-rio.br/~roberto/struct/).
+ * The library `struct`: packs numbers and strings into bytes, as C lays them out. Source: its
+ * documentation (http://www.inf.puc-rio.br/~roberto/struct/).
  *
- *      > < big or little end first     !n alignment        x a zero byte    b B h H i I l L T
- * integers f d floating point              s up to a zero byte                  cn n characters
+ *      > <   big or little endian      b B h H i I l L T   integers
+ *      !n    alignment                 f d                 floating point
+ *      x     a zero byte               s, cn               a zero-terminated string, n characters
  */
 #include "node/scripts/engine_state.h"
 #include "node/scripts/output.h"
@@ -66,14 +67,14 @@ static size_t size_of(lua_State *lua, char option, const char **at)
     }
 }
 
-/* How many bytes to leave out before a value. */
+/* The padding before a value. */
 static size_t gap(const struct layout *layout, char option, size_t size, size_t position)
 {
     size = size > layout->align ? layout->align : size;
     return size == 0 || option == 'c' ? 0 : (size - (position & (size - 1))) & (size - 1);
 }
 
-/* Options that have no value. */
+/* Handles the options that take no value. */
 static void control(lua_State *lua, char option, const char **at, struct layout *layout)
 {
     switch (option) {
@@ -92,7 +93,8 @@ static void control(lua_State *lua, char option, const char **at, struct layout 
     }
 }
 
-/* C leaves numbers that do not fit undefined. These are the results of Redis on x86-64. */
+/* C leaves the conversion of numbers out of range undefined. These are Redis's results on x86-64.
+ */
 static uint64_t bits_of(lua_Number number)
 {
     if (number >= 0) {
@@ -137,7 +139,7 @@ static int pack(lua_State *lua)
     struct layout layout = native;
     struct output out;
     int index = 2;
-    lua_pushnil(lua); /* so that a missing value is not the output */
+    lua_pushnil(lua); /* so that a missing argument reads as nil, and not as the output buffer */
     output_init(&out, lua);
     while (*format != '\0') {
         const char option = *format++;
@@ -186,7 +188,7 @@ static void get_float(void *out, const char *at, size_t size, bool little)
     }
 }
 
-/* Takes the size of a string that was read just before it. */
+/* For the format c0: pops the number that was read last, which is the size of the string. */
 static size_t size_before(lua_State *lua, int count)
 {
     if (count == 0 || lua_isnumber(lua, -1) == 0) {

@@ -1,12 +1,13 @@
 /*
- * The budget counts on a step of Lua being one pass over a table or string at most. Three steps
- * take quadratic time instead, and no hook interrupts them. The linker sends them here:
+ * The budget (budget.c) assumes that one Lua instruction makes at most one pass over a table or
+ * string. Three operations can take quadratic time instead, and no hook interrupts them. The linker
+ * redirects them here:
  *
- * - Resizing a table looks up every key anew, and each lookup is a pass if the keys collide.
+ * - Resizing a table looks up every key again, and each lookup is a pass if the keys collide.
  * - A loop of lua_next in C looks up every key too.
- * - The collector reads `__mode` anew for each table that has it, however long the text is.
+ * - The collector reads `__mode` again for each table that has it, however long the text is.
  *
- * Scripts see no difference: each key gets the place that Lua would give it, so the order of
+ * Scripts see no difference: each key gets the entry that Lua would give it, so the order of
  * `pairs` and the length of a table with holes stay the same.
  */
 #include "node/scripts/lua_layout.h"
@@ -109,7 +110,7 @@ static size_t position_of(const struct tagged *key)
     return position == key->number ? (size_t)position : 0;
 }
 
-/* Of the smallest power of two that is not below the count. */
+/* The exponent of the smallest power of two that is at least `count`. */
 static unsigned bits_for(size_t count)
 {
     return count <= 1 ? 0 : 64 - (unsigned)__builtin_clzll(count - 1);
@@ -117,7 +118,7 @@ static unsigned bits_for(size_t count)
 
 struct census {
     size_t keys;
-    size_t positions[ARRAY_BITS_MAX + 1]; /* how many keys an array part needs so many bits for */
+    size_t positions[ARRAY_BITS_MAX + 1]; /* integer keys, by bits_for of their position */
 };
 
 static void count_key(struct census *census, size_t position)
@@ -187,8 +188,8 @@ static void grow_array(lua_State *lua, struct lua_table *table, size_t count)
     }
 }
 
-/* Sets what lies beyond `array_count` in `copy`, in the order that Lua takes. False: the script has
- * to end. */
+/* Inserts all keys beyond `array_count` into `copy`, in Lua's order. False: the script has to end.
+ */
 static bool copy_entries(lua_State *lua, const struct lua_table *table, size_t array_count,
                          struct lua_table *copy)
 {
@@ -298,7 +299,8 @@ int __wrap_luaH_next(lua_State *lua, struct lua_table *table, struct tagged *key
 enum { WEAK_KEYS = 1, WEAK_VALUES = 2, WEAKNESS_KNOWN = 4 };
 #define WEAKNESS_SHIFT 5 /* in the flags of a metatable; Lua uses the bits below */
 
-/* Many metatables may have the same text, so the string caches the result. */
+/* The weakness that a `__mode` value stands for. Cached in the string, which many metatables may
+ * share. */
 static unsigned weakness_of(const struct tagged *mode)
 {
     if (mode->type != LUA_TSTRING) {
@@ -312,8 +314,8 @@ static unsigned weakness_of(const struct tagged *mode)
     return string->weakness;
 }
 
-/* The collector gets a short text that means the same. The metatable caches which, because the
- * lookup may be a pass over it. */
+/* Gives the collector a short `__mode` text with the same meaning. The result is cached in the
+ * metatable, because the lookup may take a pass over the metatable. */
 static const struct tagged *find_mode(struct lua_table *metatable, const struct interned *name)
 {
     static const struct {
@@ -327,7 +329,7 @@ static const struct tagged *find_mode(struct lua_table *metatable, const struct 
     if (metatable->flags >> WEAKNESS_SHIFT == 0) {
         const struct tagged *mode = __real_luaT_gettm(metatable, EVENT_MODE, name);
         if (mode == NULL) {
-            return NULL; /* Lua has cached that */
+            return NULL; /* Lua itself caches the absence */
         }
         metatable->flags |= (unsigned char)(weakness_of(mode) << WEAKNESS_SHIFT);
     }

@@ -1,5 +1,5 @@
-/* The library `table`. Lua's own loops count no work, and a table with 30 entries at the right
- * places has a length of 2^30. */
+/* The library `table`, made interruptible. Lua's own loops count no work, and a table with just 30
+ * well-chosen keys has a length of 2^30. */
 #include "node/scripts/engine_state.h"
 
 static void move_element(lua_State *lua, int from, int to)
@@ -53,8 +53,8 @@ static int call_counted(lua_State *lua)
     return 1;
 }
 
-/* For functions that call their second argument in a loop. A function of C has no instructions that
- * the hook could count. */
+/* Wraps functions that call their second argument in a loop. If that is a C function, the hook has
+ * no instructions to count, so each call is counted here. */
 static int call_with_callback(lua_State *lua)
 {
     if (lua_iscfunction(lua, 2)) {

@@ -7,7 +7,7 @@
 
 /* ---- replies to Lua ---- */
 
-/* The number in a line, with the position behind it. */
+/* Reads the number in a line, and moves *at past the line. */
 static int64_t read_line_number(const char **at)
 {
     const bool negative = **at == '-';
@@ -28,7 +28,7 @@ static const char *push_line(lua_State *lua, const char *at)
     return end + 2;
 }
 
-/* {name = the value on top}. */
+/* Replaces the value on top of the stack with {name = value}. */
 static void wrap(lua_State *lua, const char *name)
 {
     lua_createtable(lua, 0, 1);
@@ -54,7 +54,8 @@ static const char *push_array(lua_State *lua, const char *at)
         lua_pushboolean(lua, 0);
         return at;
     }
-    /* In RESP3 it may have nils. Then its length depends on how it has grown, as in Redis. */
+    /* In RESP3 the array may have nils, so its length depends on how the table grew. Grow it as
+     * Redis does. */
     lua_createtable(lua, engine_of(lua)->protocol == 3 ? 0 : (int)count, 0);
     for (int i = 1; i <= count; i++) {
         at = push_reply(lua, at);
@@ -135,7 +136,7 @@ void push_error(lua_State *lua, const char *text)
 
 /* ---- Lua to replies ---- */
 
-/* The rest of a reply's line, in which line ends become spaces. */
+/* Writes the rest of a reply's line. Line ends in the text become spaces. */
 static void end_line(struct reply_writer *reply, const char *text, size_t size)
 {
     if (buf_reserve(reply->out, size + 2) != 0) {
@@ -156,7 +157,7 @@ static void write_line(struct reply_writer *reply, char type, const char *text, 
     end_line(reply, text, size);
 }
 
-/* Puts a field of the table on top of the stack there, if it has this type. */
+/* Pushes a field of the table on top of the stack, if the field has this type. */
 static bool push_field(lua_State *lua, const char *name, int type)
 {
     lua_pushstring(lua, name);
@@ -168,7 +169,7 @@ static bool push_field(lua_State *lua, const char *name, int type)
     return false;
 }
 
-/* The table on top of the stack as a map, or as a set of its keys. */
+/* Writes the table on top of the stack as a map, or as a set of its keys. */
 static void write_pairs(lua_State *lua, struct reply_writer *reply, bool is_set)
 {
     size_t count = 0;
@@ -208,7 +209,7 @@ static void write_array(lua_State *lua, struct reply_writer *reply)
     }
 }
 
-/* {format = ..., string = ...} on top of the stack. */
+/* Writes the table {format = ..., string = ...} on top of the stack. */
 static void write_verbatim(lua_State *lua, struct reply_writer *reply)
 {
     size_t format_size;
@@ -230,7 +231,7 @@ static void write_verbatim(lua_State *lua, struct reply_writer *reply)
     lua_pop(lua, 1);
 }
 
-/* The table on top of the stack. */
+/* Writes the table on top of the stack. */
 static void write_table(lua_State *lua, struct reply_writer *reply)
 {
     size_t size;
@@ -272,7 +273,7 @@ static int64_t to_integer(lua_Number number)
 void write_value(lua_State *lua, struct reply_writer *reply)
 {
     struct bytes text;
-    /* A table that contains another one many times is small, and its reply is not. */
+    /* Bound the reply: a small table that refers to another table many times has a huge reply. */
     const size_t copied = lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) : 0;
     if (buf_size(reply->out) > engine_of(lua)->reply_max ||
         !engine_make_room(engine_of(lua), copied)) {
