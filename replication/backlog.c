@@ -13,7 +13,7 @@
 
 #define BACKLOG_BLOCK_KEPT                                                                         \
     (2 * BACKLOG_BLOCK_BYTES) /* a larger block is freed when it is empty                          \
-                               */
+                               * \ */
 
 struct backlog_block {
     struct backlog_block *next;

@@ -320,8 +320,8 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     goes_on ? end_reads_of_dropped(copy, host, listed, count) : copy_free_formers(copy);
     if (!goes_on) {
         copy_drop_locks(copy, host);
-        /* Keep applying the old primary's effects until it has answered the query, and so stopped.
-         */
+        /* Keep applying the old primary's effects until it has answered the query, and so
+         * stopped. */
         bool listens = copy->role == COPY_FOLLOWER && !installed->demoted &&
                        copy->source != COPY_PEER_NONE && is_up(installed, copy->source);
         if (!listens) {

@@ -195,8 +195,8 @@ struct copy_key {
 };
 typedef void copy_key_visitor(void *context, const struct copy_key *key);
 
-/* What a primary does with an effect on a large key of which a refill has sent only the beginning.
- */
+/* What a primary does with an effect on a large key of which a refill has sent only the
+ * beginning. */
 enum piece_verdict {
     PIECE_TELL,  /* send the effect: the receiver applies it to its part */
     PIECE_SKIP,  /* send nothing: what the effect changed is still to be sent */
@@ -289,8 +289,8 @@ struct copy_host {
     struct replica_stream *disk_stream; /* the disk as a stream: a sync acknowledges */
     /* Appends an operation to the data files. Returns its end position in disk_stream. */
     uint64_t (*disk_add)(void *context, const struct op *op, bool is_checkpoint);
-    /* Fills in the keys that effects->text may have changed. They are borrowed until the next call.
-     */
+    /* Fills in the keys that effects->text may have changed. They are borrowed until the next
+     * call. */
     void (*find_keys)(void *context, struct effects *effects);
 
     bool replies_first; /* --acks primary, with which no replica may serve reads */
@@ -383,8 +383,8 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */
 void copy_note_equal(struct copy *copy, uint16_t peer);
 /* Sends this copy, or just the missing effects, to the slot's new primary, which has asked for
- * them. Stops when the stream is full. True: everything is sent. Otherwise the next call continues.
- */
+ * them. Stops when the stream is full. True: everything is sent. Otherwise the next call
+ * continues. */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
 
 /* ---- primary; its effects go through copy_sink.h ---- */

@@ -41,8 +41,8 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     }
     host->data_journal_end(host->context, copy->index, true);
     buf_reset(&hold->effects, 0);
-    /* Its keys stay blocked for reads: it will write them again, and must not be overtaken again.
-     */
+    /* Its keys stay blocked for reads: it will write them again, and must not be overtaken
+     * again. */
     hold->is_repeated = true;
     hold->was_read = hold->was_overtaken = false;
     if (!host->data_journal_begin(host->context, copy->index)) {

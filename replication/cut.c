@@ -17,8 +17,8 @@ void cuts_hear(struct cuts *cuts, uint64_t count)
 
 bool cuts_plan(struct cuts *cuts, uint64_t cut)
 {
-    /* Store first, then read: a thread that later sees the counter at the cut also sees the plan.
-     */
+    /* Store first, then read: a thread that later sees the counter at the cut also sees the
+     * plan. */
     atomic_store(&cuts->planned, cut);
     return cuts_now(cuts) < cut;
 }

@@ -62,8 +62,8 @@ typedef void effect_visitor(void *context, const struct op *op);
 uint64_t effect_history_read(const struct effect_history *history, uint64_t from, size_t budget,
                              effect_visitor *visit, void *context);
 
-/* Appends the *outline*, the payload of OP_CATCH_UP: the base, and the last effect of each epoch.
- */
+/* Appends the *outline*, the payload of OP_CATCH_UP: the base, and the last effect of each
+ * epoch. */
 void effect_history_outline(const struct effect_history *history, struct buf *out);
 /* Looks up the effect with this sequence in an outline; the base counts as an effect. 0,
  * TORC_ENOTFOUND (*out is then the nearest effect), or TORC_ECORRUPT. */

@@ -93,7 +93,7 @@ void access_write_stats(struct access *access, struct buf *out)
 
 /* ---- following the cluster ---- */
 
-/* The next command of every client meets the filter. The workers review clients that send none. */
+/* Makes every client's next command pass the filter. The workers review idle clients themselves. */
 static void check_sessions_again(struct node *node)
 {
     pthread_mutex_lock(&node->sessions.lock);

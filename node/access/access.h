@@ -28,7 +28,7 @@ struct access {
 
     /* control thread */
     struct user_options options;
-    const struct settings *followed; /* the last ones that were installed; retained; or NULL */
+    const struct settings *followed; /* the settings that were installed last; retained; or NULL */
     bool warned_open, warned_bus;
 
     pthread_mutex_t file_lock; /* held while --aclfile is written */
@@ -64,7 +64,8 @@ void access_follow(struct node *node, const struct access_cluster_state *cluster
 
 /* Retained: the caller releases it. */
 struct policy *access_policy(struct access *access);
-/* True if the policy has every change that was answered anywhere. Ask before access_policy. */
+/* True if the policy has every change that any node has acknowledged. Call it before
+ * access_policy. */
 bool access_is_current(const struct node *node);
 /* True if protected mode refuses clients from other machines. */
 bool access_is_protected(const struct node *node, const struct policy *policy);

@@ -60,8 +60,8 @@ static bool check_limits(struct login *login, const struct invocation *request,
     return limit == NULL;
 }
 
-/* An open cluster keeps serving through a node that is behind; request.c drops the requests that
- * it holds if the users turn out to have changed. */
+/* In a cluster without passwords, a node that is behind keeps serving. If the users turn out to
+ * have changed, request.c drops the requests that are waiting. */
 static bool check_provisional(struct login *login, const struct command *command,
                               struct reply_writer *writer)
 {

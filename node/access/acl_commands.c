@@ -117,7 +117,7 @@ void acl_list_command(struct call *call)
     policy_release(policy);
 }
 
-/* The first `count` of its parts, as pairs of a map. */
+/* Writes the first `count` parts of the selector, as pairs of a map. */
 static void reply_selector(struct reply_writer *reply, const struct selector *selector,
                            size_t count)
 {
@@ -138,7 +138,7 @@ static void reply_selector(struct reply_writer *reply, const struct selector *se
 
 static void reply_user(struct reply_writer *reply, const struct user *user)
 {
-    /* A user that Redis could have is described as by Redis, any other as by Valkey. */
+    /* Reply as Redis does, unless the user has rules on databases: then as Valkey does. */
     const size_t parts = user_limits_databases(user) ? 4 : 3;
     reply_map(reply, 3 + parts);
     reply_bulk_text(reply, "flags");

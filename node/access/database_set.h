@@ -14,14 +14,14 @@
 
 /* Zeroed = all databases, as for a new user. */
 struct database_set {
-    bool limited;     /* to these: */
+    bool limited;     /* only the databases in `numbers` are allowed */
     int64_t *numbers; /* ascending; owned */
     size_t count;
 };
 
 bool database_set_is_rule(struct bytes rule);
-/* Replaces the set by that of such a rule. Returns NULL, or what is wrong with it; then only
- * database_set_deinit may follow. */
+/* Replaces the set as the rule says. Returns NULL, or an error text; after an error only
+ * database_set_deinit may be called. */
 const char *database_set_apply(struct database_set *set, struct bytes rule) TORC_MUST_USE;
 /* Leaves it zeroed. */
 void database_set_deinit(struct database_set *set);

@@ -12,7 +12,7 @@ struct session;
 /* Who was refused, and where. */
 struct denied_client {
     const char *context;     /* see struct denial_event */
-    struct session *session; /* of the calling thread; or NULL, and then: */
+    struct session *session; /* of the calling thread; NULL = use `address` */
     const char *address;     /* "ip:port"; NULL if unknown */
 };
 

@@ -172,7 +172,7 @@ void draft_set_password(struct draft *draft, struct bytes password)
     end_user(draft, user);
 }
 
-/* An absent user is removed too: the cluster then confirms that this node's settings are the
+/* Removes the user even if it is absent here, so that the cluster checks that our settings are the
  * newest. */
 bool draft_delete_user(struct draft *draft, struct bytes name)
 {

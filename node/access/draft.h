@@ -1,5 +1,5 @@
 /*
- * A change of users or limits while it is worked out: edits that rest on one set of the cluster's
+ * Builds a change of users or limits, as a list of edits against one version of the cluster's
  * settings. After the first error every later step does nothing, so callers check once, at the end.
  * Pure; one owner.
  */
@@ -17,7 +17,7 @@ struct draft {
 
     struct setting_edit *edits; /* own their names and values */
     size_t count;
-    bool limits_databases; /* of a user that it edits */
+    bool limits_databases; /* an edited user has rules on databases */
     struct buf error;      /* for people; without an error code */
 };
 

@@ -1,7 +1,7 @@
 /*
- * Checks a user's name and password, for every port. Failures are logged, and limited for each pair
- * of address and user. Beyond that limit the password is not even compared: a guesser could else
- * tell from a quick reply that it was right. Any thread.
+ * Checks a user's name and password, for every port. Failures are logged, and rate-limited for each
+ * pair of address and user. Beyond that limit the password is not even compared, or an attacker
+ * could tell a right guess from its quick reply. Any thread.
  */
 #ifndef TORC_NODE_ACCESS_IDENTITY_H
 #define TORC_NODE_ACCESS_IDENTITY_H
@@ -24,8 +24,8 @@ enum identity_result identity_check(struct node *node, const struct policy *poli
 /* True if a login should wait, because the node is behind and may catch up in a moment. */
 bool identity_must_wait(const struct node *node);
 
-/* Shows that a node knows the user's password with this index, and reveals neither it nor its hash.
- */
+/* A proof that this node knows the user's password with this index. It reveals neither the password
+ * nor its hash. */
 struct password_hash identity_prove(const struct user *user, size_t index);
 
 #endif

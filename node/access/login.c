@@ -47,8 +47,8 @@ static void update_mode(struct login *login)
     if (unchecked) {
         atomic_fetch_and(modes, ~(unsigned)SESSION_CHECKED);
     }
-    /* The control thread raises the generation before it sets the bit. So if its bit was just
-     * cleared, the new generation shows here. */
+    /* The control thread raises the generation before it sets the bit. So if we have just cleared a
+     * bit that it set, we see the new generation here. */
     if ((atomic_load(modes) & SESSION_CHECKED) == 0 &&
         (!unchecked ||
          login->generation != atomic_load(&login->worker->node->access->generation))) {
@@ -85,8 +85,8 @@ bool login_is_barred(const struct login *login)
            access_is_protected(node, login->policy);
 }
 
-/* `user` is the one of the login's name in the new policy, or NULL. As in Redis, a confirmed login
- * outlives a change of passwords and "off". */
+/* `user` has the login's name in the new policy, or is NULL. As in Redis, a confirmed login
+ * survives a change of passwords and "off". */
 static enum login_state next_state(const struct login *login, const struct user *user, bool current)
 {
     if (user == NULL || login->state == LOGIN_REVOKED) {
@@ -103,7 +103,8 @@ static enum login_state next_state(const struct login *login, const struct user 
     if (user_is_open(user) && !login_is_barred(login)) {
         return current ? LOGIN_CONFIRMED : LOGIN_ASSUMED;
     }
-    /* What it has begun on a wrong assumption, such as a subscription, must end. */
+    /* Whatever the client has begun under a wrongly assumed login, such as a subscription, must
+     * end. */
     return login->state == LOGIN_ASSUMED && login->has_acted ? LOGIN_REVOKED : LOGIN_ANONYMOUS;
 }
 

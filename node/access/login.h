@@ -1,7 +1,8 @@
 /*
- * Who a client is. A session whose user may do everything and has no rate limit leaves
- * SESSION_CHECKED clear, and its commands meet no filter. A new policy sets the bit again, and the
- * next command refreshes the login. One thread: the worker that owns the session.
+ * The login of a client's session: which user it is. If that user may do everything and has no rate
+ * limit, SESSION_CHECKED stays clear, and the session's commands skip the filter. A new policy sets
+ * the bit again, and the next command refreshes the login. One thread: the worker that owns the
+ * session.
  */
 #ifndef TORC_NODE_ACCESS_LOGIN_H
 #define TORC_NODE_ACCESS_LOGIN_H
@@ -14,12 +15,12 @@ struct login_attempt;
 struct session;
 struct worker;
 
-/* A login at a node that is behind is provisional, and is checked again when the node catches up.
- */
+/* A login at a node that is behind is provisional, and is checked again when the node catches
+ * up. */
 enum login_state {
     LOGIN_ANONYMOUS,
-    LOGIN_ASSUMED,     /* provisional: the default user needed no password when last heard of */
-    LOGIN_UNCONFIRMED, /* provisional: the password was right when last heard of */
+    LOGIN_ASSUMED, /* provisional: by the last known users, the default user needs no password */
+    LOGIN_UNCONFIRMED, /* provisional: by the last known users, the password is right */
     LOGIN_CONFIRMED,
     LOGIN_REVOKED, /* the connection must close */
 };

@@ -20,7 +20,8 @@ static bool has_command(const struct selector *selector, const struct invocation
     return false;
 }
 
-/* One pattern must give all that is needed. Any permission will do to see a key's type or size. */
+/* A single pattern must grant all needed permissions. Any permission allows seeing a key's type or
+ * size. */
 static bool has_key(const struct selector *selector, struct bytes key, unsigned access)
 {
     const unsigned needed =
@@ -91,7 +92,7 @@ static bool names_database(enum database_use use, const struct invocation *reque
             bytes_equal_nocase(request->argv[index - 1], "db"));
 }
 
-/* An argument that is no number of a database is left to the command, which refuses it. */
+/* An argument that is not a database number is left to the command, which refuses it. */
 static struct verdict check_databases(const struct database_set *set, enum database_use use,
                                       const struct invocation *request)
 {

@@ -16,7 +16,7 @@ struct invocation {
     uint16_t database; /* that is selected when it runs */
 };
 
-/* If all selectors refuse, the reason that comes last here is reported. */
+/* If all selectors refuse, the reason that is last in this enum is reported. */
 enum denial {
     DENIED_NOTHING,
     DENIED_DATABASE,
@@ -38,7 +38,7 @@ struct verdict permit_request(const struct user *user, const struct catalog *cat
                               const struct invocation *request);
 /* For a command of the table that needs no arguments. */
 bool permit_command(const struct user *user, const struct catalog *catalog, const char *name);
-/* A pattern is permitted only if a rule has exactly the same one. */
+/* A pattern is permitted only if a rule has exactly the same pattern. */
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern);
 /* True if the user may read every key of every database. */
 bool permit_all_reads(const struct user *user);

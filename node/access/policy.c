@@ -184,7 +184,7 @@ struct limit *policy_charge(const struct policy *policy, struct limit *own,
     return NULL;
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 struct policy *policy_create(const struct catalog *catalog, const struct settings *settings,
                              const struct policy *before)

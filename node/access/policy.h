@@ -42,8 +42,8 @@ struct setting_range {
 };
 struct setting_range setting_range(const struct settings *settings, const char *prefix);
 
-/* Unchanged users and the fill of unchanged limits come from `before`, which may be NULL. NULL
- * without memory. */
+/* Unchanged users, and the token buckets of unchanged limits, come from `before`, which may be
+ * NULL. NULL without memory. */
 struct policy *policy_create(const struct catalog *catalog, const struct settings *settings,
                              const struct policy *before);
 struct policy *policy_retain(struct policy *policy);
@@ -55,14 +55,15 @@ bool policy_matches(const struct policy *policy, const struct settings *settings
 struct user *policy_user(const struct policy *policy, struct bytes name);
 struct limit *limits_find(const struct limits *limits, struct bytes name);
 
-/* Takes a token from `own`, which may be NULL, and from the limit of each prefix that a key of the
- * request has. Returns NULL; or takes none, returns a limit without tokens and sets *wait_ns. */
+/* Takes a token from `own`, which may be NULL, and from the limit of each prefix that matches a key
+ * of the request. Returns NULL on success. Otherwise takes no token, returns an exhausted limit,
+ * and sets *wait_ns. */
 struct limit *policy_charge(const struct policy *policy, struct limit *own,
                             const struct invocation *request, uint64_t now_ns, uint64_t *wait_ns);
 
-/* Builds the user that the settings have under this name. Without one, that is the open default
- * user, or a new user with `new_id`. A user whose rules cannot be read may do nothing. NULL without
- * memory. */
+/* Builds the user that the settings have under this name. If they have none, the result is the open
+ * default user, or a new user with `new_id`. A user whose rules cannot be read may do nothing. NULL
+ * without memory. */
 struct user *stored_user_read(const struct catalog *catalog, const struct settings *settings,
                               struct bytes name, uint64_t new_id);
 /* The value of the user's setting; size 0 if there is none. */

@@ -1,7 +1,7 @@
 /*
- * The rules for the commands of a script. A script may run at any node, so its request carries the
- * caller's name, and that node looks the user up. A node that serves a slot has the current users.
- * Any thread; may be used under a slot's lock.
+ * Checks the commands of a script against the caller's ACL rules. A script may run at any node, so
+ * its request carries the caller's name, and that node looks the user up. A node that serves a slot
+ * has the current users. Any thread; may be used under a slot's lock.
  */
 #ifndef TORC_NODE_ACCESS_SCRIPT_ACCESS_H
 #define TORC_NODE_ACCESS_SCRIPT_ACCESS_H

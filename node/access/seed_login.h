@@ -1,8 +1,8 @@
 /*
- * How a node gets its answers from the client port of a seed (--join) that asks for a login. It
- * proves the cluster secret, or by TORC.SEED the password of a user who may ask these questions.
- * It may then ask those two and nothing else. docs/internals/protocol.md, "TORC.SEED", is
- * normative.
+ * Lets a joining node query the client port of a seed (--join) that requires a login. The node
+ * proves that it knows the cluster secret or, with TORC.SEED, the password of a suitable user. It
+ * may then send INFO torc and TORC.VIEW, and nothing else. docs/internals/protocol.md, "TORC.SEED",
+ * is normative.
  */
 #ifndef TORC_NODE_ACCESS_SEED_LOGIN_H
 #define TORC_NODE_ACCESS_SEED_LOGIN_H

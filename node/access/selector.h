@@ -30,8 +30,8 @@ struct rule_reader {
     bool stored; /* a newer release may have written the rules: keep unknown command names */
 };
 
-/* Applies one rule. Returns NULL, or what is wrong with it; then only selector_deinit may follow.
- */
+/* Applies one rule. Returns NULL, or an error text; after an error only selector_deinit may be
+ * called. */
 const char *selector_apply(struct selector *selector, const struct rule_reader *reader,
                            struct bytes rule) TORC_MUST_USE;
 /* Leaves it zeroed. */

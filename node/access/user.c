@@ -8,7 +8,7 @@
 
 static const char hex_digits[] = "0123456789abcdef";
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 const char *user_name_fault(struct bytes name)
 {
@@ -189,7 +189,8 @@ static const char *apply_rule(struct user *user, const struct rule_reader *reade
     return NULL;
 }
 
-/* Errors reach logs. A word that is no permission may be a password, so only its place is shown. */
+/* Errors reach logs. A word that is not a permission may be a password, so only its position is
+ * shown. */
 static void explain(struct buf *error, struct bytes rule, size_t index, const char *fault)
 {
     buf_append_text(error, "Error in ACL SETUSER modifier ");

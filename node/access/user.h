@@ -41,7 +41,7 @@ void user_release(struct user *user); /* NULL is allowed */
  * `error`, and the user must be discarded. The reason shows nothing that may be a password. */
 bool user_apply(struct user *user, const struct rule_reader *reader, const struct bytes *rules,
                 size_t count, struct buf *error) TORC_MUST_USE;
-/* The same for rules that white space separates. */
+/* Like user_apply, for rules that are separated by white space. */
 bool user_apply_text(struct user *user, const struct rule_reader *reader, struct bytes text,
                      struct buf *error) TORC_MUST_USE;
 /* Appends the rules that make a new user equal to this one. */
@@ -50,10 +50,10 @@ void user_describe(const struct user *user, struct buf *out);
 /* True if the user is on and has this password. The time does not depend on where hashes differ. */
 bool user_accepts(const struct user *user, const struct password_hash *hash);
 
-/* True if a selector of it may not use every database. */
+/* True if any of the user's selectors is limited to some databases. */
 bool user_limits_databases(const struct user *user);
 
-/* True if it can log in without a password. */
+/* True if the user can log in without a password. */
 static inline bool user_is_open(const struct user *user)
 {
     return user->enabled && user->nopass;

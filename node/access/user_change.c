@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Begins the context of the shared change; the arguments follow. */
+/* The head of shared_change.context; the command's arguments follow. */
 struct order {
     user_change_drafter *drafter;
     size_t argc;

@@ -109,7 +109,7 @@ static bool read_users(struct draft *draft, const struct node *node, struct buf 
     return false;
 }
 
-/* Only once the changed file has been accepted: a typing error must not cost the saved users. */
+/* Call it only once the changed file has been accepted: a typo must not cost the saved users. */
 static void remove_copy(const struct node *node)
 {
     (void)unlink(saved_copy_of(&node->config, &(struct buf){0}).path);
@@ -228,7 +228,7 @@ void user_options_save(struct draft *draft, const struct node *node)
     policy_release(policy);
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 int user_options_init(struct user_options *options, const struct node *node)
 {
@@ -283,7 +283,7 @@ static bool has_digest(const struct user_options *options, const struct settings
            bytes_equal(value, (struct bytes){options->digest.digits, sizeof(options->digest)});
 }
 
-/* The newer set leads to the next attempt. */
+/* No retry is needed here: the newer settings trigger the next attempt. */
 static void drop_change(struct node *node, struct shared_change *change)
 {
     (void)node;
@@ -326,7 +326,7 @@ static void settle(struct user_options *options, struct node *node, const struct
     user_release(user);
 }
 
-/* An older node would take a user with rules on databases for one that is off. */
+/* A node of an older release would treat a user with rules on databases as disabled. */
 static bool must_postpone(struct user_options *options, const struct node *node, uint16_t level)
 {
     const bool must = options->limits_databases && !level_has(level, FEATURE_DATABASE_RULES);

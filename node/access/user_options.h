@@ -1,8 +1,8 @@
 /*
  * The users that --requirepass, --requirepass-file, --aclfile and the user lines of --config
  * describe. They are in force at this node until the cluster has users. The node imports them into
- * the cluster once, when they are new; so a restart with the same options undoes no ACL SETUSER.
- * Control thread, unless said.
+ * the cluster once, when they are new, so a restart with the same options undoes no ACL SETUSER.
+ * Control thread, unless noted.
  */
 #ifndef TORC_NODE_ACCESS_USER_OPTIONS_H
 #define TORC_NODE_ACCESS_USER_OPTIONS_H
@@ -18,13 +18,13 @@ struct user_options {
     struct buf password;
     const char *source;          /* of `file`, for messages; NULL = there is none */
     struct buf file;             /* the text of --aclfile at the start, or the user lines */
-    struct password_hash digest; /* of both */
-    struct settings *users;      /* what they describe; empty if none is given */
-    bool limits_databases;       /* of one of them */
+    struct password_hash digest; /* of `password` and `file` */
+    struct settings *users;      /* the users that the options describe; empty if none is given */
+    bool limits_databases;       /* one of these users has rules on databases */
 
-    bool postponed;               /* it was logged that they wait for older nodes */
-    bool settled;                 /* the cluster has recorded them */
-    struct settings_number tried; /* the set on which the last attempt rests */
+    bool postponed;               /* has logged that the import waits for older nodes */
+    bool settled;                 /* the cluster has recorded the options */
+    struct settings_number tried; /* the settings on which the last attempt was based */
     uint64_t retry_at_ms;         /* monotonic clock */
 };
 

@@ -1,6 +1,6 @@
 /*
- * The words of ACL rules: splitting a text into them, and an ordered list that owns its words, each
- * with a tag. Pure; one owner.
+ * Splits ACL rules into words, and keeps ordered lists of words, each with a tag. A list owns its
+ * words. Pure; one owner.
  */
 #ifndef TORC_NODE_ACCESS_WORDS_H
 #define TORC_NODE_ACCESS_WORDS_H

@@ -1,6 +1,7 @@
 /*
- * The biggest keys that this node leads. Sampled commands find the keys in use. For the others,
- * each report scans a few more keys, so a node that nobody watches does not scan. Any thread.
+ * Finds the biggest keys in the slots of which this node is the primary. Sampled commands find the
+ * keys in use. For idle keys, each report scans a few more, so a node that nobody watches does not
+ * scan. Any thread.
  */
 #ifndef TORC_NODE_HOTKEYS_BIG_KEYS_H
 #define TORC_NODE_HOTKEYS_BIG_KEYS_H
@@ -9,7 +10,7 @@
 
 #define BIG_KEYS_MAX 10
 #define BIG_KEY_BYTES_MIN (64u * 1024)
-#define BIG_KEY_NAME_SIZE_MAX 1024 /* a key is measured again by its name, which cannot be cut */
+#define BIG_KEY_NAME_SIZE_MAX 1024 /* names cannot be cut: keys are measured again by name */
 
 struct big_key {
     uint64_t bytes;   /* as MEMORY USAGE */

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#define PREFIX_SIZE_MIN 3 /* a shorter one would take in keys that have nothing to do with it */
+#define PREFIX_SIZE_MIN 3 /* a shorter prefix would match unrelated keys */
 #define MARKED_KEY_SIZE_MAX 256
 
 /* The same as in docs/frameworks.md. */
@@ -33,9 +33,9 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* The key up to the first part with a digit, which is taken for an id: "shop:job:" of
- * "shop:job:a7f3:log". So a cache under "shop:" stays out. The first of several parts is a
- * namespace, with digits or not. */
+/* The size of the key up to its first part with a digit, which is taken for an id: "shop:job:" for
+ * "shop:job:a7f3:log". So a cache under "shop:" stays out of the group. The first of several parts
+ * is a namespace, even if it has digits. */
 static size_t prefix_size(struct bytes key)
 {
     size_t size = 0;
@@ -62,7 +62,8 @@ static void add_prefix(struct crossing *self, struct bytes text, bool is_cache)
     size_t kept = 0;
     for (size_t i = 0; i < self->prefix_count; i++) {
         if (crossing_prefix_covers(&self->prefixes[i], &prefix)) {
-            /* A set of tags among the values of a cache leaves it a cache. */
+            /* A collection under a longer prefix, such as a set of tags, does not stop this being a
+             * cache. */
             self->is_cache[i] &= is_cache || self->prefixes[i].size < prefix.size;
             return;
         }
@@ -107,7 +108,8 @@ void crossing_add_key(struct crossing *crossing, struct bytes key, uint16_t slot
         }
     }
     const size_t size = prefix_size(key);
-    if (size < PREFIX_SIZE_MIN || key.data[0] == '-') { /* that would be read as an option */
+    /* A leading '-' would be read as an option. */
+    if (size < PREFIX_SIZE_MIN || key.data[0] == '-') {
         crossing->is_unfit = true;
         return;
     }

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #define TRANSACTIONS_MIN 100
-#define FRAMEWORK_TRANSACTIONS_MIN 3 /* Sidekiq's cross rarely, but its pipelines wait too */
-#define GROUP_PREFIXES_MAX 16        /* more are ids that were not recognized as such */
+#define FRAMEWORK_TRANSACTIONS_MIN                                                                 \
+    3                         /* Sidekiq rarely crosses slots, but its pipelines wait too          \
+                               * \ */
+#define GROUP_PREFIXES_MAX 16 /* more prefixes are probably unrecognized ids */
 #define GROUPS_MAX 8
 #define NAME_SIZE_MAX 16
 
@@ -49,7 +51,8 @@ static void age_locked(struct group_advice *self, uint64_t now_ms)
     self->period = period;
 }
 
-/* The prefix's entry. A new one replaces the rarest that is not among `spared`. */
+/* Finds or creates the prefix's entry. A new entry replaces the rarest one that is not in
+ * `spared`. */
 static size_t claim_locked(struct group_advice *self, const struct crossing_prefix *prefix,
                            uint64_t spared)
 {
@@ -117,7 +120,7 @@ void group_advice_forget(struct group_advice *advice)
 
 /* ---- groups ---- */
 
-/* All entries that are connected with the first. Prefixes that overlap must be in one group too. */
+/* The set of entries connected to `first`, by a common transaction or by overlapping prefixes. */
 static uint64_t find_group(const struct advice_entry *entries, size_t first)
 {
     uint64_t group = bit(first);
@@ -145,7 +148,7 @@ static void add_period(struct advice_period *sum, const struct advice_period *pe
     sum->framework = sum->framework != NULL ? sum->framework : period->framework;
 }
 
-/* Adds the group's counts up, and returns its entries that no other one covers. */
+/* Adds the group's counts up, and returns the entries whose prefix no other entry covers. */
 static uint64_t sum_up(const struct advice_entry *entries, uint64_t group,
                        struct advice_period *sum)
 {
@@ -206,7 +209,7 @@ static void write_word(struct buf *out, struct bytes word)
     buf_append_text(out, quotes ? "'" : "");
 }
 
-/* The words of the prefix, with '-' between them. */
+/* Writes a name for the group: the words of the prefix, with '-' between them. */
 static void write_name(struct buf *out, struct bytes prefix)
 {
     size_t size = 0;

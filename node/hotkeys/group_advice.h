@@ -1,8 +1,9 @@
 /*
- * The key groups that would stop transactions from crossing slots, by the samples of the last 30 to
- * 60 seconds. Prefixes that meet in a transaction belong to one group. It is advised if most of its
- * transactions share a collection, as those of a queue do. If each has keys of its own, they need
- * hash tags, and one slot for all would only make it hot. It needs no timer. Any thread.
+ * Suggests key groups that would stop transactions from crossing slots, from the samples of the
+ * last 30 to 60 seconds. Prefixes that occur in one transaction belong to one group. A group is
+ * advised if most of its transactions share a collection, as those of a job queue do. If each
+ * transaction has keys of its own, hash tags are the remedy: one slot for all keys would only
+ * become hot. Needs no timer. Any thread.
  */
 #ifndef TORC_NODE_HOTKEYS_GROUP_ADVICE_H
 #define TORC_NODE_HOTKEYS_GROUP_ADVICE_H
@@ -12,15 +13,15 @@
 #include "node/os/spinlock.h"
 
 #define ADVICE_PERIOD_MS 30000
-#define ADVICE_ENTRIES 64 /* a set of them is one word */
-#define ADVICE_RECENT 512 /* collections: more queues than that share none */
+#define ADVICE_ENTRIES 64 /* so that a set of entries fits into a uint64_t */
+#define ADVICE_RECENT 512 /* recent collections; with more queues, none counts as shared */
 
-/* A transaction counts at its first prefix, and is seen at all of them. */
+/* A transaction is counted in the entry of its first prefix; `seen` grows for all its prefixes. */
 struct advice_period {
     uint64_t transactions, samples;
     uint64_t shared; /* samples with a collection that was used shortly before */
     uint64_t seen;
-    uint64_t met; /* the entries that it has met, a bit for each */
+    uint64_t met; /* a bit for each entry that has occurred in a transaction with this one */
     const struct framework *framework;
 };
 
@@ -42,8 +43,8 @@ void group_advice_add(struct group_advice *advice, struct crossing *sample, uint
 /* Drops all samples. */
 void group_advice_forget(struct group_advice *advice);
 /* Appends a line for each group: "group_advice0:name=rq,per_minute=90,prefixes=rq: 'a*b'". The
- * prefixes are words for a shell, in visible ASCII without ',' and '='. So no key can add an item
- * or a line, or do anything in a terminal. */
+ * prefixes are quoted for a shell, in printable ASCII without ',' and '='. So no key can inject a
+ * field, a line or a terminal escape. */
 void group_advice_write(struct group_advice *advice, uint64_t now_ms, struct buf *out);
 
 #endif

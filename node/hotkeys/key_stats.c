@@ -6,7 +6,7 @@
 #include "node/store/keys/databases.h"
 
 #define SAMPLE_WEIGHT_MIN 64
-#define FIRST_CALLS 2048 /* of a command; sampled densely, so that a short trial shows its keys */
+#define FIRST_CALLS 2048 /* of each command are sampled densely, so a short trial shows keys */
 #define SLOW_NS 20000    /* a sample costs less than 1 % of such a call */
 
 /* Goes through the keys that a call has used: its arguments, or those of the commands that it has

@@ -1,7 +1,8 @@
 /*
- * The latest slow commands, large requests or large replies of one node, each kept as the RESP
- * array that COMMANDLOG GET returns. The id of an entry is the microsecond at which it was made, so
- * the entries of all nodes have one order. Pure; the caller locks. Zeroed = empty.
+ * The log behind SLOWLOG and COMMANDLOG: the latest slow commands, large requests or large replies
+ * of one node. Each entry is kept as the RESP array that COMMANDLOG GET returns. Its id is the
+ * microsecond at which it was made, so the entries of all nodes can be merged in order. Pure; the
+ * caller locks. Zeroed = empty.
  */
 #ifndef TORC_NODE_OBSERVE_COMMAND_LOG_H
 #define TORC_NODE_OBSERVE_COMMAND_LOG_H
@@ -35,7 +36,8 @@ void command_log_add(struct command_log *log, const struct logged_command *call)
 void command_log_trim(struct command_log *log, uint64_t count);
 /* Appends the `count` newest entries. */
 void command_log_write(const struct command_log *log, uint64_t count, struct buf *out);
-/* Replies with the `count` newest of the entries that any number of logs have written. */
+/* Replies with the `count` newest of `entries`, which is the output of command_log_write for any
+ * number of logs. */
 void command_log_merge(struct bytes entries, uint64_t count, struct reply_writer *reply);
 
 #endif

@@ -1,5 +1,5 @@
-/* COMMANDLOG, and SLOWLOG, which is its first log. Each node has its own logs, so the client port
- * asks all nodes. */
+/* COMMANDLOG, and SLOWLOG, which is the same as COMMANDLOG with the type "slow". Each node has its
+ * own logs, so the client port asks all nodes. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
@@ -13,8 +13,8 @@
 
 #define COUNT_DEFAULT "10"
 
-/* The log that argument `index` names. SLOWLOG has no such argument. False: an error was replied.
- */
+/* The log that argument `index` names. SLOWLOG has no such argument. False: an error was
+ * replied. */
 static bool read_type(struct call *call, size_t index, enum command_log_type *out)
 {
     static const char *const names[COMMAND_LOG_TYPES] = {[COMMAND_LOG_SLOW] = "slow",
@@ -83,7 +83,8 @@ void torc_commandlog_command(struct call *call)
     }
 }
 
-/* The reply is one text with the entries of all nodes that have answered, or an error. */
+/* Merges the answer, which is an error or the concatenated entries of all nodes that have
+ * replied. */
 static void deliver(struct request *request)
 {
     struct buf joined = request->answer.bytes;

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#define POSITIONS_PER_US 256 /* more bytes than a feed gets in that time */
+#define POSITIONS_PER_US 256 /* more bytes than a feed can get in a microsecond */
 
 void monitor_feed_start(struct monitor_feed *feed, uint64_t now_us)
 {
@@ -17,7 +17,8 @@ void monitor_feed_stop(struct monitor_feed *feed)
     buf_reset(&feed->lines, 0);
 }
 
-/* The size of the fewest whole lines at the front that have `size` bytes, or of all. */
+/* The size of the shortest run of whole lines at the front with at least `size` bytes, or of all
+ * lines. */
 static size_t whole_lines(struct bytes lines, size_t size)
 {
     if (size >= lines.size) {

@@ -1,7 +1,7 @@
 /*
- * The latest lines for monitors, of the commands of this node's clients and scripts. Each monitor
- * reads from a position of its own, so a slow one holds up nobody: it loses lines, and learns that.
- * Pure; the caller locks. Zeroed = stopped.
+ * A bounded buffer of the latest MONITOR lines, for the commands of this node's clients and
+ * scripts. Each monitor reads from a position of its own, so a slow monitor holds up nobody: it
+ * loses lines, and is told so. Pure; the caller locks. Zeroed = stopped.
  *
  *      dropped | lines ................................ |
  *            first     ^ a monitor's position          end
@@ -29,7 +29,7 @@ void monitor_feed_stop(struct monitor_feed *feed);
 /* Each line ends with its only line feed. */
 void monitor_feed_add(struct monitor_feed *feed, struct bytes lines);
 /* Returns whole lines from *position on, borrowed until the feed changes, and advances *position.
- * *lost: lines before these are missing. */
+ * Sets *lost if earlier lines were dropped before the monitor read them. */
 struct bytes monitor_feed_read(const struct monitor_feed *feed, uint64_t *position, bool *lost);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * A node's side of being monitored. Its feed runs only while monitors keep reading it: the first
- * read marks all sessions, so that the filter sees their commands, and the marks go when nobody has
- * read for a while. So a node need not hear that a monitor, or its node, is gone. Any worker.
+ * The side of MONITOR that runs at each monitored node. The node's feed of lines runs only while
+ * monitors keep reading it. The first read marks all sessions, so that the filter sees their
+ * commands, and the marks are removed when nobody has read for a while. So a node need not be told
+ * that a monitor, or the monitor's node, is gone. Any worker.
  */
 #ifndef TORC_NODE_OBSERVE_MONITORED_H
 #define TORC_NODE_OBSERVE_MONITORED_H
@@ -14,7 +15,7 @@ struct node;
 struct prepared;
 struct session;
 
-/* Adds a line for a client's request, which is lawful. */
+/* Adds a line for a client's request, which must be valid. */
 void monitored_add(struct node *node, const struct session *session,
                    const struct prepared *prepared);
 /* Adds whole lines. Any thread, also with a slot's lock. */

@@ -23,9 +23,10 @@ struct observe {
     struct command_log logs[COMMAND_LOG_TYPES];
     struct spikes spikes[SPIKE_EVENTS];
 
-    pthread_mutex_t feed_lock; /* likewise; the lock of the session registry is taken under it */
+    /* May be taken under a slot's lock, and before the session registry's lock. */
+    pthread_mutex_t feed_lock;
     struct monitor_feed feed;
-    uint64_t feed_until_ms; /* it stops then, unless a monitor reads it; monotonic; 0 = stopped */
+    uint64_t feed_until_ms; /* the feed stops then, unless it is read; monotonic; 0 = stopped */
 };
 
 int observe_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */

@@ -1,6 +1,6 @@
 /*
- * The latency spikes of one kind of event: the worst of each second in which there was one. Pure;
- * the caller locks. Zeroed = none.
+ * The history behind LATENCY, for one kind of event: the worst spike of each second that had any.
+ * Pure; the caller locks. Zeroed = none.
  */
 #ifndef TORC_NODE_OBSERVE_SPIKES_H
 #define TORC_NODE_OBSERVE_SPIKES_H
@@ -22,7 +22,7 @@ struct spike {
 struct spikes {
     struct spike kept[SPIKES_KEPT]; /* oldest first */
     size_t count;
-    uint64_t worst_ms; /* also of those that are no longer kept */
+    uint64_t worst_ms; /* includes spikes that are no longer kept */
 };
 
 void spikes_add(struct spikes *spikes, struct spike spike);

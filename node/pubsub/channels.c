@@ -11,7 +11,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define SHARDS 64u /* so that workers seldom meet */
+#define SHARDS 64u /* so that workers seldom contend */
 
 struct shard {
     struct spinlock lock;
@@ -260,7 +260,7 @@ void channels_hear(struct channels *channels, unsigned worker, enum listen_kind 
     }
 }
 
-/* ---- looking at them ---- */
+/* ---- queries ---- */
 
 static void visit_table(const struct channels *channels, const struct chains *table,
                         enum listen_kind kind, channel_visitor *visit, void *context)

@@ -1,12 +1,12 @@
 /*
- * Who listens to which channel at this node: clients subscribe to channels, to patterns of names,
- * and to shard channels. Several workers have clients; each worker delivers to its own.
+ * This node's table of subscriptions to channels, patterns and shard channels. The subscribers are
+ * spread over the workers, and each worker delivers to its own clients.
  *
  *      channel ─► for each worker: its subscriptions ─► connections
  *
- * A channel exists while somebody listens to it. Its lists may be walked by the worker they belong
- * to without a lock, since only that worker changes them. Everything else is under the locks of
- * this module, which are held briefly.
+ * A channel exists while it has a subscriber. A worker may walk its own list of a channel without a
+ * lock, since only that worker changes the list. Everything else is under this module's locks,
+ * which are held briefly.
  */
 #ifndef TORC_NODE_PUBSUB_CHANNELS_H
 #define TORC_NODE_PUBSUB_CHANNELS_H
@@ -31,7 +31,8 @@ struct subscription {
     struct connection *connection;
     struct subscription *next, *previous;         /* of the channel, at this worker */
     struct subscription *own_next, *own_previous; /* of the client, oldest first */
-    uint64_t sequence; /* of the request whose reply confirms it; 0 = it was confirmed at once */
+    /* Of the request whose reply confirms the subscription; 0 = confirmed at once. */
+    uint64_t sequence;
 };
 
 struct channel {
@@ -52,8 +53,8 @@ struct bytes channel_name(const struct channels *channels, const struct channel 
 struct subscription *channels_find(struct channels *channels, unsigned worker,
                                    const struct connection *connection, enum listen_kind kind,
                                    struct bytes name);
-/* Subscribes a client that is not subscribed yet; the caller keeps its list. NULL without memory.
- */
+/* Subscribes a client that is not subscribed yet. The caller links the result into the client's
+ * list. NULL without memory. */
 struct subscription *channels_add(struct channels *channels, unsigned worker,
                                   struct connection *connection, enum listen_kind kind,
                                   struct bytes name) TORC_MUST_USE;
@@ -63,12 +64,12 @@ void channels_remove(struct channels *channels, unsigned worker, struct subscrip
 /* Who gets a message. */
 struct audience {
     size_t count;     /* subscriptions at this node */
-    uint64_t workers; /* a bit for each worker that has some */
+    uint64_t workers; /* a bit for each worker that has subscribers */
     struct buf own;   /* struct channel *: channels and patterns with clients of this worker */
 };
-/* `worker`: of the caller; a helper has no clients. Fills in an audience, whose buffer is empty;
- * the channels stay while the worker does not change its clients' subscriptions. Without memory,
- * audience->own.failed is set. */
+/* Finds the subscribers of a message, and fills in `audience`, whose buffer must be empty. `worker`
+ * is the calling thread; a helper has no clients. The channels stay valid until that worker changes
+ * its clients' subscriptions. Without memory, audience->own.failed is set. */
 void channels_hear(struct channels *channels, unsigned worker, enum listen_kind kind,
                    struct bytes name, struct audience *audience);
 
@@ -76,9 +77,9 @@ void channels_hear(struct channels *channels, unsigned worker, enum listen_kind 
 typedef void channel_visitor(void *context, struct bytes name, size_t count);
 void channels_visit(struct channels *channels, enum listen_kind kind, channel_visitor *visit,
                     void *context);
-/* How many listen to that one. */
+/* The number of subscriptions to that channel or pattern. */
 size_t channels_count(struct channels *channels, enum listen_kind kind, struct bytes name);
-/* How many different ones there are. */
+/* The number of distinct channels or patterns of that kind. */
 size_t channels_total(const struct channels *channels, enum listen_kind kind);
 
 #endif

@@ -135,8 +135,9 @@ static void deliver_to(struct worker *worker, const struct channel *channel,
     buf_reset(&texts[1], KEPT_BYTES);
 }
 
-/* Once the lease is over, others may take the node for down, and stop sending it messages. What
- * still comes then must not reach a client, which would not know of the gap before it. */
+/* Once the lease has expired, other nodes may take this node for down, and stop sending it
+ * messages. A message that still arrives must not reach a client, which would not know of the gap
+ * before it. */
 static bool may_deliver(const struct worker *worker)
 {
     return worker_may_answer(worker, pubsub_worker_of(worker)->term);
@@ -158,7 +159,7 @@ static void deliver_to_audience(struct worker *worker, const struct message *mes
     buf_reset(own, KEPT_BYTES);
 }
 
-/* The same, now or when the lease is back. */
+/* Like deliver_to_audience, but withholds the message until the lease is back. */
 static void deliver_own(struct worker *worker, const struct message *message)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);

@@ -1,6 +1,7 @@
 /*
  * Delivers messages to the clients of this node. The calling worker writes to its own clients, and
- * posts the message to other workers that have some. Messages of one worker arrive in their order.
+ * posts the message to the other workers that have subscribers. Messages from one worker arrive in
+ * order.
  */
 #ifndef TORC_NODE_PUBSUB_DELIVERY_H
 #define TORC_NODE_PUBSUB_DELIVERY_H
@@ -15,12 +16,13 @@ struct worker;
 /* What a worker finds in its mailbox. */
 struct pubsub_mail {
     struct mail mail;                                              /* must be first */
-    void (*open)(struct worker *worker, struct pubsub_mail *mail); /* takes it over */
+    void (*open)(struct worker *worker, struct pubsub_mail *mail); /* takes the mail over */
 };
 
-/* Returns how many subscriptions it goes to. */
+/* Delivers the message at this node. Returns the number of subscriptions that it goes to. */
 size_t deliver_here(struct worker *worker, const struct message *message);
-/* Delivers what has come while the node had no lease, if that is back in the same term. */
+/* Delivers the messages that came while the node had no lease, if the lease is back in the same
+ * term. */
 void deliver_withheld(struct worker *worker);
 
 #endif

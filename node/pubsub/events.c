@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define KEPT_MS 5000 /* while the node cannot publish */
+#define KEPT_MS 5000 /* how long events are kept while the node cannot publish */
 #define QUEUED_BYTES_MAX (1024u * 1024)
-#define CATCH_UP_MS 20 /* in one round; worker 0 may be stuck */
+#define CATCH_UP_MS 20 /* the longest wait in one round, in case worker 0 is stuck */
 
-/* What was queued in one round of the loop. */
+/* The events that were queued in one round of the loop. */
 struct event_batch {
     struct event_batch *next, *previous;
     struct answer answer; /* has the events as its messages */
@@ -37,7 +37,7 @@ static void take_queued(struct worker *worker, uint64_t now_ms)
     LIST_APPEND(pubsub_worker_of(worker)->events, batch, next, previous);
 }
 
-/* Many workers can make events faster than one publishes them. */
+/* Backpressure: many workers can raise events faster than worker 0 publishes them. */
 static void let_publisher_catch_up(const struct worker *worker)
 {
     const struct event_queue *queue = &worker->node->event_queue;
@@ -54,7 +54,7 @@ static void drop_first(struct pubsub_worker *own)
     free(batch);
 }
 
-/* False: it has to wait. */
+/* Publishes or gives up the batch. False: it has to wait longer. */
 static bool finish(struct worker *worker, struct event_batch *batch, uint64_t now_ms)
 {
     const enum ack_state state = answer_state(&batch->answer, worker, true);

@@ -1,9 +1,9 @@
 /*
- * Publishes the keyspace events (commands/key_events.h) of core/event_queue.h. No client waits for
- * them, so the node that has made the change publishes them, in the order of the changes.
+ * Publishes keyspace notifications (commands/key_events.h) from core/event_queue.h. No client waits
+ * for them, so the node that has made a change publishes its event, in the order of the changes.
  *
- * They wait as a reply does: until the replicas have the changes, and while the node has its lease.
- * If that fails they are dropped, because the changes may vanish. One thread: the worker.
+ * An event waits as a reply does: until the replicas have the change, and the node has its lease.
+ * If that wait fails, the event is dropped, because the change may be lost. One thread: the worker.
  */
 #ifndef TORC_NODE_PUBSUB_EVENTS_H
 #define TORC_NODE_PUBSUB_EVENTS_H
@@ -13,10 +13,11 @@
 
 struct worker;
 
-/* Before the worker sleeps, if events_wait. Worker 0 publishes all that need not wait any more. */
+/* Call it before the worker sleeps, if events_wait is true. Worker 0 publishes the events that need
+ * not wait any longer. */
 void events_publish(struct worker *worker, uint64_t now_ms);
 bool events_wait(const struct worker *worker);
-/* True if the worker must not sleep before that. */
+/* True if the worker must call events_publish before it sleeps. */
 bool events_are_new(const struct worker *worker);
 /* When the worker ends. */
 void events_drop(struct worker *worker);

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* What came last from one worker of another node. */
+/* The last batch from one worker of another node. */
 struct last_batch {
     uint64_t run; /* of the node's process */
     uint64_t number;
@@ -82,8 +82,8 @@ void torc_messages_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    /* It is for subscribers that were disconnected. It may have been held up in the network, and
-     * present ones may have later messages already. */
+    /* Drop a batch from an earlier term: its subscribers were disconnected. It may have been
+     * delayed in the network, and the present subscribers may have later messages already. */
     if (epoch < atomic_load(&node->term_epoch)) {
         reply_array(call->reply, 0);
         return;
@@ -96,7 +96,7 @@ void torc_messages_command(struct call *call)
     struct last_batch *last = &received->by_worker[worker];
     spin_lock(&received->lock);
     if (last->run > run || (last->run == run && last->number > number)) {
-        reply_array(call->reply, 0); /* it was answered before, and nobody waits for this */
+        reply_array(call->reply, 0); /* an old duplicate, whose reply nobody waits for */
     } else {
         if (last->run != run || last->number != number) {
             last->run = run;

@@ -68,7 +68,7 @@ void listening_end(struct node *node, enum listen_kind kind, struct bytes name)
     spin_unlock(&node->pubsub->sender_lock);
 }
 
-/* Lets those go on whose subscription every node knows of. */
+/* Resumes the clients whose subscriptions every node knows of. */
 static void let_go_on(struct node *node, uint64_t now_ms)
 {
     struct pubsub *pubsub = node->pubsub;
@@ -214,7 +214,7 @@ void listening_tick(struct worker *worker, uint64_t now_ms)
     listening_step(worker, now_ms);
 }
 
-/* ---- hearing of others ---- */
+/* ---- receiving from others ---- */
 
 /* torc.listens RUN MESSAGE: what the clients of another node listen to. The answer is the version
  * up to which this node knows it. */

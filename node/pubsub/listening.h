@@ -1,8 +1,8 @@
 /*
- * Broadcasts what the clients of this one listen to, and hears the same of them. A
- * client whose subscription is new to some node waits for its reply until all of them know of it,
- * or are down. The rules are in ring/interest_exchange.h. Worker 0 sends; any thread may call the
- * first functions.
+ * Tells the other nodes which channels this node's clients subscribe to, and learns the same of
+ * them. If some node does not know of a new subscription yet, the client's reply waits until every
+ * node knows or is down. The rules are in ring/interest_exchange.h. Worker 0 does the sending; any
+ * thread may call listening_begin and listening_end.
  */
 #ifndef TORC_NODE_PUBSUB_LISTENING_H
 #define TORC_NODE_PUBSUB_LISTENING_H
@@ -19,21 +19,22 @@
 struct node;
 struct worker;
 
-/* Somebody waits until all nodes know of a subscription. */
+/* A client that waits until all nodes know of its subscription. */
 struct subscribing {
-    struct pubsub_mail base; /* posted to the worker once they do: see delivery.h; must be first */
+    /* Posted to the worker when the wait ends: see delivery.h; must be first. */
+    struct pubsub_mail base;
     struct worker *worker;
     uint64_t version;     /* of what this node listens to */
-    uint64_t deadline_ms; /* monotonic; not waited for beyond it without a lease */
-    bool failed;          /* that time is over */
+    uint64_t deadline_ms; /* monotonic; a node without a lease gives up at this time */
+    bool failed;          /* the deadline has passed */
     struct subscribing *next;
 };
 
-/* A client is about to listen to these. True: all nodes know already, or pass no messages yet.
- * False: `subscribing` is posted to its worker when they do. */
+/* A client is about to subscribe to these names. True: all nodes know of them already, or the
+ * cluster passes no messages yet. False: `subscribing` is posted to its worker when they know. */
 bool listening_begin(struct node *node, enum listen_kind kind, const struct bytes *names,
                      size_t count, struct subscribing *subscribing) TORC_MUST_USE;
-/* It listens no more. */
+/* A client has unsubscribed from this name. */
 void listening_end(struct node *node, enum listen_kind kind, struct bytes name);
 
 /* ---- worker 0 ---- */

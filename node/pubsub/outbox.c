@@ -9,8 +9,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define ANSWER_LIMIT_MS 10000   /* a view gives a silent node up sooner */
-#define BATCH_MESSAGES_MAX 4096 /* larger batches would keep the receiver from others */
+#define ANSWER_LIMIT_MS 10000   /* normally a view marks a silent node down sooner */
+#define BATCH_MESSAGES_MAX 4096 /* larger batches would stall the receiver's other work */
 #define BATCH_BYTES_MAX (1024u * 1024)
 
 struct batch {
@@ -75,7 +75,7 @@ static void finish_first(struct outbox *outbox, struct bytes answer)
 
 /* ---- sending ---- */
 
-/* True if the node is down by a view that is as new as what was heard from it. */
+/* True if the node is down in a view that is at least as new as the node's last message. */
 static bool is_gone(const struct worker *worker, uint16_t index)
 {
     const struct view *view = worker->view;
@@ -157,7 +157,8 @@ bool outboxes_wait(const struct worker *worker)
 
 /* ---- adding ---- */
 
-/* The recipients do not follow the view: a node may be heard from under a newer one. */
+/* Outboxes are created on demand, not from the view: a node may be heard from under a newer
+ * view. */
 static struct outbox *outbox_of(struct worker *worker, uint16_t peer)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);

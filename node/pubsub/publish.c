@@ -16,10 +16,10 @@
 
 #include <stdlib.h>
 
-/* A message of a transaction whose receivers are counted apart. */
+/* A PUBLISH in a transaction, whose receivers are counted separately for its own reply. */
 struct counted {
     struct publishing publishing; /* must be first */
-    struct publishing *whole;     /* misses it as one answer; NULL = it was not sent */
+    struct publishing *whole;     /* waits for this message as one answer; NULL = not sent */
 };
 
 /* A request whose messages are under way. */
@@ -53,7 +53,7 @@ static bool counts_receivers(const struct request *request)
     return request->command != NULL && request->command->group == GROUP_PUBSUB;
 }
 
-/* The subscribers' nodes have all of its messages. */
+/* Called when the subscribers' nodes have all messages of the request. */
 static struct request *end_publishing(struct publishing *publishing)
 {
     const struct publisher *publisher = (struct publisher *)publishing;
@@ -102,7 +102,7 @@ static void on_counted(struct publishing *publishing)
     }
 }
 
-/* A script or an event may have sent to the same channel before. That has the same receivers. */
+/* Matching by channel is enough: an earlier message to the same channel has the same receivers. */
 static bool is_counted_by(const struct message *message, const struct late_count *count)
 {
     return count->is_shard == (message->kind == LISTEN_SHARD) &&

@@ -1,10 +1,11 @@
 /*
- * Publishes the messages of this worker's clients: of PUBLISH, and of their scripts and
- * transactions, wherever these were executed. Only the client's node knows whether it has answered.
- * So it alone publishes, once, and replies when the subscribers' nodes have the messages.
+ * Publishes the messages of this worker's clients: from PUBLISH, and from their scripts and
+ * transactions, wherever those were executed. Only the client's node knows whether a request has
+ * been answered or will be retried. So only that node publishes, once, and it replies when the
+ * subscribers' nodes have the messages.
  *
- * A node without a lease, or one that does not know yet what the clients of all others listen to,
- * keeps them until it does, in their order.
+ * While a node has no lease, or does not yet know the subscriptions of all other nodes, it keeps
+ * the messages, in order.
  */
 #ifndef TORC_NODE_PUBSUB_PUBLISH_H
 #define TORC_NODE_PUBSUB_PUBLISH_H
@@ -16,13 +17,14 @@ struct message;
 struct publishing;
 struct worker;
 
-/* True if this node knows of everybody who listens. */
+/* True if this node has its lease, and knows the subscriptions of all other nodes. */
 bool publish_is_possible(const struct worker *worker);
-/* Sends a message to all who listen, if that is so. `publishing`: see outbox_send. */
+/* Sends a message to all subscribers. publish_is_possible must be true. For `publishing`, see
+ * outbox_send. */
 void publish_message(struct worker *worker, const struct message *message,
                      struct publishing *publishing);
-/* Publishes for worker->waits.publishers, if it is possible; refuses those who have waited too
- * long. */
+/* Publishes for the requests in worker->waits.publishers if possible, and fails those that have
+ * waited too long. */
 void publish_waiting(struct worker *worker, uint64_t now_ms);
 
 #endif

@@ -123,7 +123,7 @@ void pubsub_step(struct worker *worker)
     if (!mailbox_is_empty(&pubsub_worker_of(worker)->mail)) {
         open_mail(worker);
     }
-    assert(buf_size(&worker->messages) == 0); /* they have become part of answers */
+    assert(buf_size(&worker->messages) == 0); /* all messages have been moved into answers */
     if (has_unpublished(worker)) {
         worker_begin(worker);
         events_publish(worker, clock_monotonic_ms());

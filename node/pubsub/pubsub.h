@@ -1,14 +1,13 @@
 /*
- * Messages from publishers to subscribers, over the whole cluster. A client subscribes at any node,
- * and publishes at any node.
+ * Pub/sub across the whole cluster. A client may subscribe at any node, and publish at any node.
  *
  *      PUBLISH ─► worker ─┬─► its own clients              (delivery.c)
  *                         ├─► other workers, by mailbox
  *                         └─► other nodes with a listener  (outbox.c) ─► inbox.c, their workers
  *
- * Every node knows which channels the clients of the others listen to (ring/interest_exchange.h);
- * worker 0 tells them of its own (listening.c). A subscription is answered once all of them know of
- * it.
+ * Every node knows which channels the other nodes' clients subscribe to (ring/interest_exchange.h).
+ * Worker 0 announces this node's subscriptions (listening.c). SUBSCRIBE is answered once all nodes
+ * know of the subscription.
  */
 #ifndef TORC_NODE_PUBSUB_PUBSUB_H
 #define TORC_NODE_PUBSUB_PUBSUB_H
@@ -35,7 +34,8 @@ struct pubsub {
     struct interest_receiver *receiver; /* receiver_lock, except where any thread may call */
     struct spinlock receiver_lock;
     struct interest_sender *sender; /* sender_lock */
-    struct subscribing *waiting;    /* sender_lock; those that some node has not confirmed yet */
+    /* Sender_lock; subscriptions that some node has not confirmed yet. */
+    struct subscribing *waiting;
     struct spinlock sender_lock;
     _Atomic bool is_due;                  /* worker 0 has something to tell other nodes */
     struct broadcast *interest_broadcast; /* worker 0; NULL until needed */
@@ -49,9 +49,9 @@ struct pubsub_worker {
     struct mailbox mail;        /* for its clients: see delivery.h */
     struct broadcast *outboxes; /* to other nodes; NULL until needed */
     struct audience audience;   /* of the message that is being delivered */
-    struct buf texts[2];        /* the same, in RESP2 and RESP3 */
+    struct buf texts[2];        /* that message, encoded as RESP2 and RESP3 */
     struct buf withheld;        /* messages for its clients that wait for the lease */
-    struct event_batch *events; /* that wait, oldest first: see events.h */
+    struct event_batch *events; /* waiting keyspace events, oldest first: see events.h */
     uint64_t epoch;             /* of the last view that it has followed */
     uint64_t term;              /* in which its clients have subscribed */
 };
@@ -67,9 +67,9 @@ static inline struct pubsub_worker *pubsub_worker_of(const struct worker *worker
 
 /* ---- called by the loop of each worker ---- */
 
-/* Before it sleeps: delivers what others have posted, and sends what goes to other nodes. */
+/* Before the worker sleeps: delivers what other workers have posted, and sends to other nodes. */
 void pubsub_step(struct worker *worker);
-/* True if that has to be done before the loop sleeps. */
+/* True if pubsub_step must run before the loop sleeps. */
 bool pubsub_has_work(const struct worker *worker);
 /* After a newer view came. */
 void pubsub_follow_view(struct worker *worker);

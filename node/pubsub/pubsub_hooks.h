@@ -1,6 +1,4 @@
-/*
- * The filter of this module, which main.c registers: see core/filter.h.
- */
+/* The session filter that restricts the commands of subscribed clients: see core/filter.h. */
 #ifndef TORC_NODE_PUBSUB_PUBSUB_HOOKS_H
 #define TORC_NODE_PUBSUB_PUBSUB_HOOKS_H
 

@@ -1,4 +1,4 @@
-/* SUBSCRIBE and its kind, and what ends subscriptions. */
+/* SUBSCRIBE, UNSUBSCRIBE, and their forms for patterns and shard channels. */
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/call.h"
@@ -22,9 +22,9 @@ static const char *const ends[LISTEN_KINDS] = {[LISTEN_CHANNEL] = "unsubscribe",
 
 /* ---- subscribing ---- */
 
-/* A client's command while some nodes do not know of its channels yet. The subscriptions exist
- * already, and their messages queue behind the confirmations. So a client that publishes at this
- * node need not wait for those, as with Redis. */
+/* A SUBSCRIBE that waits until all nodes know of its channels. The subscriptions exist already, and
+ * their messages queue behind the confirmations. So, as with Redis, a client that publishes at this
+ * node need not wait for the confirmations. */
 struct subscribe_request {
     struct subscribing base; /* must be first */
     struct request *request; /* has the confirmations; NULL = there was no memory */
@@ -49,7 +49,7 @@ static void add(struct connection *connection, enum listen_kind kind, struct byt
 {
     const int result = subscriptions_add(connection, kind, name, request);
     if (result != TORC_OK) {
-        listening_end(connection->worker->node, kind, name); /* it was counted twice */
+        listening_end(connection->worker->node, kind, name); /* undo listening_begin */
     }
     if (result == TORC_ENOMEM) {
         reply_error(writer, "ERR out of memory");
@@ -81,7 +81,7 @@ static void finish(struct worker *worker, struct pubsub_mail *mail)
                           "know that it has a subscriber");
 }
 
-/* True if the whole command can be answered with one error. */
+/* True if the whole command was refused with one error. */
 static bool refuse(struct call *call)
 {
     const struct node *node = worker_node(call->worker);

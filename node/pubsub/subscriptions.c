@@ -13,7 +13,7 @@ static struct channels *channels_of(const struct connection *connection)
     return connection->worker->node->pubsub->channels;
 }
 
-/* A client's subscriptions of one kind have become one more or less. */
+/* Adds `change`, 1 or -1, to the client's count of subscriptions of that kind. */
 static void count(struct session *session, enum listen_kind kind, int change)
 {
     uint64_t all = 0;

@@ -15,21 +15,22 @@
 struct connection;
 struct request;
 
-/* Call listening_begin first. `request` has the confirmation; NULL if that is sent at once. 0,
- * TORC_EEXIST (the client is subscribed), TORC_ENOMEM. */
+/* Call listening_begin first. `request` will carry the confirmation; NULL if the confirmation is
+ * sent at once. 0, TORC_EEXIST (already subscribed), TORC_ENOMEM. */
 int subscriptions_add(struct connection *connection, enum listen_kind kind, struct bytes name,
                       const struct request *request) TORC_MUST_USE;
-/* True if the client has one that is confirmed, and so must miss no message. */
+/* True if the client has a confirmed subscription, and so must miss no message. */
 bool subscriptions_are_confirmed(const struct connection *connection);
 /* Does nothing if the client is not subscribed. */
 void subscriptions_remove(struct connection *connection, enum listen_kind kind, struct bytes name);
-/* The oldest one of that kind; data NULL = none. Borrowed until it is removed. */
+/* The name of the oldest subscription of that kind; data NULL = none. Borrowed until it is
+ * removed. */
 struct bytes subscriptions_first(const struct connection *connection, enum listen_kind kind);
-/* True if the client's user may have all of them. */
+/* True if the ACL of the client's user permits all its subscriptions. */
 bool subscriptions_are_permitted(struct connection *connection);
-/* Ends all of them. */
+/* Ends all of the client's subscriptions. */
 void subscriptions_end(struct connection *connection);
-/* As Redis counts in its replies: channels and patterns together, shard channels alone. */
+/* The count for replies, as in Redis: channels and patterns together, shard channels separately. */
 uint64_t subscriptions_shown(const struct session *session, enum listen_kind kind);
 
 #endif

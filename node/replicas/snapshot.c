@@ -74,8 +74,8 @@ struct slot_snapshot {
 
 /* ---- the queue and its memory ---- */
 
-/* Locks the snapshot if the one for `cut` still runs. False: it has ended, and nothing is locked.
- */
+/* Locks the snapshot if the one for `cut` still runs. False: it has ended, and nothing is
+ * locked. */
 static bool lock_running(struct node *node, uint64_t cut)
 {
     spin_lock(&node->snapshot->lock);

@@ -189,8 +189,8 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
     return 0;
 }
 
-/* True if acknowledgements should say that memory is full. Older releases do not understand that.
- */
+/* True if acknowledgements should say that memory is full. Older releases do not understand
+ * that. */
 static bool reports_full(struct node *node)
 {
     return ledger_is_full(node) && node_may_use(node, FEATURE_CAPACITY);

@@ -72,8 +72,8 @@ void budget_begin(struct engine *engine, const struct engine_limits *limits,
     engine->work = 0;
     engine->used_max = engine->used + limits->memory_max;
     engine->churn_left = limits->churn_max;
-    /* A high memory limit means that no other work waits for this thread, so checks can be rarer.
-     */
+    /* A high memory limit means that no other work waits for this thread, so checks can be
+     * rarer. */
     const bool is_alone = limits->memory_max > SCAN_BETWEEN_CHECKS && !host->shares_thread;
     engine->scan_max = is_alone ? limits->memory_max : SCAN_BETWEEN_CHECKS;
     budget_switch(engine, engine->lua);

@@ -128,8 +128,8 @@ bool called_script_permits(void *context, const struct bytes *argv, size_t argc)
 
 /* ---- the script ---- */
 
-/* Refuses the call if the flags in the script's first line rule it out. True: an error was replied.
- */
+/* Refuses the call if the flags in the script's first line rule it out. True: an error was
+ * replied. */
 static bool refuse(const struct called_script *called)
 {
     const unsigned flags = called->script->flags;

@@ -352,8 +352,8 @@ static const char *name_token(const struct json_reader *reader)
     return "invalid token";
 }
 
-/* Raises the error for an unexpected token. A string is parsed first, so that its own error wins.
- */
+/* Raises the error for an unexpected token. A string is parsed first, so that its own error
+ * wins. */
 static void unexpected(struct json_reader *reader, const char *expected)
 {
     if (reader->at < reader->end && *reader->at == '"') {

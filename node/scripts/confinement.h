@@ -21,8 +21,8 @@ struct command_table;
 /* A longer text is not analysed, so that the analysis is cheap enough for a worker. */
 #define CONFINED_TEXT_SIZE_MAX (64u * 1024)
 
-/* True if this text of an EVAL is confined. The result is meaningless if the text does not compile.
- */
+/* True if this text of an EVAL is confined. The result is meaningless if the text does not
+ * compile. */
 bool confinement_of_script(const struct command_table *commands, struct bytes text);
 /* True if all functions of the library are confined. Their first parameter must be named `keys` or
  * `KEYS`. */

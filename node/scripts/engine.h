@@ -73,11 +73,11 @@ struct engine_host {
     /* True if the caller may run this known command. */
     bool (*permits)(void *context, const struct bytes *argv, size_t argc);
     /* Other work waits for this thread, although the memory limits are high. So must_stop is called
-     * as often as under low limits, and garbage is not collected at the end: see engine_is_bloated.
-     */
+     * as often as under low limits, and garbage is not collected at the end: see
+     * engine_is_bloated. */
     bool shares_thread;
-    /* Nodes of older releases will load this library too, so it must not rely on the name `server`.
-     */
+    /* Nodes of older releases will load this library too, so it must not rely on the name
+     * `server`. */
     bool has_older_nodes;
 };
 
@@ -95,8 +95,8 @@ struct engine_arguments {
 
 /* The bytes that scripts and libraries used after the last garbage collection. */
 size_t engine_memory(const struct engine *engine);
-/* True if the heap has grown by megabytes since the last collection, so that the next takes long.
- */
+/* True if the heap has grown by megabytes since the last collection, so that the next takes
+ * long. */
 bool engine_is_bloated(const struct engine *engine);
 
 /* For host.call: what the script does with the reply. */

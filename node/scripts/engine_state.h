@@ -38,8 +38,8 @@ struct json_options {
 };
 extern const struct json_options json_defaults;
 
-/* Free lists of small blocks that Lua has released, by size: up to 16 bytes, up to 32, and so on.
- */
+/* Free lists of small blocks that Lua has released, by size: up to 16 bytes, up to 32, and so
+ * on. */
 #define SPARE_STEP 16
 #define SPARE_LISTS 8
 struct spare_block {

@@ -96,8 +96,8 @@ static void finish(struct call *call, struct eval *eval, size_t at, const struct
 {
     eval->tail = tail;
     eval->tail_at = at;
-    /* Copy at once if a script has asked for a key: that key is in a buffer that the worker reuses.
-     */
+    /* Copy at once if a script has asked for a key: that key is in a buffer that the worker
+     * reuses. */
     if (at == KEYS_AT && large_route_is_due(call->worker, call->argc)) {
         eval->rewrite.complete = complete;
     } else {

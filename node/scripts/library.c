@@ -102,8 +102,8 @@ struct registration {
     unsigned flags;
 };
 
-/* Reads the string at stack index `place`, without removing it. False if the value is not a string.
- */
+/* Reads the string at stack index `place`, without removing it. False if the value is not a
+ * string. */
 static bool read_text(lua_State *lua, int place, struct bytes *out)
 {
     if (lua_isstring(lua, place) == 0) {

@@ -46,8 +46,8 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
         }
         total += engine->argv[i].size;
     }
-    /* Limit the total: a script may pass one long string many times, and the command copies each.
-     */
+    /* Limit the total: a script may pass one long string many times, and the command copies
+     * each. */
     engine->over = engine->over || total > engine->churn_left;
     if (engine->over || engine->stopped) {
         engine_check(lua);

@@ -20,8 +20,8 @@ bool known_scripts_allowed(struct call *call)
     return false;
 }
 
-/* Tells the other nodes of a script. A node that misses the message can still ask for the script.
- */
+/* Tells the other nodes of a script. A node that misses the message can still ask for the
+ * script. */
 static void announce(struct worker *worker, struct bytes text, bool loaded)
 {
     const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
@@ -71,8 +71,8 @@ void script_load_command(struct call *call)
          !takes_long)) {
         return;
     }
-    /* A long text is announced before it is compiled. If it is invalid, EVALSHA reports the error.
-     */
+    /* A long text is announced before it is compiled. If it is invalid, EVALSHA reports the
+     * error. */
     if (takes_long && call->may_defer) {
         announce(call->worker, text, true);
         call->outcome = CALL_TAKES_LONG;

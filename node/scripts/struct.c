@@ -93,8 +93,8 @@ static void control(lua_State *lua, char option, const char **at, struct layout 
     }
 }
 
-/* C leaves the conversion of numbers out of range undefined. These are Redis's results on x86-64.
- */
+/* C leaves the conversion of numbers out of range undefined. These are Redis's results on
+ * x86-64. */
 static uint64_t bits_of(lua_Number number)
 {
     if (number >= 0) {

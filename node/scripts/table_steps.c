@@ -188,8 +188,8 @@ static void grow_array(lua_State *lua, struct lua_table *table, size_t count)
     }
 }
 
-/* Inserts all keys beyond `array_count` into `copy`, in Lua's order. False: the script has to end.
- */
+/* Inserts all keys beyond `array_count` into `copy`, in Lua's order. False: the script has to
+ * end. */
 static bool copy_entries(lua_State *lua, const struct lua_table *table, size_t array_count,
                          struct lua_table *copy)
 {

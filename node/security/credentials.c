@@ -54,8 +54,8 @@ static bool load_secrets(struct credentials *credentials)
     return true;
 }
 
-/* A machine's clock may be behind the authority's. At the start there is nothing better to serve.
- */
+/* This machine's clock may be behind the authority's. At startup, accept the files anyway, because
+ * there is no older certificate to keep. */
 static bool accepts_dates(struct credentials *credentials, SSL_CTX *context)
 {
     int64_t retry_s = 0;
@@ -194,7 +194,7 @@ void credentials_watch(struct credentials *credentials, struct ev_loop *loop)
     }
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 static bool start_secret(struct credentials *credentials)
 {

@@ -1,6 +1,6 @@
 /*
- * What a node proves itself with: the cluster secret and its certificate. Both are loaded from
- * files, and loaded again when those change. Owned by the node; any thread, unless noted.
+ * A node's credentials: the cluster secret and its TLS certificate. Both are loaded from files, and
+ * reloaded when the files change. Owned by the node; any thread, unless noted.
  */
 #ifndef TORC_NODE_SECURITY_CREDENTIALS_H
 #define TORC_NODE_SECURITY_CREDENTIALS_H

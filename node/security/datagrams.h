@@ -12,12 +12,12 @@ void datagrams_start(struct credentials *credentials, int udp_fd, const struct n
 /* May lose the message. `id` is the node that is meant, or NULL: see sealer_send. */
 void datagrams_send(struct credentials *credentials, const struct gossip_address *to,
                     const struct node_id *id, struct bytes message);
-/* True if *datagram is now a message to act on; it may lie in `scratch`. Counts and logs refusals.
- */
+/* True if *datagram is now a message to act on; it may lie in `scratch`. Counts and logs
+ * refusals. */
 bool datagrams_open(struct credentials *credentials, const struct gossip_address *from,
                     struct bytes *datagram, char scratch[SEAL_PLAIN_SIZE_MAX]) TORC_MUST_USE;
-/* Any thread; the node has a secret. Finds the one that it shares with the node at this address.
- * False: connect without a secret. */
+/* Finds the secret that this node shares with the node at this address. False: connect without a
+ * secret. Only for a node that has a secret; any thread. */
 bool datagrams_find_secret(struct credentials *credentials, const struct gossip_address *to,
                            struct secret *out) TORC_MUST_USE;
 

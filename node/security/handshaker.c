@@ -23,7 +23,7 @@
 #define TURN_TICKS 20
 
 struct handshake {
-    struct mail mail; /* first, so that one is the other */
+    struct mail mail; /* must be first: the mail is cast to the handshake */
     struct handshaker *handshaker;
     struct handshake_request request;
     struct gossip_address peer;

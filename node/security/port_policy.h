@@ -15,7 +15,7 @@
 
 /* The payload of the frame with which the bus refuses a plain connection. */
 #define BUS_REQUIRES_SECRET "the cluster secret is required"
-/* The error with which a TLS port refuses one. */
+/* The error with which a TLS port refuses a plain connection. */
 #define PORT_REQUIRES_TLS "ERR this port requires TLS: use rediss:// or --tls"
 
 enum port_kind { PORT_PLAIN_CLIENT, PORT_TLS_CLIENT, PORT_BUS, PORT_HTTP };

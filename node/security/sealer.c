@@ -19,7 +19,8 @@
 
 struct sealer_route {
     struct gossip_address address;
-    const struct secret *secret; /* of the last welcome, as the next three; NULL = none came */
+    /* From the last welcome, like the next three fields; NULL = none came. */
+    const struct secret *secret;
     struct seal_run run;
     struct node_id id;
     uint64_t welcomed_ms;
@@ -337,7 +338,7 @@ enum seal_verdict sealer_receive(struct sealer *sealer, const struct gossip_addr
     return SEAL_GREETED;
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 int sealer_start_run(struct sealer *sealer, const struct secrets *secrets, uint64_t now_ms)
 {

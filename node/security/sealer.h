@@ -1,7 +1,8 @@
 /*
- * Seals and opens the datagrams of one node. A datagram opens only at the run it was sealed for,
- * and only once, whatever the clocks say. The sealer has no socket, clock or lock. Source:
- * docs/internals/protocol.md, "Sealed datagrams".
+ * Encrypts and authenticates (*seals*) the UDP datagrams of one node, and rejects replays. A
+ * datagram opens only at the process run that it was sealed for, and only once, whatever the clocks
+ * say. The sealer has no socket, clock or lock. Source: docs/internals/protocol.md, "Sealed
+ * datagrams".
  *
  *      A ── hello: a challenge, under each secret ──► B
  *      A ◄─ welcome: the challenge ────────────────── B    A knows B's run, and a common secret
@@ -38,7 +39,7 @@ enum seal_verdict {
     SEAL_NO_SECRET,    /* not sealed */
     SEAL_OTHER_SECRET, /* a hello under a secret that this node lacks */
     SEAL_INVALID,      /* malformed, forged, or for another run */
-    SEAL_REPLAYED,     /* or too late to tell */
+    SEAL_REPLAYED,     /* or too old for the replay window */
 };
 
 /* Starts a new run with these secrets, and greets the known addresses. TORC_EIO: there is no
@@ -55,8 +56,8 @@ void sealer_send(struct sealer *sealer, const struct gossip_address *to, const s
 enum seal_verdict sealer_receive(struct sealer *sealer, const struct gossip_address *from,
                                  struct bytes *datagram, char scratch[SEAL_PLAIN_SIZE_MAX],
                                  uint64_t now_ms);
-/* The secret for a connection to that address; NULL = connect without one. If that is a guess, a
- * hello leaves, so that the next attempt succeeds. Borrowed until the next run. */
+/* The secret for a connection to that address; NULL = connect without one. If the result is a
+ * guess, a hello is sent, so that the next attempt succeeds. Borrowed until the next run. */
 const struct secret *sealer_choose(struct sealer *sealer, const struct gossip_address *to,
                                    uint64_t now_ms);
 

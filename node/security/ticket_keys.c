@@ -66,7 +66,8 @@ static int on_ticket(SSL *ssl, uint8_t *name, uint8_t *iv, EVP_CIPHER_CTX *ciphe
     } else if (key == NULL) {
         result = TICKET_UNKNOWN;
     } else if (use_key(key, iv, cipher, mac, seals)) {
-        /* TLS 1.3 uses a ticket once. In TLS 1.2, a new one would carry the old secret on. */
+        /* TLS 1.3 uses each ticket once, so renew it. In TLS 1.2 a new ticket would prolong the old
+         * secret. */
         result = SSL_version(ssl) >= TLS1_3_VERSION ? TICKET_RENEW : TICKET_OK;
     }
     pthread_mutex_unlock(&keys->lock);

@@ -21,7 +21,8 @@ SSL_CTX *tls_context_for_secret(void);
 /* When the context's certificate expires, in seconds since 1970. */
 int64_t tls_context_expiry(SSL_CTX *context);
 /* NULL, or why handshakes would fail at `now_s`: the certificate, its issuer in the chain, or all
- * authorities for clients are out of date. Sets *retry_s to when that passes; 0 = never. */
+ * authorities for clients are expired or not yet valid. Sets *retry_s to when they become valid; 0
+ * = never. */
 const char *tls_context_check_dates(SSL_CTX *context, const struct config *config, int64_t now_s,
                                     int64_t *retry_s);
 /* True if the certificate is valid for this DNS name or address. */

@@ -79,7 +79,7 @@ static bool start_tls(struct tunnel *tunnel, enum tunnel_kind kind)
         return false;
     }
     BIO_set_data(bio, &tunnel->codec);
-    BIO_set_retry_read(bio); /* for good: only the transport sees the end of the input */
+    BIO_set_retry_read(bio); /* permanently: only the transport sees the end of the input */
     SSL_set_bio(tunnel->ssl, bio, bio);
     return true;
 }
@@ -328,7 +328,7 @@ static void destroy(struct transport_codec *codec)
     tunnel_destroy((struct tunnel *)codec);
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 struct tunnel *tunnel_create(struct credentials *credentials)
 {

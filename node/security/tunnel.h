@@ -22,7 +22,7 @@ struct gossip_address;
 enum tunnel_kind { TUNNEL_PLAIN, TUNNEL_SECRET, TUNNEL_CERTIFICATE };
 
 struct tunnel {
-    struct transport_codec codec; /* first, so that one is the other */
+    struct transport_codec codec; /* must be first: the codec is cast to the tunnel */
     struct credentials *credentials;
     SSL *ssl;                     /* NULL if plain */
     struct bio_method_st *method; /* by which `ssl` reaches the codec */
@@ -30,7 +30,7 @@ struct tunnel {
     enum tunnel_kind kind;
     bool established;
     const char *failure;   /* why it has failed; static storage; NULL = it has not */
-    uint64_t secret_loads; /* of the credentials, when the secret was last found there */
+    uint64_t secret_loads; /* credentials->secret_loads when the secret was last verified */
     struct {
         char prefix[sizeof(TUNNEL_IDENTITY_PREFIX) - 1];
         uint8_t secret_id[SECRET_ID_SIZE];
@@ -45,7 +45,7 @@ static inline struct transport_codec *tunnel_codec(struct tunnel *tunnel)
     return tunnel == NULL ? NULL : &tunnel->codec;
 }
 
-/* A failure of these shows in the handshake. `clients` is an enum tls_clients. */
+/* These start TLS; a failure shows in the handshake. `clients` is an enum tls_clients. */
 void tunnel_accept_secret(struct tunnel *tunnel);
 void tunnel_accept_certificate(struct tunnel *tunnel, unsigned clients);
 void tunnel_connect_secret(struct tunnel *tunnel, const struct secret *secret);

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define TARGETS_MAX 64 /* clients for one message; memory for all of them is allocated at once */
-/* Of keys: a message to a BCAST client then takes no further ones. */
+/* A message to a BCAST client takes no further keys beyond this size. */
 #define BATCH_BYTES_MAX 16384
 
 enum kind {
@@ -26,7 +26,7 @@ enum kind {
 struct target {
     client_place to, from;
     size_t prefix; /* see posting_add */
-    bool is_sent;  /* with the key of an earlier message */
+    bool is_sent;  /* already sent, in the batch of an earlier message */
 };
 
 struct invalidation {
@@ -218,8 +218,7 @@ static void tell_change(struct connection *connection, struct invalidation *mess
     check_room(connection);
 }
 
-/* Tells a client that the one that should get its invalidations is gone, because it may still cache
- * keys. */
+/* Tells a client that its redirect target is gone, because the client may still cache keys. */
 static void tell_broken(struct connection *connection, client_place gone)
 {
     struct session *session = &connection->session;

@@ -1,14 +1,14 @@
 /*
- * Tells clients that keys which they cache have changed. Whoever changes a key puts a message into
- * the mailbox of the client's worker, under the slot's lock, so that it is there before anybody can
- * know of the change. The worker passes it on to the client.
+ * Delivers the invalidation messages of client-side caching. The thread that changes a key posts a
+ * message to the mailbox of the client's worker. It does so under the slot's lock, so the message
+ * is there before anybody can know of the change. The worker passes the message on to the client.
  *
  *      slot lock held: posting ─► mailbox of a worker ─► invalidation_collect ─► connection
  *
  * The worker empties its mailbox before it sleeps. It also does so before it executes a command
  * without keys for a client that gets invalidations: after a PING, the client has been told of
- * every change made before it. On one connection, a message comes after the replies to everything
- * executed before it.
+ * every change made before the PING. On one connection, a message comes after the replies to
+ * everything executed before it.
  */
 #ifndef TORC_NODE_TRACKING_INVALIDATION_H
 #define TORC_NODE_TRACKING_INVALIDATION_H
@@ -49,10 +49,10 @@ struct posting {
 
 void posting_init(struct posting *posting, struct node *node, const struct worker *self,
                   struct bytes key);
-/* Adds a receiver. The client `from` has cached the key; `to` is the client that gets its
- * invalidations, usually the same one. `prefix`: which of the BCAST prefixes of `from` the key has,
- * from 1; 0 = none. Consecutive keys with one prefix share a message, as in Redis. Ends the process
- * if there is no memory, because the client would keep an outdated value. */
+/* Adds a receiver. The client `from` has cached the key; `to` gets its invalidations, and is
+ * usually the same client. `prefix` says which BCAST prefix of `from` the key matches, counted from
+ * 1; 0 = none. Consecutive keys with one prefix share a message, as in Redis. Ends the process if
+ * there is no memory, because the client would keep an outdated value. */
 void posting_add(struct posting *posting, client_place to, client_place from, size_t prefix);
 /* Posts the unfinished messages. */
 void posting_send(struct posting *posting);

@@ -19,12 +19,12 @@
 struct source {
     struct recipient recipient;
     bool reports;     /* it reports changes to keys with the first `confirmed` prefixes */
-    bool is_complete; /* false: it may have changed keys unheard */
+    bool is_complete; /* false: we may have missed some of its changes */
     size_t asked_for, confirmed; /* prefixes */
     uint64_t ask_at_ms;          /* monotonic */
 };
 
-/* A client that waits for its reply. */
+/* A client that waits for the reply to CLIENT TRACKING ON. */
 struct beginner {
     struct async_reply *reply;
     size_t prefix_count; /* which all nodes must have confirmed */
@@ -43,8 +43,8 @@ struct remote_changes {
 
 /* ---- what is heard ---- */
 
-/* The links outlive the last client by a tick. Neither their reports nor their end may spoil the
- * reads of other clients. */
+/* The links stay open for a tick after the last BCAST client has left. During that time their
+ * reports, and their closing, must not invalidate the reads of other clients. */
 static void tell(const struct remote_changes *changes, uint16_t slot, struct bytes key,
                  uint64_t writer)
 {
@@ -71,7 +71,7 @@ static void on_invalidation(struct link *link, const struct frame *frame)
     tell(changes, frame->slot, key, frame->id);
 }
 
-/* What the node had yet to report may never come. */
+/* The link is lost, and with it any changes that the node had yet to report. */
 static void lose(struct recipient *recipient)
 {
     struct source *source = (struct source *)recipient;
@@ -93,8 +93,8 @@ static void on_lost(struct link *link)
 
 /* ---- clients that wait for their reply ---- */
 
-/* True if every node reports changes for so many prefixes. With `gives_up`, those that do not yet
- * will invalidate everything once they do. */
+/* True if every node has confirmed `prefix_count` prefixes. With `gives_up`, each node that has not
+ * will cause an invalidation of all keys when it does. */
 static bool all_report(const struct remote_changes *changes, size_t prefix_count, bool gives_up)
 {
     bool all = true;
@@ -128,8 +128,8 @@ static void reply_to_beginners(struct remote_changes *changes, uint64_t now_ms)
 
 /* ---- asking ---- */
 
-/* Asks the node for changes to keys with the prefixes that it has not confirmed yet. Without any it
- * only shows that it is there. */
+/* Sends the node the prefixes that it has not confirmed yet. Without any, the request serves as a
+ * ping. */
 static bool write_prefixes(struct recipient *recipient, struct reply_writer *writer,
                            uint64_t now_ms)
 {

@@ -1,13 +1,12 @@
 /*
  * Receives the invalidations of all other nodes, for clients of the client port that track prefixes
- * (CLIENT TRACKING ... BCAST). The worker broadcasts the prefixes to the nodes that are up, over
- * links of its own, and passes their invalidations on. See tracking.h.
+ * (CLIENT TRACKING ... BCAST). The worker sends the prefixes to the nodes that are up, over links
+ * of its own, and passes their invalidations on. See tracking.h.
  *
- *      client ◄─ worker ◄─ FRAME_INVALIDATE ◄─ every other node: any key that has one of the
- * prefixes
+ *      client ◄─ worker ◄─ FRAME_INVALIDATE ◄─ every other node, for keys with these prefixes
  *
- * Changes may go unheard when a link breaks, when its peer is silent, and until a node that has
- * come up is asked. The worker then invalidates all keys. One thread: the worker.
+ * Changes may be missed when a link breaks, when a peer is silent, and before a node that has come
+ * up gets the prefixes. The worker then invalidates all keys. One thread: the worker.
  */
 #ifndef TORC_NODE_TRACKING_REMOTE_CHANGES_H
 #define TORC_NODE_TRACKING_REMOTE_CHANGES_H
@@ -22,11 +21,11 @@ struct call;
 struct remote_changes;
 struct worker;
 
-/* CLIENT TRACKING ON BCAST on the client port, after tracking_begin. True: the reply follows once
- * every node reports changes (see async_reply.h). False: the handler replies, because they all do
- * already. Any key if `count` is 0. */
+/* For CLIENT TRACKING ON BCAST on the client port, after tracking_begin. `count` 0 means all keys.
+ * True: the reply follows once every node reports changes (see async_reply.h). False: all nodes do
+ * so already, and the handler replies. */
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count);
-/* Asks nodes that have come up, and all others whether they are still there. */
+/* Sends the prefixes to nodes that have come up, and checks that the others are still there. */
 void remote_changes_tick(struct worker *worker, uint64_t now_ms);
 /* When the worker ends. */
 void remote_changes_destroy(struct remote_changes *changes);

@@ -95,7 +95,7 @@ void remote_reads_answered(const struct request *request, const struct session *
     if (kept && tracking_hears_everything(session)) {
         return;
     }
-    /* A client that is told of every change at this node alone would not hear of one there. */
+    /* A BCAST client of the direct port hears only of changes at this node, not at the peer. */
     bool notes = kept && !tracking_is_broadcast(session);
     struct remote_reads_peer *peer = notes ? peer_reads_of(worker, request->target_sent) : NULL;
     if (!read_keys_are_known(&request->reads)) {

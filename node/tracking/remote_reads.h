@@ -1,15 +1,14 @@
 /*
- * Remembers what clients cache of other nodes' keys. If a read is forwarded for a client with
- * tracking, the node that answers it notes the key for the link. Here the worker that owns the link
- * notes the key for the client. When the key changes, the other node says so once, on the same link
- * and after its answer; the worker then tells the clients. See tracking.h.
+ * Client-side caching of keys that other nodes serve. When a tracking client's read is forwarded,
+ * the answering node tracks the key for the link, and the worker that owns the link tracks it for
+ * the client. When the key changes, the other node says so once, on the same link and after its
+ * answer. The worker then tells the clients. See tracking.h.
  *
- *      client ◄─ worker: keys noted for the link ◄─ FRAME_INVALIDATE ◄─ the other node: keys of the
- * slot
+ *      client ◄─ worker: keys noted for the link ◄─ FRAME_INVALIDATE ◄─ the other node
  *
- * When a link breaks, or its peer is silent, changes would go unnoticed. So the worker then tells
- * its clients that all keys noted for the link have changed. It does the same for keys whose slot a
- * view gives to another node. One thread: the worker.
+ * When a link breaks, or its peer is silent, changes would go unnoticed. So the worker then
+ * invalidates all keys that are tracked for the link. It does the same for keys whose slot a view
+ * gives to another node. One thread: the worker.
  */
 #ifndef TORC_NODE_TRACKING_REMOTE_READS_H
 #define TORC_NODE_TRACKING_REMOTE_READS_H
@@ -28,13 +27,13 @@ struct session;
 struct worker;
 
 struct remote_reads {
-    struct broadcast *peers;            /* that have noted keys; NULL until needed */
+    struct broadcast *peers;            /* the peers that track keys for us; NULL until needed */
     uint32_t invalidations[SLOT_COUNT]; /* changes that were reported, by slot */
-    uint32_t all_invalidations;         /* how often any key may have changed */
+    uint32_t all_invalidations;         /* reports that any key may have changed */
 };
 
-/* How often a node that tells of changes is asked whether it is there, and how long it may take.
- * Then it may have lost its slots without telling. */
+/* How often a peer that tracks keys for us is pinged, and how long its answer may take. After that
+ * it may have lost its slots without telling us. */
 #define REMOTE_ASK_PERIOD_MS 500
 #define REMOTE_ANSWER_LIMIT_MS 1500
 
@@ -49,13 +48,14 @@ static inline uint32_t remote_reads_stamp(const struct remote_reads *remote_read
 }
 /* Stores the stamp in a tracked read that is about to be sent. */
 void remote_reads_sent(struct request *request);
-/* The peer has answered a tracked read; `noted`: it has noted the keys. The client may cache them,
- * or is told, after the reply, to drop them again. */
+/* The peer has answered a tracked read; `noted`: it tracks the keys. If the client may not cache
+ * them, it gets an invalidation right after the reply. */
 void remote_reads_answered(const struct request *request, const struct session *session,
                            bool noted);
 /* The peer reports a change. */
 void remote_reads_invalidate(struct worker *worker, uint16_t peer, const struct frame *frame);
-/* A change in the slot was heard of in another way; FRAME_NO_SLOT: any key may have changed. */
+/* Advances the slot's stamp for a change that was reported another way; FRAME_NO_SLOT = all
+ * slots. */
 void remote_reads_overtaken(struct worker *worker, uint16_t slot);
 /* The link to the peer is broken, or the peer is silent: changes may have gone unnoticed. */
 void remote_reads_lost(struct worker *worker, uint16_t peer);

@@ -1,15 +1,15 @@
 /*
  * The keys of one slot that clients cache: for each key, the watchers that have read it. This
- * module knows nothing of clients. A watcher is a pointer (its place) and a number. The table is
+ * module knows nothing of clients. A watcher is a pointer (its *place*) and a number. The table is
  * created with the first key and freed with the last, so that a slot without tracked keys costs one
  * pointer. The caller holds the slot's lock.
  *
  *      tracked ─► key ─► watchers: for each place only the newest
  *
- * A watcher is noted once for each key. When the key changes, it is taken out with all its
- * watchers: whoever wants to hear of the next change must read it again. Watchers that no longer
- * exist stay in the table. Since places are reused, a key never has more watchers than there are
- * places.
+ * A watcher is recorded once for each key. When the key changes, it is removed with all its
+ * watchers: a client that wants to hear of the next change must read the key again. Watchers that
+ * no longer exist stay in the table. Since places are reused, a key never has more watchers than
+ * there are places.
  */
 #ifndef TORC_NODE_TRACKING_TRACKED_KEYS_H
 #define TORC_NODE_TRACKING_TRACKED_KEYS_H

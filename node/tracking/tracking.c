@@ -293,8 +293,8 @@ void tracking_deliver(struct connection *connection)
 
 /* ---- posting ---- */
 
-/* Who must be told, if anybody. False if the tracker no longer belongs to that client, or if the
- * client made the change itself and does not want to hear of that. */
+/* Finds who gets the invalidation. False if the tracker no longer belongs to that client, or if the
+ * client made the change itself and has NOLOOP. */
 static bool resolve(const struct tracker *tracker, uint64_t id, uint64_t writer,
                     client_place *receiver, client_place *client)
 {
@@ -336,8 +336,8 @@ bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct byte
     return find_prefix(prefixes, count, key) != 0;
 }
 
-/* Adds the clients that want to hear of all changes of this key, or of any if "everything has
- * changed". `worker`: only those of its clients that are told of changes everywhere; NULL = all. */
+/* Adds the BCAST clients whose prefixes match the key, or all of them if any key may have changed.
+ * With `worker`, only that worker's clients that hear of changes at other nodes. */
 static void add_listeners(struct tracking *tracking, struct posting *posting,
                           const struct worker *worker, uint64_t writer)
 {
@@ -453,7 +453,7 @@ void tracking_keys_used(struct worker *worker, struct slot *slot, const struct k
         atomic_load_explicit(&node->tracking->broadcasting, memory_order_relaxed) == 0) {
         return;
     }
-    struct bytes last = {NULL, 0}; /* was just invalidated: a script may change it many times */
+    struct bytes last = {NULL, 0}; /* the key just invalidated: a script may change it many times */
     struct key_log_entry entry;
     for (size_t at = 0; key_log_next(log, &at, &entry);) {
         if (entry.use == KEY_USE_READ && user->reader != NULL) {
@@ -530,7 +530,8 @@ void tracking_keys_frozen(struct node *node, struct slot *slot, const struct key
         forget_key(node->tracking, key);
         key = next;
     }
-    /* Nobody knows which keys a BCAST client has. It is told once, not for each slot. */
+    /* The keys that a BCAST client caches are unknown, so all are invalidated: once, not for each
+     * slot. */
     if (atomic_exchange(&node->tracking->frozen_version, groups->version) != groups->version) {
         posting_init(&posting, node, NULL, (struct bytes){NULL, 0});
         add_broadcast(node->tracking, &posting, 0);
@@ -583,7 +584,8 @@ void tracking_follow_lease(struct node *node, const struct worker *self)
     pthread_mutex_lock(&tracking->invalidating); /* a second caller waits until the first is done */
     if (!atomic_load(&tracking->all_invalidated)) {
         for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-            /* Where a long command goes on, the notes stay: clients will be told once more. */
+            /* A slot that a long command holds keeps its tracked keys: their clients will just be
+             * told again. */
             if (slot_try_lock(&node->slots[i])) {
                 empty_slot(node, self, &node->slots[i], TELL_NOTHING);
                 slot_unlock(&node->slots[i]);
@@ -657,5 +659,5 @@ void tracking_trim(struct worker *worker)
             (void)remote_reads_forget_any(worker);
         }
     }
-    worker->tracking.is_over_limit = false; /* or only others have keys to drop */
+    worker->tracking.is_over_limit = false; /* or the remaining keys belong to other workers */
 }

@@ -1,16 +1,16 @@
 /*
- * CLIENT TRACKING: tells clients when keys that they cache have changed. The command that reads a
- * key notes it in the slot, under the slot's lock. Whoever changes the key takes it out under the
- * same lock, and posts a message to its readers (invalidation.h). So no change goes untold while
- * this node serves the slot. When the node stops serving it, it tells the readers of all keys noted
- * there, under the same lock. A node without a lease serves nothing: it tells every client that any
+ * CLIENT TRACKING: tells clients when keys that they cache have changed. A command that reads a key
+ * records the reader in the slot, under the slot's lock. A command that changes the key removes the
+ * record under the same lock, and posts a message to the readers (invalidation.h). So no change is
+ * missed while this node serves the slot. When the node stops serving a slot, it invalidates all
+ * keys tracked there, under the same lock. A node that loses its lease tells every client that any
  * key may have changed.
  *
  *      slot ─► tracked keys ─► watchers = (tracker, client id) ─► destination: that client, or the
  *                                                                  one to which it redirects
  *
- * A tracker belongs to one client at a time and is never freed. So watchers may still point to the
- * tracker of a client that is gone; the id shows that.
+ * A tracker belongs to one client at a time and is never freed. So a watcher may still point to the
+ * tracker of a client that is gone; the watcher's id then differs from the tracker's.
  */
 #ifndef TORC_NODE_TRACKING_TRACKING_H
 #define TORC_NODE_TRACKING_TRACKING_H
@@ -47,10 +47,11 @@ struct tracking {
     _Atomic uint32_t peers;        /* connections of other nodes that track for their clients */
     _Atomic uint32_t broadcasting; /* clients with BCAST */
     _Atomic uint64_t keys, items, prefixes;
-    _Atomic uint64_t frozen_version; /* of the key groups of which BCAST clients were told */
-    _Atomic bool all_invalidated;    /* the lease was lost, all clients were told, and nothing was
-                                        noted since */
-    pthread_mutex_t invalidating;    /* held while all clients are told that */
+    /* The version of the key groups that BCAST clients were last told of. */
+    _Atomic uint64_t frozen_version;
+    _Atomic bool all_invalidated; /* the lease was lost, all clients were told, and nothing was
+                                     noted since */
+    pthread_mutex_t invalidating; /* held while all clients are told of the lost lease */
 };
 
 struct tracking *tracking_create(void);           /* NULL without memory */
@@ -74,15 +75,15 @@ void tracking_end(struct node *node, struct session *session);
 /* The client's prefixes, sorted. Borrowed until they change. */
 const struct bytes *tracking_prefixes(const struct session *session, size_t *count);
 
-/* True if the keys that the command reads must be noted: it reads keys, and the client's options do
- * not exclude it. True with BCAST as well: no key is noted then, but a key that another node has
- * read without noting it must be dropped again. */
+/* True if the command reads keys, and the client's options do not exclude it from tracking. Also
+ * true with BCAST, which records no keys: a key that another node has read without tracking it must
+ * still be invalidated. */
 bool tracking_wants(unsigned flags, const struct command *command);
 /* Call before a command without keys, for a client that tracks or gets invalidations. Everything
  * that was posted before is then sent between the previous replies and the next one. */
 void tracking_deliver(struct connection *connection);
-/* For a key that was read where nobody notes it for the client; data NULL: for any key. Tells the
- * client, after the reply, that it has changed, so that it does not cache it. */
+/* For a key that the client has read but that no node tracks; data NULL = any key. Sends an
+ * invalidation right after the reply, so that the client does not cache the key. */
 void tracking_forget_at_once(struct worker *worker, const struct session *session,
                              struct bytes key);
 /* Notes the key for the client. `tracked` is the worker's own table, or that of a slot whose lock
@@ -92,15 +93,14 @@ void tracking_note_key(struct worker *worker, struct tracked **tracked,
 /* Tells the readers of keys that were taken out of a table, and frees the keys. `taken` is a list;
  * NULL = empty. `writer`: id of the client that has changed them; 0 = not known. */
 void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint64_t writer);
-/* A key has changed at another node; data NULL: any key. Tells the clients of this worker that want
- * to hear of changes everywhere. `writer` as above. */
+/* A key has changed at another node; data NULL = any key. Tells this worker's BCAST clients of the
+ * client port. `writer` is the id of the client that has changed it; 0 = not known. */
 void tracking_tell_everywhere(struct worker *worker, struct bytes key, uint64_t writer);
 /* True if the key or prefix begins with one of the prefixes. */
 bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct bytes key);
-/* True if the client is told of all changes that it wants to hear of (BCAST), and no read is noted
- * for it. */
+/* True if the client uses BCAST, so that its reads are not tracked one by one. */
 bool tracking_is_broadcast(const struct session *session);
-/* The same, also of changes at other nodes: it is a client of the client port. */
+/* True for a BCAST client of the client port, which also hears of changes at other nodes. */
 bool tracking_hears_everything(const struct session *session);
 /* True if more keys are tracked than allowed, also because the limit was lowered. Any thread. */
 bool tracking_is_over(const struct node *node);

@@ -1,6 +1,6 @@
 /*
- * The listener and the filter of this module, which main.c registers: see core/listener.h and
- * core/filter.h.
+ * The key listener and the session filter through which client-side caching sees reads, changes and
+ * commands: see core/listener.h and core/filter.h.
  */
 #ifndef TORC_NODE_TRACKING_TRACKING_HOOKS_H
 #define TORC_NODE_TRACKING_TRACKING_HOOKS_H

@@ -8,8 +8,8 @@
 #include "node/transactions/probe.h"
 #include "ring/slot.h"
 
-/* Adds the command in `argv` once for each key, with the key in argv[1] and its value in argv[2].
- */
+/* Adds the command in `argv` once for each key, with the key in argv[1] and its value in
+ * argv[2]. */
 static int add_for_each(const struct call *call, size_t end, struct plan *plan, struct bytes *argv,
                         size_t argc)
 {

@@ -55,8 +55,8 @@ static struct bytes take_value(void *context, struct bytes key, struct bytes fie
 
 /* Each function below returns false once the command has its reply. */
 
-/* Without BY weights, the source key's node sorts and applies LIMIT, so that few elements travel.
- */
+/* Without BY weights, the source key's node sorts and applies LIMIT, so that few elements
+ * travel. */
 static bool ask_elements(struct round *round)
 {
     const struct sorting *sorting = round->sorting;

@@ -56,8 +56,8 @@ static int read_each(const struct streams_request *request, struct plan *plan, b
     return result;
 }
 
-/* Concatenates the replies, each of which has one stream or none. False: *out is the first error.
- */
+/* Concatenates the replies, each of which has one stream or none. False: *out is the first
+ * error. */
 static bool join(const struct streams_request *request, struct plan *plan, struct buf *joined,
                  size_t *count, struct bytes *out)
 {

@@ -41,8 +41,8 @@
 #define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
 #define ROUNDS_AT_ONCE 2 /* local rounds that run without yielding, however long they take */
 /* How long a transaction on all keys waits here for a key move to end, in case only our view lags.
- * After that the client's node must wait (requests/machine/moving_keys.h), or the move would stall.
- */
+ * After that the client's node must wait (requests/machine/moving_keys.h), or the move would
+ * stall. */
 #define VIEW_LAG_MS 200
 
 struct coordinators {
@@ -436,8 +436,8 @@ static bool do_steps(struct coordinator *self)
 }
 
 /* Begins the last round, and if possible asks for the votes at once, to save a round trip. That
- * makes read-only slots prepare too, so a round that only reads does it for one open step at most.
- */
+ * makes read-only slots prepare too, so a round that only reads does it for one open step at
+ * most. */
 static void begin_last_round(struct coordinator *self)
 {
     const struct step *open = NULL; /* a step that has not replied */

@@ -175,8 +175,8 @@ bool decision_fix_home(struct coordinator *self);
 /* Asks the slots for their votes, unless that was done early. */
 void decision_ask_votes(struct coordinator *self);
 /* Asks for votes while steps are still under way at other nodes. `last` is the only step under way,
- * or NULL if there are several. With `all`, every slot is asked; otherwise only the slot of `last`.
- */
+ * or NULL if there are several. With `all`, every slot is asked; otherwise only the slot of
+ * `last`. */
 void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all);
 /* Records the votes in the reply to a vote request that was sent to `slot`. */
 void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply);

@@ -13,8 +13,8 @@
     "ERR " later " cannot follow " earlier " in a transaction: send that before MULTI"
 
 /* Local commands run after the batch, so a command that depends on an earlier local command would
- * overtake it. If the dependent command has no keys, it becomes local too. Otherwise it is refused.
- */
+ * overtake it. If the dependent command has no keys, it becomes local too. Otherwise it is
+ * refused. */
 static const struct dependency {
     const char *earlier;
     const char *later; /* NULL = every command */

@@ -391,8 +391,8 @@ static void join(struct plan *plan, const struct item *item)
     buf_deinit(&joined);
 }
 
-/* Prepares the steps' replies for plan_take. False: a step has failed, so the transaction aborts.
- */
+/* Prepares the steps' replies for plan_take. False: a step has failed, so the transaction
+ * aborts. */
 static bool open_replies(struct plan *plan)
 {
     for (struct step *step = plan->steps; step != NULL; step = step->next) {

@@ -72,8 +72,8 @@ struct session *plan_session(const struct plan_origin *origin);
  * memory. */
 struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
                                      size_t argc) TORC_MUST_USE;
-/* If the plan has a script, call transaction_plan_destroy and plan_restart only on origin->worker.
- */
+/* If the plan has a script, call transaction_plan_destroy and plan_restart only on
+ * origin->worker. */
 void transaction_plan_destroy(struct plan *plan);
 /* Returns to the first round. The caller has undone what the steps did. */
 void plan_restart(struct plan *plan);

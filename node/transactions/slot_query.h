@@ -51,8 +51,8 @@ struct slot_query {
 };
 
 /* Starts the children, and waits for the join. `argv` is torc.look, torc.await, torc.streamids or
- * XREAD; its items are borrowed until the join is done. Pass NULL if `argv` could not be allocated.
- */
+ * XREAD; its items are borrowed until the join is done. Pass NULL if `argv` could not be
+ * allocated. */
 void slot_query_start(struct slot_query *query, const struct bytes *argv, size_t argc);
 /* The join's take_reply must call this for each child. */
 void slot_query_take_child(struct slot_query *query, struct request *child);

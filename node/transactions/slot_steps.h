@@ -32,8 +32,8 @@ static inline bool slot_is_read_elsewhere(const struct slot *slot,
 /* See copy_release. */
 void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name);
 
-/* See copy_settle. On a worker, a long transaction is passed to a helper, and the result is false.
- */
+/* See copy_settle. On a worker, a long transaction is passed to a helper, and the result is
+ * false. */
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
                  bool counts);
 /* The arguments of copy_decide. */
@@ -45,8 +45,8 @@ struct decision {
 };
 bool slot_decide(struct worker *worker, struct slot *slot, const struct transaction_head *head,
                  const struct decision *decision);
-/* Wakes the requests that wait for the slot. Call it whenever a transaction may have unlocked it.
- */
+/* Wakes the requests that wait for the slot. Call it whenever a transaction may have unlocked
+ * it. */
 void slot_release_waiters(struct node *node, struct slot *slot);
 
 #endif

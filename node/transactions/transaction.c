@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An argument: an offset into `bytes`, which may be reallocated, or a pointer into a kept request.
- */
+/* An argument: an offset into `bytes`, which may be reallocated, or a pointer into a kept
+ * request. */
 struct span {
     size_t offset, size;
     const char *kept; /* NULL: see `offset` */

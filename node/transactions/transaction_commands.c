@@ -440,8 +440,8 @@ static int give_home(const struct call *call, struct transaction *transaction)
     return transaction_place(transaction, (struct bytes){key, sizeof(key)});
 }
 
-/* Checks the queued commands again after the user's ACL has changed. False: an error was replied.
- */
+/* Checks the queued commands again after the user's ACL has changed. False: an error was
+ * replied. */
 static bool is_still_permitted(struct call *call, const struct exec *exec)
 {
     const struct command_table *table = call->worker->node->commands;
@@ -538,8 +538,8 @@ void exec_command(struct call *call)
 
 /* ---- watching ---- */
 
-/* Stores the key states that the primary has returned for WATCH. False: it has returned an error.
- */
+/* Stores the key states that the primary has returned for WATCH. False: it has returned an
+ * error. */
 static bool take_states(struct session *session, struct request *request)
 {
     const struct buf *text = &request->text;
