@@ -450,7 +450,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     bool holds = contains(others, view_holders(view, copy->index, others), self);
     uint16_t leader = leads || owner_count == 0 ? COPY_PEER_NONE : installed->peers[owners[0]];
     bool missed = view->epoch != copy->epoch + 1;
-    bool reign_begins = leader != copy->leader || (missed && copy->source != leader);
+    bool primary_changes = leader != copy->leader || (missed && copy->source != leader);
     if (copy_install_disk(copy, host, view) != TORC_OK) {
         return TORC_ENOMEM;
     }
@@ -474,8 +474,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
         copy->leader = leader;
     }
     take_epoch(copy, host, view);
-    copy->readable = copy->readable && owner && !missed && !reign_begins && !installed->demoted;
-    copy->refills_from = installed->demoted || reign_begins ? view->epoch : copy->refills_from;
+    copy->readable = copy->readable && owner && !missed && !primary_changes && !installed->demoted;
+    copy->refills_from = installed->demoted || primary_changes ? view->epoch : copy->refills_from;
     copy->owner = owner;
     copy->holds = holds;
     copy->needed = placed;

@@ -150,8 +150,9 @@ void copy_attach_again(struct copy *copy, const struct copy_host *host, bool mis
 /* ---- effects ---- */
 
 /* Handles an effect that touches only one tracked key: sends it, skips it, or restarts the key. */
-static void tell_piece(const struct copy_host *host, const struct copy *copy,
-                       struct copy_member *member, struct piece_key *item, struct bytes effects)
+static void send_piece_effect(const struct copy_host *host, const struct copy *copy,
+                              struct copy_member *member, struct piece_key *item,
+                              struct bytes effects)
 {
     enum piece_verdict verdict = PIECE_TELL;
     if (item->stage == PIECES_ACTIVE) {
@@ -209,7 +210,7 @@ static void send_changed(const struct copy_host *host, const struct copy *copy,
             host->data_key(host->context, copy->index, effects->database, keys[i], send_changed_key,
                            &feed);
         } else if (single) {
-            tell_piece(host, copy, member, item, effects->text);
+            send_piece_effect(host, copy, member, item, effects->text);
         } else {
             item->stage = PIECES_WAITING;
         }

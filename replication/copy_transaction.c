@@ -97,7 +97,7 @@ bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint6
 
 /* Numbers a commit step and sends it to the members. `payload` begins with the step, and op.more
  * follows. `applied` is what the step changes in the data; NULL = nothing. */
-static void tell_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
+static void send_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
                       struct op op, const struct prepared_effects *applied)
 {
     op.flags |= OP_FLAG_TRANSACTION;
@@ -128,13 +128,14 @@ static void tell_step(struct copy *copy, const struct copy_host *host, const str
     free(keys);
 }
 
-static void tell_name(struct copy *copy, const struct copy_host *host, enum op_step step,
-                      const struct transaction_name *name, const struct prepared_effects *applied)
+static void send_named_step(struct copy *copy, const struct copy_host *host, enum op_step step,
+                            const struct transaction_name *name,
+                            const struct prepared_effects *applied)
 {
     struct buf payload = {0};
     write_u8(&payload, (uint8_t)step);
     transaction_name_encode(&payload, name);
-    tell_step(copy, host, &payload, (struct op){.flags = 0}, applied);
+    send_step(copy, host, &payload, (struct op){.flags = 0}, applied);
     buf_deinit(&payload);
 }
 
@@ -147,7 +148,7 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
     (void)copy_pending_effects(copy, &prepared);
     write_u8(&payload, OP_STEP_PREPARE);
     prepared_encode_head(&payload, &prepared);
-    tell_step(copy, host, &payload, (struct op){.more = {prepared.effects}}, NULL);
+    send_step(copy, host, &payload, (struct op){.more = {prepared.effects}}, NULL);
     buf_deinit(&payload);
     transactions_prepare(&copy->transactions, &prepared);
 }
@@ -175,7 +176,7 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
 }
 
 bool copy_settle(struct copy *copy, const struct copy_host *host,
-                 const struct transaction_name *name, bool counts)
+                 const struct transaction_name *name, bool commits)
 {
     struct prepared_effects prepared;
     if (!copy_leads(copy) || copy->acting) {
@@ -186,11 +187,12 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
         !transaction_name_equal(&prepared.name, name)) {
         return true;
     }
-    if (counts && prepared.effects.size > 0 &&
+    if (commits && prepared.effects.size > 0 &&
         host->data_apply(host->context, copy->index, prepared.effects) != APPLY_DONE) {
         abort(); /* half may be applied; a member will take over, and has all the effects */
     }
-    tell_name(copy, host, counts ? OP_STEP_APPLY : OP_STEP_DROP, name, counts ? &prepared : NULL);
+    send_named_step(copy, host, commits ? OP_STEP_APPLY : OP_STEP_DROP, name,
+                    commits ? &prepared : NULL);
     transactions_unprepare(&copy->transactions);
     copy_open_again(copy);
     return true;
@@ -220,7 +222,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);
         copy_add_outcome(copy, &op, &payload, write_name, reply);
-        tell_step(copy, host, &payload, op, &effects);
+        send_step(copy, host, &payload, op, &effects);
         buf_deinit(&payload);
         if (prepared.size > 0) {
             transactions_decide(&copy->transactions, &decided);
@@ -258,7 +260,7 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
     struct decided decided;
     if (copy_leads(copy) && !copy->acting &&
         transactions_decided(copy->transactions, name, &decided)) {
-        tell_name(copy, host, OP_STEP_FORGET, name, NULL);
+        send_named_step(copy, host, OP_STEP_FORGET, name, NULL);
         transactions_forget(&copy->transactions, name);
     }
 }
@@ -275,7 +277,7 @@ bool copy_read_step(const struct copy *copy, const struct copy_host *host, struc
     step->kind = (uint8_t)*payload->data;
     struct bytes rest = {payload->data + 1, payload->size - 1};
     int result = TORC_ECORRUPT;
-    bool lawful = true;
+    bool is_valid = true;
     switch ((enum op_step)step->kind) {
     case OP_STEP_PREPARE:
         result = prepared_decode(rest, &step->prepared);
@@ -283,19 +285,19 @@ bool copy_read_step(const struct copy *copy, const struct copy_host *host, struc
         break;
     case OP_STEP_APPLY:
         result = transaction_name_decode(&rest, &step->name);
-        lawful = rest.size == 0 && transactions_prepared(copy->transactions, &step->prepared) &&
-                 transaction_name_equal(&step->name, &step->prepared.name);
+        is_valid = rest.size == 0 && transactions_prepared(copy->transactions, &step->prepared) &&
+                   transaction_name_equal(&step->name, &step->prepared.name);
         rest = host->break_apply_prepared ? nothing : step->prepared.effects;
         break;
     case OP_STEP_DECIDE: result = decided_decode(&rest, &step->decided); break;
     case OP_STEP_DROP:
     case OP_STEP_FORGET:
         result = transaction_name_decode(&rest, &step->name);
-        lawful = rest.size == 0;
+        is_valid = rest.size == 0;
         break;
     }
     *payload = rest;
-    return result == TORC_OK && lawful;
+    return result == TORC_OK && is_valid;
 }
 
 void copy_take_step(struct transactions **transactions, const struct copy_step *step)
@@ -357,9 +359,9 @@ void copy_refill_steps(const struct copy *copy, const struct copy_host *host,
 
 enum copy_verdict copy_receive_refill_step(struct copy *copy, struct bytes payload)
 {
-    static const struct copy_host lawful;
+    static const struct copy_host no_faults;
     struct copy_step step = {.kind = 0};
-    if (!copy_read_step(copy, &lawful, &payload, &step) || payload.size > 0 ||
+    if (!copy_read_step(copy, &no_faults, &payload, &step) || payload.size > 0 ||
         (step.kind != OP_STEP_PREPARE && step.kind != OP_STEP_DECIDE)) {
         return COPY_BROKEN;
     }

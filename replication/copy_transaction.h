@@ -70,11 +70,11 @@ enum transaction_state {
 enum transaction_state copy_find_transaction(const struct copy *copy,
                                              const struct transaction_name *name);
 
-/* Commits (if `counts`) or aborts the transaction in a slot other than the home slot. True if the
+/* Commits or aborts the transaction in a slot other than the home slot. True if the
  * slot is done with the transaction; the home slot may be told once the members have acknowledged
  * that. False: try again later. */
 bool copy_settle(struct copy *copy, const struct copy_host *host,
-                 const struct transaction_name *name, bool counts) TORC_MUST_USE;
+                 const struct transaction_name *name, bool commits) TORC_MUST_USE;
 /* Every prepared slot has settled: the home slot forgets the decision. */
 void copy_forget(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name);

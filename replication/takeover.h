@@ -55,7 +55,7 @@ int takeover_begin(struct takeover *takeover, const struct copy_view *installed)
 enum takeover_request {
     TAKEOVER_NOTHING,
     TAKEOVER_QUESTION,
-    TAKEOVER_STOP, /* urgent: the peer stops serving slots, which are unserved until taken over */
+    TAKEOVER_STOP, /* the peer stops serving slots, which are unserved until taken over */
 };
 enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer, uint64_t now_ms,
                                        struct buf *out);

@@ -114,11 +114,11 @@ static enum filtered before(struct connection *connection, const struct prepared
     const struct invocation request = {command, prepared->argv, prepared->request.count,
                                        in_multi(session) ? session->queued_database
                                                          : atomic_load(&session->database)};
-    const bool lawful = prepared_is_valid(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
+    const bool is_valid = prepared_is_valid(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
     bool passes = true;
     if (login->user == NULL) {
-        passes = check_anonymous(connection, lawful ? &request : NULL, writer);
-    } else if (lawful && (command->flags & COMMAND_NO_AUTH) == 0) {
+        passes = check_anonymous(connection, is_valid ? &request : NULL, writer);
+    } else if (is_valid && (command->flags & COMMAND_NO_AUTH) == 0) {
         passes = (login->state == LOGIN_CONFIRMED || check_provisional(login, command, writer)) &&
                  check_rules(login, &request, false, writer) &&
                  check_limits(login, &request, writer);

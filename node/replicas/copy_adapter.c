@@ -333,9 +333,9 @@ static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, stru
         adapter->deferred = true;
         return APPLY_REFUSED;
     }
-    bool lawful = each_command(&adapter->worker->replayed, effects, apply_command, &application);
+    bool is_valid = each_command(&adapter->worker->replayed, effects, apply_command, &application);
     stat_add(&adapter->worker->stats.effects_applied, !adapter->deferred);
-    return lawful ? APPLY_DONE : application.failed ? APPLY_FAILED : APPLY_REFUSED;
+    return is_valid ? APPLY_DONE : application.failed ? APPLY_FAILED : APPLY_REFUSED;
 }
 
 struct effects_log {

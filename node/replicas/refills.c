@@ -21,11 +21,12 @@
 
 /* While there are clients, a round is short, and is followed by a rest of REST_FACTOR times its
  * length. Clients may keep the cores busy, and refills add to that load, at the receiver too. */
-#define ROUND_BYTES_ASKED (32u * 1024)
+#define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define REST_FACTOR 45
 #define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
-#define ASKED_US 50000    /* for so long after a command, the worker counts as having clients */
-#define BACKLOG_MAX_ASKED (48u * 1024)
+#define CLIENTS_ACTIVE_US                                                                          \
+    50000 /* for so long after a command, the worker counts as having clients */
+#define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
 #define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */
 
@@ -99,14 +100,14 @@ static void count_allowance(struct worker *worker, uint64_t now_us)
     refills->allowed_us = now_us;
 }
 
-static bool is_asked(struct worker *worker, uint64_t now_us)
+static bool has_clients(struct worker *worker, uint64_t now_us)
 {
     struct refills *refills = worker->refills;
     uint64_t commands =
         stat_read(&worker->stats.commands) + stat_read(&worker->stats.commands_from_peers);
     if (commands != refills->commands_seen) {
         refills->commands_seen = commands;
-        refills->asked_until_us = now_us + ASKED_US;
+        refills->asked_until_us = now_us + CLIENTS_ACTIVE_US;
     }
     return now_us < refills->asked_until_us;
 }
@@ -118,12 +119,12 @@ size_t refills_backlog_max(const struct worker *worker)
 }
 
 /* Adds to the time that refills of large slots may take. Without clients they never run out. */
-static void count_large_time(struct refills *refills, uint64_t now_us, bool asked)
+static void count_large_time(struct refills *refills, uint64_t now_us, bool with_clients)
 {
     const bool has_rested = refills->large_time_us <= 0;
     const int64_t time_us =
         refills->large_time_us + (int64_t)((now_us - refills->large_counted_us) / LARGE_TIME_PART);
-    refills->large_time_us = asked && time_us < LARGE_BURST_US ? time_us : LARGE_BURST_US;
+    refills->large_time_us = with_clients && time_us < LARGE_BURST_US ? time_us : LARGE_BURST_US;
     refills->large_counted_us = now_us - (now_us - refills->large_counted_us) % LARGE_TIME_PART;
     if (has_rested && refills->large_time_us > 0) {
         refills->urgent.idle = 0;
@@ -293,7 +294,7 @@ static void look_at_marked(struct worker *worker)
 }
 
 /* Takes over the slots that other threads have marked. True if there were any. */
-static bool take_in(struct worker *worker)
+static bool take_marked(struct worker *worker)
 {
     struct refills *refills = worker->refills;
     bool due = atomic_exchange(&refills->due, false);
@@ -354,15 +355,15 @@ void refills_step(struct worker *worker)
         return;
     }
     uint64_t now_us = clock_monotonic_us();
-    bool looks = take_in(worker);
+    bool looks = take_marked(worker);
     if (looks) {
         refills->sent_us = now_us;
     }
     count_allowance(worker, now_us);
-    bool asked = is_asked(worker, now_us);
-    count_large_time(refills, now_us, asked);
+    bool with_clients = has_clients(worker, now_us);
+    count_large_time(refills, now_us, with_clients);
     bool may_begin = refills->allowance > 0 && !ledger_is_behind(&worker->node->ledger) &&
-                     !(asked && now_us < refills->rest_until_us);
+                     !(with_clients && now_us < refills->rest_until_us);
     if (refills->awaited != NULL) {
         (void)step_slot(worker, refills->awaited->copy.index / worker->node->worker_count, true);
     }
@@ -374,11 +375,11 @@ void refills_step(struct worker *worker)
     if (looks || worker->acks_arrived) {
         refills->urgent.idle = refills->pending.idle = 0;
     }
-    uint64_t limit = asked ? ROUND_BYTES_ASKED : ROUND_BYTES;
+    uint64_t limit = with_clients ? ROUND_BYTES_WITH_CLIENTS : ROUND_BYTES;
     uint64_t sent = send_some(worker, &refills->urgent, limit);
     if (may_begin && sent < limit) {
         refills->backlog_max =
-            asked && now_us < refills->sent_us + STARVED_US ? BACKLOG_MAX_ASKED : 0;
+            with_clients && now_us < refills->sent_us + STARVED_US ? BACKLOG_MAX_WITH_CLIENTS : 0;
         sent += send_some(worker, &refills->pending, limit - sent);
         refills->backlog_max = 0;
     }
@@ -389,5 +390,5 @@ void refills_step(struct worker *worker)
     }
     atomic_store_explicit(&refills->left, refills->pending.count, memory_order_relaxed);
     refills->again = has_turn(&refills->urgent) ||
-                     (has_turn(&refills->pending) && (!asked || sent == 0) && may_begin);
+                     (has_turn(&refills->pending) && (!with_clients || sent == 0) && may_begin);
 }

@@ -318,7 +318,7 @@ static void on_received(void *context, ssize_t got)
     }
     buf_commit(&sender->in, (size_t)got);
     rest_interrupt(sender->worker->node);
-    bool lawful = true;
+    bool is_valid = true;
     const bool was_open = sender->state == SENDER_OPEN;
     if (sender->state == SENDER_GREETING) {
         struct frame frame;
@@ -327,15 +327,15 @@ static void on_received(void *context, ssize_t got)
         if (result == TORC_EAGAIN) {
             return;
         }
-        lawful = result == TORC_OK && accept_welcome(sender, &frame);
-        if (lawful) {
+        is_valid = result == TORC_OK && accept_welcome(sender, &frame);
+        if (is_valid) {
             buf_consume(&sender->in, consumed);
         }
     }
-    if (lawful && sender->state == SENDER_OPEN && buf_size(&sender->in) > 0) {
-        lawful = accept_acks(sender);
+    if (is_valid && sender->state == SENDER_OPEN && buf_size(&sender->in) > 0) {
+        is_valid = accept_acks(sender);
     }
-    if (!lawful) {
+    if (!is_valid) {
         sender_close(sender);
         return;
     }

@@ -121,7 +121,7 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
 }
 
 /* Starts the undo journal before the first write. False: there is no memory. */
-static bool prepare_way_back(struct execution_of_script *execution)
+static bool begin_journal(struct execution_of_script *execution)
 {
     struct call *call = execution->call;
     execution->called.has_written = true;
@@ -140,7 +140,7 @@ static bool prepare_way_back(struct execution_of_script *execution)
     return true;
 }
 
-static void go_back(struct execution_of_script *execution)
+static void roll_back(struct execution_of_script *execution)
 {
     struct call *call = execution->call;
     if (execution->journaled) {
@@ -178,7 +178,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         return;
     }
     if (command->first_key > 0 && (command->flags & COMMAND_WRITE) != 0 &&
-        !prepare_way_back(execution)) {
+        !begin_journal(execution)) {
         reply_error(reply, "ERR out of memory");
         return;
     }
@@ -279,7 +279,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     struct call *call = execution->call;
     const char *name = execution->called.script->name;
     if (call->worker->headroom.refused) {
-        go_back(execution);
+        roll_back(execution);
         reply_error(call->reply, "%s", execution->too_large ? FOOTPRINT_ERROR : HEADROOM_ERROR);
         return SCRIPT_REPLIED;
     }
@@ -287,13 +287,13 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         return SCRIPT_NEEDS_KEY;
     }
     if (execution->crosses) {
-        go_back(execution);
+        roll_back(execution);
         call->outcome = CALL_NEEDS_SLOTS;
         return SCRIPT_DEFERRED;
     }
     const bool deferred = call_is_deferred(call);
     if (deferred || (call->may_defer && (execution->too_long || result == ENGINE_NO_MEMORY))) {
-        go_back(execution);
+        roll_back(execution);
         call->outcome = CALL_TAKES_LONG;
         return SCRIPT_DEFERRED;
     }
@@ -301,7 +301,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         return SCRIPT_TOO_LONG;
     }
     if (execution->stopping) {
-        go_back(execution);
+        roll_back(execution);
         reply_error(call->reply, STOPPING_ERROR);
     } else if (execution->killed) {
         reply_error(call->reply, SCRIPT_KILLED " script: %s", name);

@@ -25,11 +25,11 @@ struct source {
 };
 
 /* A client that waits for the reply to CLIENT TRACKING ON. */
-struct beginner {
+struct waiter {
     struct async_reply *reply;
     size_t prefix_count; /* which all nodes must have confirmed */
     uint64_t deadline_ms;
-    struct beginner *next;
+    struct waiter *next;
 };
 
 struct remote_changes {
@@ -38,7 +38,7 @@ struct remote_changes {
     struct broadcast *sources;
     struct bytes *prefixes; /* of all clients since the first one; owned */
     size_t prefix_count;
-    struct beginner *beginners;
+    struct waiter *waiters;
 };
 
 /* ---- what is heard ---- */
@@ -109,20 +109,20 @@ static bool all_report(const struct remote_changes *changes, size_t prefix_count
 }
 
 /* After its deadline a client gets its reply anyway. */
-static void reply_to_beginners(struct remote_changes *changes, uint64_t now_ms)
+static void reply_to_waiters(struct remote_changes *changes, uint64_t now_ms)
 {
-    struct beginner **at = &changes->beginners;
+    struct waiter **at = &changes->waiters;
     while (*at != NULL) {
-        struct beginner *beginner = *at;
-        const bool overdue = now_ms >= beginner->deadline_ms;
-        if (!all_report(changes, beginner->prefix_count, overdue) && !overdue) {
-            at = &beginner->next;
+        struct waiter *waiter = *at;
+        const bool overdue = now_ms >= waiter->deadline_ms;
+        if (!all_report(changes, waiter->prefix_count, overdue) && !overdue) {
+            at = &waiter->next;
             continue;
         }
-        *at = beginner->next;
-        buf_append_text(&beginner->reply->bytes, "+OK\r\n");
-        async_reply_give(beginner->reply);
-        free(beginner);
+        *at = waiter->next;
+        buf_append_text(&waiter->reply->bytes, "+OK\r\n");
+        async_reply_give(waiter->reply);
+        free(waiter);
     }
 }
 
@@ -135,8 +135,8 @@ static bool write_prefixes(struct recipient *recipient, struct reply_writer *wri
 {
     struct source *source = (struct source *)recipient;
     const struct remote_changes *changes = recipient->broadcast->owner;
-    const bool has_news = source->reports && source->confirmed < changes->prefix_count;
-    if (!has_news && now_ms < source->ask_at_ms) {
+    const bool has_new_prefixes = source->reports && source->confirmed < changes->prefix_count;
+    if (!has_new_prefixes && now_ms < source->ask_at_ms) {
         return false;
     }
     reply_array(writer, 1 + changes->prefix_count - source->confirmed);
@@ -163,7 +163,7 @@ static void take_confirmation(struct recipient *recipient, const struct bytes *r
         source->is_complete = true;
         invalidate_all(changes);
     }
-    reply_to_beginners(changes, clock_monotonic_ms());
+    reply_to_waiters(changes, clock_monotonic_ms());
 }
 
 static const struct broadcast_type prefix_broadcast = {.recipient_size = sizeof(struct source),
@@ -236,25 +236,25 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
     for (size_t i = 0; added && i < (count == 0 ? 1 : count); i++) {
         added = add_prefix(changes, count == 0 ? any : prefixes[i]);
     }
-    struct beginner *beginner = added ? calloc(1, sizeof(*beginner)) : NULL;
-    if (beginner == NULL) {
+    struct waiter *waiter = added ? calloc(1, sizeof(*waiter)) : NULL;
+    if (waiter == NULL) {
         log_error(&worker_node(call->worker)->log, "out of memory for tracking: stopping");
         abort(); /* otherwise the client would never hear of some changes */
     }
     ask_all(changes, now_ms);
     if (all_report(changes, changes->prefix_count, false)) {
-        free(beginner);
+        free(waiter);
         return false;
     }
-    *beginner = (struct beginner){.reply = async_reply_begin(call),
-                                  .prefix_count = changes->prefix_count,
-                                  .deadline_ms = now_ms + BEGIN_LIMIT_MS,
-                                  .next = changes->beginners};
-    if (beginner->reply == NULL) {
+    *waiter = (struct waiter){.reply = async_reply_begin(call),
+                              .prefix_count = changes->prefix_count,
+                              .deadline_ms = now_ms + BEGIN_LIMIT_MS,
+                              .next = changes->waiters};
+    if (waiter->reply == NULL) {
         log_error(&worker_node(call->worker)->log, "out of memory for tracking: stopping");
         abort();
     }
-    changes->beginners = beginner;
+    changes->waiters = waiter;
     return true;
 }
 
@@ -265,13 +265,13 @@ void remote_changes_tick(struct worker *worker, uint64_t now_ms)
         return;
     }
     links_expire(&changes->links, now_ms);
-    if (worker->tracking.bcast_clients == 0 && changes->beginners == NULL) {
+    if (worker->tracking.bcast_clients == 0 && changes->waiters == NULL) {
         worker->tracking.remote_changes = NULL;
         remote_changes_destroy(changes);
         return;
     }
     ask_all(changes, now_ms);
-    reply_to_beginners(changes, now_ms);
+    reply_to_waiters(changes, now_ms);
 }
 
 void remote_changes_destroy(struct remote_changes *changes)
@@ -279,7 +279,7 @@ void remote_changes_destroy(struct remote_changes *changes)
     if (changes == NULL) {
         return;
     }
-    reply_to_beginners(changes, UINT64_MAX);
+    reply_to_waiters(changes, UINT64_MAX);
     links_close(&changes->links);
     broadcast_destroy(changes->sources);
     for (size_t i = 0; i < changes->prefix_count; i++) {

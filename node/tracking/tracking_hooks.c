@@ -59,11 +59,11 @@ static enum filtered before(struct connection *connection, const struct prepared
     if (prepared->slot == FRAME_NO_SLOT) {
         tracking_deliver(connection);
     }
-    bool lawful = prepared_is_valid(prepared);
+    bool is_valid = prepared_is_valid(prepared);
     if ((modes & SESSION_CACHING) != 0 && !keeps_caching(command, modes)) {
         atomic_fetch_and(&session->modes, ~(unsigned)SESSION_CACHING);
     }
-    return lawful && tracking_wants(modes, command) ? FILTER_NOTE_READS : FILTER_PASS;
+    return is_valid && tracking_wants(modes, command) ? FILTER_NOTE_READS : FILTER_PASS;
 }
 
 static void ended(struct node *node, struct session *session)

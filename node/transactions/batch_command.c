@@ -124,7 +124,7 @@ static bool run_all(struct call *call, struct batch_reader *reader, bool may_def
     return true;
 }
 
-static void run_with_way_back(struct call *call, struct batch_reader *reader)
+static void run_with_journal(struct call *call, struct batch_reader *reader)
 {
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
     const struct messages_mark messages = worker_mark_messages(call->worker);
@@ -191,7 +191,7 @@ void torc_batch_command(struct call *call)
                ((survey.has_scripts && !call->inner) ||
                 (call->may_defer &&
                  may_take_long(call, command_keys_end(call->command, call->argv, call->argc))))) {
-        run_with_way_back(call, &reader);
+        run_with_journal(call, &reader);
     } else {
         (void)run_all(call, &reader, false);
     }

@@ -26,7 +26,7 @@
 #define NO_KEY SIZE_MAX
 
 /* A key whose value was fetched from its slot. */
-struct brought {
+struct fetched_key {
     struct bytes key; /* borrowed from the command */
     struct buf dump;  /* the value to write back; borrowed by the step */
     bool may_change;
@@ -40,7 +40,7 @@ enum kind {
     KIND_STREAMS,
     KIND_MSETEX,
     KIND_SORT,
-    KIND_BRING
+    KIND_FETCH
 };
 
 struct combine {
@@ -56,13 +56,13 @@ struct combine {
     struct buf value; /* KIND_MOVE, KIND_COPY: the value to move or copy */
     struct copy_options copy;
     struct combined_sort sort;
-    struct brought *keys;
+    struct fetched_key *keys;
     size_t key_count;
-    /* KIND_BRING: the reply, saved during the write-back. KIND_MOVE, KIND_FIRST: the reply if no
+    /* KIND_FETCH: the reply, saved during the write-back. KIND_MOVE, KIND_FIRST: the reply if no
      * key has values. */
     struct buf answer;
-    bool takes_long;          /* KIND_BRING: too long for a worker, although its values are small */
-    struct keyspace *scratch; /* KIND_BRING: holds the fetched values */
+    bool takes_long;          /* KIND_FETCH: too long for a worker, although its values are small */
+    struct keyspace *scratch; /* KIND_FETCH: holds the fetched values */
 };
 
 /* ---- which command ---- */
@@ -76,7 +76,7 @@ static enum kind kind_of(const struct command *command)
            : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
            : strstr(command->name, "pop") != NULL        ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
-                                                         : KIND_BRING;
+                                                         : KIND_FETCH;
 }
 
 struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
@@ -506,9 +506,9 @@ static int ask_values(struct combine *combine, struct plan *plan)
          i = next_key(combine, i)) {
         const unsigned access = combine->key_count == 0 ? key_access_first(combine->command) : rest;
         combine->keys[combine->key_count++] =
-            (struct brought){.key = combine->argv[i],
-                             .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&
-                                           (access & KEY_READ_ONLY) == 0};
+            (struct fetched_key){.key = combine->argv[i],
+                                 .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&
+                                               (access & KEY_READ_ONLY) == 0};
         result = add_two(combine, plan, "dump", combine->argv[i]);
         result =
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", combine->argv[i]);
@@ -539,16 +539,16 @@ static bool execute_here(struct combine *combine, struct plan *plan, struct buf 
 {
     bool came = true;
     for (size_t i = 0; i < combine->key_count && came; i++) {
-        struct brought *brought = &combine->keys[i];
+        struct fetched_key *fetched = &combine->keys[i];
         struct bytes body;
-        const struct bytes dump = plan_take(plan, plan_slot(plan, brought->key));
-        const struct bytes expiry = plan_take(plan, plan_slot(plan, brought->key));
+        const struct bytes dump = plan_take(plan, plan_slot(plan, fetched->key));
+        const struct bytes expiry = plan_take(plan, plan_slot(plan, fetched->key));
         const struct bytes value = text_of(dump);
         if (is_error(dump) || is_error(expiry)) {
             buf_append(&combine->answer, dump.data, dump.size);
             came = false;
         } else if (value.data != NULL) {
-            came = restore_here(combine, brought->key, value, element_number(expiry, &body));
+            came = restore_here(combine, fetched->key, value, element_number(expiry, &body));
         }
     }
     plan_clear_steps(plan);
@@ -591,7 +591,7 @@ static int write_back(const struct combine *combine, struct plan *plan)
 {
     int result = TORC_OK;
     for (size_t i = 0; i < combine->key_count && result == TORC_OK; i++) {
-        struct brought *target = &combine->keys[i];
+        struct fetched_key *target = &combine->keys[i];
         if (!target->may_change) {
             continue;
         }
@@ -604,7 +604,7 @@ static int write_back(const struct combine *combine, struct plan *plan)
     return result;
 }
 
-static enum plan_state next_of_bring(struct combine *combine, struct plan *plan, struct buf *reply)
+static enum plan_state next_of_fetch(struct combine *combine, struct plan *plan, struct buf *reply)
 {
     if (combine->round == 1) {
         return steps_or_failure(ask_values(combine, plan), reply);
@@ -683,7 +683,7 @@ enum plan_state combine_next(struct combine *combine, struct worker *thread, str
     case KIND_STREAMS: return combine_streams_next(&streams, combine->round, plan, reply);
     case KIND_MSETEX: return next_of_msetex(combine, plan, reply);
     case KIND_SORT: return next_of_sort(combine, plan, reply);
-    case KIND_BRING: break;
+    case KIND_FETCH: break;
     }
-    return next_of_bring(combine, plan, reply);
+    return next_of_fetch(combine, plan, reply);
 }

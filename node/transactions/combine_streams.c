@@ -27,8 +27,8 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
 static struct bytes probe_for(struct bytes id)
 {
     struct stream_id parsed;
-    const bool lawful = bytes_equal(id, BYTES_LITERAL(">")) || stream_id_parse(id, 0, &parsed);
-    return lawful ? BYTES_LITERAL("$") : id;
+    const bool is_valid = bytes_equal(id, BYTES_LITERAL(">")) || stream_id_parse(id, 0, &parsed);
+    return is_valid ? BYTES_LITERAL("$") : id;
 }
 
 static bool has_passed_probe(struct bytes id, struct bytes reply)

@@ -363,7 +363,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
 }
 
 /* Notices if an older transaction has taken the home slot, so that we free our other slots soon. */
-static void look_at_home(struct coordinator *self)
+static void check_home_lock(struct coordinator *self)
 {
     struct slot *slot = home_of(self);
     if (self->looks != self->worker->looks && slot_try_lock(slot)) {
@@ -626,7 +626,7 @@ static void begin(struct coordinator *self, uint64_t now_ms)
     open_scripts_add(&self->worker->transactions.coordinators->scripts, self);
 }
 
-static void take_help(struct coordinator *self, uint64_t now_ms)
+static void take_helper_result(struct coordinator *self, uint64_t now_ms)
 {
     self->help = HELP_NONE;
     self->answer_ms = now_ms;
@@ -670,7 +670,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
 {
     self->gives_way = false;
     if (self->help == HELP_DONE) {
-        take_help(self, now_ms);
+        take_helper_result(self, now_ms);
     } else if (self->stage == STAGE_PARSE && !self->is_long) {
         make_plan(self);
         begin(self, now_ms);
@@ -682,7 +682,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         self->lost = true;
     }
     if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
-        look_at_home(self);
+        check_home_lock(self);
         self->lost = self->lost || meets_moving_keys(self); /* the nodes' replies are outdated */
     }
     /* Long RPCs need no timer here: they time out when their node stops working on them. */

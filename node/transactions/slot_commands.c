@@ -164,11 +164,11 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     const size_t argc = call->argc - 2;
     const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
     command = command == NULL ? NULL : command_resolve(command, argv, argc);
-    const bool lawful =
+    const bool is_valid =
         command != NULL && command->handler != NULL && command->first_key > 0 &&
         (size_t)command->first_key < argc && command_arity_ok(command, argc) &&
         key_check_routing(node_groups(call->worker->node), argv[command->first_key], slot);
-    return lawful ? command : NULL;
+    return is_valid ? command : NULL;
 }
 
 /* False if memory is used up. A script may write for ever, and its effects and journal grow even if
@@ -378,7 +378,7 @@ static void log_changes(struct worker *worker, const struct slot *slot,
 struct long_settling {
     struct task task;
     struct transaction_name name;
-    bool counts;
+    bool commits;
 };
 
 /* If this fails, the slot asks the home slot again: see settling.h. */
@@ -387,7 +387,7 @@ static void settle_on_helper(struct task *task, struct worker *helper, bool stop
     const struct long_settling *settling = (struct long_settling *)task;
     struct slot *slot = &helper->node->slots[task->slot];
     if (!stopping && slot_enter(helper, slot)) {
-        (void)slot_settle(helper, slot, &settling->name, settling->counts);
+        (void)slot_settle(helper, slot, &settling->name, settling->commits);
         slot_release_waiters(helper->node, slot);
         slot_leave(helper, slot);
     }
@@ -396,7 +396,7 @@ static void settle_on_helper(struct task *task, struct worker *helper, bool stop
 /* True if a helper will settle the transaction, because it is marked as long or its effects are
  * large. The size matters because a primary that has taken over does not have the mark. */
 static bool settle_later(struct worker *worker, const struct slot *slot,
-                         const struct transaction_name *name, bool counts)
+                         const struct transaction_name *name, bool commits)
 {
     struct prepared_effects pending;
     if (worker->is_helper || !copy_pending_effects(&slot->copy, &pending) ||
@@ -407,27 +407,27 @@ static bool settle_later(struct worker *worker, const struct slot *slot,
     struct long_settling *settling = malloc(sizeof(*settling));
     if (settling != NULL) {
         *settling = (struct long_settling){
-            {.slot = slot->copy.index, .run = settle_on_helper, .done = task_free}, *name, counts};
+            {.slot = slot->copy.index, .run = settle_on_helper, .done = task_free}, *name, commits};
         helpers_post(worker, &settling->task);
     }
     return settling != NULL;
 }
 
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
-                 bool counts)
+                 bool commits)
 {
-    if (settle_later(worker, slot, name, counts)) {
+    if (settle_later(worker, slot, name, commits)) {
         return false;
     }
     struct buf changes = {0};
     struct key_log log = {.buffer = &changes};
-    if (counts) {
+    if (commits) {
         log_changes(worker, slot, name, &log);
     }
     worker->adapter->settles = true;
-    const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
+    const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, commits);
     worker->adapter->settles = false;
-    if (slot_serves(slot) && settled && counts) {
+    if (slot_serves(slot) && settled && commits) {
         /* Keymiss events of a transaction that wrote nothing here. */
         held_events_release(worker, slot);
     } else if (slot_serves(slot)) {
@@ -469,9 +469,9 @@ void torc_transaction_settle_command(struct call *call)
     struct transaction_head head;
     struct slot *slot = begin(call, &head, 0);
     if (slot != NULL) {
-        const bool counts = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
+        const bool commits = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
         advance_to(slot, &head);
-        reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, counts));
+        reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, commits));
         call->answer->lazy = true;
         end_guarded(call, slot);
     }

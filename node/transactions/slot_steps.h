@@ -35,7 +35,7 @@ void slot_release(struct worker *thread, struct slot *slot, const struct transac
 /* See copy_settle. On a worker, a long transaction is passed to a helper, and the result is
  * false. */
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
-                 bool counts);
+                 bool commits);
 /* The arguments of copy_decide. */
 struct decision {
     struct bytes prepared;               /* the slots that have prepared, u16 each */

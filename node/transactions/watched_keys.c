@@ -74,7 +74,7 @@ static void raise_to(_Atomic uint64_t *number, uint64_t value)
     }
 }
 
-static void note(struct watched_keys *watched, unsigned database, uint64_t hash)
+static void record_change(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
     struct place *place = place_of(watched, database, hash);
     uint64_t last = atomic_load(&place->last);
@@ -114,9 +114,9 @@ static void used(struct worker *worker, struct slot *slot, const struct key_log 
     struct key_log_entry entry;
     for (size_t at = 0; key_log_next(log, &at, &entry);) {
         if (entry.use == KEY_USE_CHANGE) {
-            note(watched, entry.database, key_hash(entry.key));
+            record_change(watched, entry.database, key_hash(entry.key));
         } else if (entry.use == KEY_USE_SWAP) {
-            note(watched, entry.database, slot_hash(slot->copy.index));
+            record_change(watched, entry.database, slot_hash(slot->copy.index));
         }
     }
 }

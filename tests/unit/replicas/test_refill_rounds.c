@@ -15,8 +15,8 @@ START_TEST(while_clients_ask_a_round_is_short_and_then_it_rests)
     begin(2, NODE_UP, NODE_SYNCING);
     fill_first(30, 2);
     uint64_t sent = step_asked();
-    ck_assert_uint_ge(sent, ROUND_BYTES_ASKED);
-    ck_assert_uint_le(sent, ROUND_BYTES_ASKED + FILLED_BYTES);
+    ck_assert_uint_ge(sent, ROUND_BYTES_WITH_CLIENTS);
+    ck_assert_uint_le(sent, ROUND_BYTES_WITH_CLIENTS + FILLED_BYTES);
     ck_assert(!refills->again);
     fake_acknowledge(fake_stream(fake, 2));
     look(false); /* or members would be told that they are waited for */
@@ -28,8 +28,8 @@ START_TEST(while_clients_ask_a_round_is_short_and_then_it_rests)
     ck_assert_uint_eq(step(), 0); /* they ask as well */
     refills->rest_until_us = 0;
     sent = step_asked();
-    ck_assert_uint_ge(sent, ROUND_BYTES_ASKED);
-    ck_assert_uint_le(sent, ROUND_BYTES_ASKED + FILLED_BYTES);
+    ck_assert_uint_ge(sent, ROUND_BYTES_WITH_CLIENTS);
+    ck_assert_uint_le(sent, ROUND_BYTES_WITH_CLIENTS + FILLED_BYTES);
 }
 END_TEST
 
@@ -38,14 +38,14 @@ START_TEST(a_refill_that_has_begun_does_not_rest)
     begin(2, NODE_UP, NODE_SYNCING);
     uint16_t slot = next_lacking(0, 2);
     fill(slot, 120);
-    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
     ck_assert(is_in(&refills->urgent, slot));
     ck_assert(refills->again);
     unsigned steps = 0;
     while (is_in(&refills->urgent, slot)) {
         refills->rest_until_us = FAR_US;
         ck_assert_uint_ge(step_asked(), 1);
-        ck_assert_uint_lt(++steps, 120 * KEY_BYTES / ROUND_BYTES_ASKED);
+        ck_assert_uint_lt(++steps, 120 * KEY_BYTES / ROUND_BYTES_WITH_CLIENTS);
     }
     ck_assert_int_eq(find_member(slot, 2)->stage, MEMBER_FOLLOWING);
     refills->rest_until_us = FAR_US;
@@ -59,7 +59,7 @@ START_TEST(the_refill_of_a_large_slot_rests_while_clients_ask)
     begin(2, NODE_UP, NODE_SYNCING);
     const uint16_t slot = next_lacking(0, 2);
     fill(slot, 1000);
-    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
     ck_assert(is_in(&refills->urgent, slot));
     refills->rest_until_us = FAR_US; /* no other slot begins */
     refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
@@ -67,7 +67,7 @@ START_TEST(the_refill_of_a_large_slot_rests_while_clients_ask)
     ck_assert(!refills->again);
     refills->large_time_us = 0; /* the rest is over */
     refills->large_counted_us -= 1000;
-    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
 
     set_backlog(2, BACKLOG_MAX / 2); /* too much to stand before a write */
     refills->large_time_us = 1;
@@ -112,7 +112,7 @@ START_TEST(while_clients_ask_little_is_put_into_a_stream)
     refills->rest_until_us = 0;
     refills->sent_us = 0; /* for long: it is clients' own writes that fill the stream */
     worker->acks_arrived = true;
-    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
 }
 END_TEST
 

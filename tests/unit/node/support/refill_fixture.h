@@ -14,7 +14,7 @@
 
 /* As in node/replicas/refills.c. */
 #define ROUND_BYTES (256u * 1024)
-#define ROUND_BYTES_ASKED (32u * 1024)
+#define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define ROUND_IDLE_MAX 512
 #define SLICE_BYTES (64u * 1024)
 #define BACKLOG_ASKED (48u * 1024)
