@@ -25,7 +25,7 @@ struct seed;
 typedef void seed_answered(void *context, struct seed *seed, const redisReply *reply,
                            const char *why);
 
-enum seed_proof { PROOF_NONE, PROOF_SENT, PROOF_ACCEPTED }; /* see seed_proof.h */
+enum seed_proof { PROOF_NONE, PROOF_SENT, PROOF_ACCEPTED }; /* see access/seed_login.h */
 
 struct seed {
     struct seed_calls *calls;
