@@ -77,8 +77,7 @@ static int create_parts(struct node *node)
     memory_follow_config(node);
     node_follow_trim_step(node);
     node->control = control_create(node);
-    if (node->control == NULL ||
-        persistence_create(&node->control->thread, node->control->takeover) != TORC_OK) {
+    if (node->control == NULL || control_create_persistence(node->control) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < node->config.threads; i++) {

@@ -50,7 +50,7 @@ void copy_log(const struct copy *copy, const struct copy_host *host, struct op o
     op.slot = copy->index;
     op.view_epoch = copy_count(copy, host);
     if (is_checkpoint) {
-        (void)host->disk_add(host->context, &op, true); /* no reply waits for it */
+        (void)host->disk_add(host->context, &op, true); /* no reply waits for a checkpoint */
     } else {
         add(copy, host, &op, NULL);
     }
@@ -163,8 +163,8 @@ void copy_offer_memory(struct copy *copy)
 
 /* ---- views ---- */
 
-/* A copy from files is an ordinary one once the slot has been served, and void if a recovery has
- * been decided since. */
+/* A loaded copy becomes an ordinary copy once the slot has been served. It is dropped if a view has
+ * decided on a recovery since the loading. */
 static void judge_restored(struct copy *copy, const struct copy_host *host, const struct view *view)
 {
     if (view_slot_last_up(view, copy->index) >= copy->restored_epoch) {
@@ -175,7 +175,8 @@ static void judge_restored(struct copy *copy, const struct copy_host *host, cons
         copy_free_members(copy);
         copy->role = COPY_NONE; /* so that a primary asks again */
         copy->stage = COPY_IDLE;
-    } else if (!copy->complete && !copy->is_loading) { /* it has made room for a refill */
+    } else if (!copy->complete &&
+               !copy->is_loading) { /* the copy was dropped to make room for a refill */
         copy_stop_receiving(copy, host);
         copy->restored_epoch = 0;
     }

@@ -1,7 +1,8 @@
 /*
- * A copy and the disk, which is one more member of it: it gets the effects, a checkpoint is its
- * refill, and loading is what a replica does. Operations reach it through copy_host.disk_add.
- * Pure; the caller holds the slot's lock.
+ * How a slot's copy is written to disk and loaded from it. The disk is treated as one more replica:
+ * it gets every effect, a checkpoint is its refill, and loading applies operations as a replica
+ * does. Operations reach the disk through copy_host.disk_add. Pure; the caller holds the slot's
+ * lock.
  */
 #ifndef TORC_REPLICATION_COPY_DISK_H
 #define TORC_REPLICATION_COPY_DISK_H
@@ -13,19 +14,21 @@ static inline bool copy_can_checkpoint(const struct copy *copy)
 {
     return copy->complete && !copy->receiving && copy->hold == NULL;
 }
-/* Begins to write the copy, or goes on with about `budget` bytes. True: it is written. */
+/* Begins to write the copy, or goes on with about `budget` bytes. True: the copy is fully written.
+ */
 bool copy_checkpoint(struct copy *copy, const struct copy_host *host, size_t budget);
-/* Gives that up, if it is under way. */
+/* Abandons the checkpoint of this copy, if one is under way. */
 void copy_end_checkpoint(struct copy *copy);
 
-/* Empties the copy for what the files have. A view or a refill may end the loading. False: the
- * primary has filled the copy first, and it stays. */
+/* Empties the copy before it is loaded. A view or a refill may end the loading. False: the
+ * primary has filled the copy first, so nothing is to be loaded. */
 bool copy_begin_load(struct copy *copy, const struct copy_host *host) TORC_MUST_USE;
-/* Applies an operation of the slot's chain. False: it does not fit, and the loading has ended. */
+/* Applies an operation of the slot's chain. False: the operation cannot be applied, and the loading
+ * has ended. */
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op) TORC_MUST_USE;
-/* The copy is complete from now on, or if not `is_whole`, empty again. */
+/* Ends the loading, if one is under way. With `is_whole` the copy is complete; without, empty. */
 void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whole);
-/* A complete copy in memory counts as if it had been loaded just now. */
+/* Lets a complete copy in memory take part in a recovery, as if it had just been loaded. */
 void copy_offer_memory(struct copy *copy);
 
 /* For a node that serves no more: undoes what a transaction has changed without a decision. */

@@ -5,6 +5,7 @@
 #include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
+#include "node/control/thread/control_request.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
 #include "node/core/rest.h"
@@ -261,6 +262,44 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         (control->thread.quorum != NULL && takeover_driver_is_busy(control->takeover))) {
         set_tick(control, false);
     }
+}
+
+/* ---- what persistence needs of this thread ---- */
+
+static struct quorum *quorum_of(void *context)
+{
+    return ((struct control *)context)->thread.quorum;
+}
+
+static void send_command(void *context, struct peer *peer, size_t argc, const struct bytes *argv)
+{
+    control_request_send(&((struct control *)context)->thread, peer, argc, argv, NULL, NULL);
+}
+
+static void resume_takeover(void *context)
+{
+    struct control *control = context;
+    takeover_driver_ask_again(control->takeover);
+    node_wake_control(control->thread.node);
+}
+
+static void stop_with_error(void *context, int error)
+{
+    struct control *control = context;
+    control->thread.exit_code = error;
+    node_stop(control->thread.node);
+}
+
+int control_create_persistence(struct control *control)
+{
+    return persistence_create(control->thread.node,
+                              &(struct persistence_host){.loop = control->thread.loop,
+                                                         .adapter = &control->thread.adapter,
+                                                         .context = control,
+                                                         .quorum = quorum_of,
+                                                         .send = send_command,
+                                                         .resume_takeover = resume_takeover,
+                                                         .fail = stop_with_error});
 }
 
 /* ---- start and stop ---- */

@@ -80,6 +80,8 @@ struct control {
 
 /* The calling thread will be the control thread. NULL without memory. */
 struct control *control_create(struct node *node);
+/* Creates node->persistence, which runs in the control thread. TORC_ENOMEM. */
+int control_create_persistence(struct control *control) TORC_MUST_USE;
 void control_destroy(struct control *control);
 /* Opens the gossip port. TORC_EIO, logged. */
 int control_listen(struct control *control) TORC_MUST_USE;

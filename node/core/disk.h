@@ -1,9 +1,10 @@
 /*
- * What the node's threads share of persistence: the queue of the log (replication/disk/disk_log.h),
- * and what replies and acknowledgements wait for. The rest is in node/disk/. Zeroed = it is off.
+ * The part of persistence that every thread sees: the queue of the log
+ * (replication/disk/disk_log.h), and the position that replies wait for with --persist always. All
+ * else is in node/persistence/. Zeroed = persistence is off.
  *
  *      slots ─► disk_add ─► queue ─► the writer ─► files
- *                                        └─ a sync acknowledges `stream`
+ *                                        └─ a sync acknowledges `stream`, as a replica would
  *
  * Lock order: slot, then `lock`. `mutex` is taken alone.
  */
@@ -14,40 +15,44 @@
 #include "node/os/spinlock.h"
 #include "replication/disk/disk_log.h"
 
+#include <ev.h>
 #include <pthread.h>
 
 #ifndef DISK_KICK_BYTES
-#define DISK_KICK_BYTES DISK_BATCH_SIZE /* the writer is woken for so much, if no reply waits */
+#define DISK_KICK_BYTES DISK_BATCH_SIZE /* so much wakes the writer, even if no reply waits */
 #endif
 
 struct checkpoint;
-struct disk_files;
 struct task;
+struct writer;
 
 struct disk {
     /* constant */
     struct replica_stream *stream;  /* only its acknowledgements are used */
-    struct disk_files *files;       /* see disk/writer.h */
-    struct checkpoint *checkpoints; /* one for each worker: see disk/checkpoint.h */
+    struct writer *writer;          /* see persistence/files/writer.h */
+    struct checkpoint *checkpoints; /* one for each worker: see persistence/files/checkpoint.h */
+    struct ev_loop *control_loop;
+    ev_async wake; /* only through disk_wake_control */
 
     /* lock */
     struct spinlock lock;
     struct disk_log *log;
-    uint64_t taken; /* position up to which the writer has taken the queue */
-    bool withholds; /* the files lack something, so no sync acknowledges anything */
+    uint64_t taken;  /* position up to which the writer has taken the queue */
+    bool was_open;   /* the log, at the last disk_unlock */
+    bool holds_acks; /* the files lack earlier writes, so a sync acknowledges nothing */
 
     /* any thread */
-    _Atomic bool is_used;        /* persistence is on, or has been */
-    _Atomic bool listens;        /* the log is open, or `gates` */
-    _Atomic bool gates;          /* --persist always: replies and acknowledgements wait for syncs */
-    _Atomic bool refuses_writes; /* the same, and the disk fails */
+    _Atomic bool is_used;        /* persistence is on, or has been on in this run */
+    _Atomic bool listens;        /* disk_add has work: the log is open, or `is_awaited` */
+    _Atomic bool is_awaited;     /* --persist always: replies and acknowledgements wait for syncs */
+    _Atomic bool refuses_writes; /* --persist always, and the disk fails */
     _Atomic bool is_recovering;  /* no slot is taken over, since files may be about to bring it */
-    _Atomic uint64_t left_out_epoch; /* the last in which a slot had no owner up */
-    _Atomic bool wants_kick;
+    _Atomic uint64_t left_out_epoch;  /* the last epoch in which a slot had no owner up */
+    _Atomic bool wants_kick;          /* a worker is to wake the writer at the end of its round */
     _Atomic bool skips_last_snapshot; /* SHUTDOWN NOSAVE, or a second signal */
-    _Atomic(struct task *) job;       /* for worker 0 to pass to a helper */
-    _Atomic uint64_t pass;            /* the number of the pass that workers are to make */
-    _Atomic uint32_t pass_from;       /* it writes the slots whose chains need older segments */
+    _Atomic(struct task *) job;       /* of the loader, for worker 0 to pass to a helper */
+    _Atomic uint64_t checkpoint;      /* number of the checkpoint that the workers are to write */
+    _Atomic uint32_t checkpoint_from; /* slots that need an older segment are written again */
 
     /* mutex */
     pthread_mutex_t mutex;
@@ -57,18 +62,23 @@ struct disk {
 
 /* Slot lock held. Offers an operation to the log, and returns its position. */
 uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
-/* The position of all that was offered so far. */
+/* The position after all operations that were offered so far. */
 uint64_t disk_position(struct disk *disk);
-/* The size of all effects that the log has ever taken. */
+/* The size of all effects that the log has ever queued. */
 uint64_t disk_effect_bytes(struct disk *disk);
+/* `lock` held. Sets the limit of the queue anew, unless a large operation has raised the limit and
+ * may still be queued. */
+void disk_limit_queue(struct disk *disk);
 /* Releases `lock` after a call that may have opened, closed or broken the log. */
 void disk_unlock(struct disk *disk);
 /* Wakes the writer. No lock held. */
 void disk_kick(struct disk *disk);
+/* Any thread. Tells the control thread that something has happened for persistence. */
+void disk_wake_control(struct disk *disk);
 
-static inline bool disk_gates(const struct disk *disk)
+static inline bool disk_is_awaited(const struct disk *disk)
 {
-    return TORC_UNLIKELY(atomic_load_explicit(&disk->gates, memory_order_relaxed));
+    return TORC_UNLIKELY(atomic_load_explicit(&disk->is_awaited, memory_order_relaxed));
 }
 static inline bool disk_has_synced(const struct disk *disk, uint64_t position)
 {

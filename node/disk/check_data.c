@@ -75,7 +75,7 @@ static void find_folders(struct check *check)
     }
 }
 
-/* As a node does at its start. False after saying why there is nothing to check. */
+/* Finds the files as a node does at its start. False after saying why there is nothing to check. */
 static bool find_segments(struct check *check)
 {
     struct manifest *manifest = &check->manifest;

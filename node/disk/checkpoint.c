@@ -6,18 +6,20 @@
 #include "replication/copy_disk.h"
 #include "replication/copy_lock.h"
 
+#include <assert.h>
 #include <time.h>
 
 #ifndef CHECKPOINT_SLICE_BYTES
 #define CHECKPOINT_SLICE_BYTES (32u * 1024) /* under a slot's lock */
 #endif
-#define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn, */
-#define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* unless their writes outrun the pass */
+#define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn */
+#define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* when writes outrun the checkpoint */
 #define ROUND_SLOTS 256
-#define BYTES_PER_US 48 /* of the node, beside clients */
-#define EFFECT_FACTOR 6 /* bytes of the pass for each byte of the log */
-#define ASKED_US 50000  /* for so long after a command, the worker counts as having clients */
-#define RETRY_US 10000  /* for slots that were busy */
+#define BYTES_PER_US 48      /* the rate of the whole node while it has clients */
+#define EFFECT_FACTOR 6      /* further bytes of the checkpoint for each byte of effects */
+#define HAS_CLIENTS_US 50000 /* for so long after a command, the worker counts as having clients   \
+                              */
+#define RETRY_US 10000       /* for slots that were busy */
 #define QUEUE_LOOK_NS 200000
 
 /* ---- one slot ---- */
@@ -33,7 +35,8 @@ static struct log_look look_at_log(struct disk *disk)
 {
     spin_lock(&disk->lock);
     const struct disk_log *log = disk->log;
-    const struct log_look look = {log->is_open, log->position, log->queued, log->effect_bytes};
+    const struct log_look look = {disk_log_is_open(log), log->position, log->queued,
+                                  log->effect_bytes};
     spin_unlock(&disk->lock);
     return look;
 }
@@ -43,57 +46,58 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
                                       const struct copy_host *host)
 {
     spin_lock(&disk->lock);
-    const bool is_open = disk->log->is_open;
-    const bool withholds = disk->withholds;
+    const bool is_open = disk_log_is_open(disk->log);
+    const bool holds_acks = disk->holds_acks;
     const bool has_refill = disk_log_has_refill(disk->log, copy->index);
     const bool is_written =
         disk_log_has_chain(disk->log, copy->index) &&
-        disk->log->chains[copy->index].base_segment >= atomic_load(&disk->pass_from);
+        disk->log->chains[copy->index].base_segment >= atomic_load(&disk->checkpoint_from);
     spin_unlock(&disk->lock);
     if (!has_refill) {
-        copy_end_checkpoint(copy); /* of an earlier era */
+        copy_end_checkpoint(copy); /* it began before the log was last opened */
     }
     if (!is_open || !copy->is_logged) {
         return SLOT_DONE;
     }
-    /* The pass would wait for this refill, which waits for acks, which wait for the pass. */
-    if (withholds && copy->receiving && (!has_refill || (copy->complete && !is_written))) {
+    /* Avoids a deadlock: the checkpoint would wait for this refill, the refill for
+     * acknowledgements, and the acknowledgements for the checkpoint. */
+    if (holds_acks && copy->receiving && (!has_refill || (copy->complete && !is_written))) {
         copy_stop_receiving(copy, host);
     }
     if (copy->checkpoint == NULL && (is_written || !copy->complete || copy->role == COPY_NONE)) {
         return copy->receiving && !has_refill ? SLOT_LATER : SLOT_DONE;
     }
-    /* A transaction may wait for acks too, in another slot. It loses this one. */
-    if (withholds) {
+    /* A transaction that holds this slot may wait for the held acknowledgements: it must let go. */
+    if (holds_acks) {
         copy_release_hold(copy, host);
     }
     if (!copy_can_checkpoint(copy)) {
         return SLOT_LATER;
     }
     (void)copy_checkpoint(copy, host, CHECKPOINT_SLICE_BYTES);
-    return SLOT_MORE; /* also at its end: it may have begun before this pass */
+    return SLOT_MORE; /* even if finished: the copy may belong to an earlier checkpoint */
 }
 
-/* ---- a worker's pass ---- */
+/* ---- a worker's part ---- */
 
-static void await_slot(struct worker *worker, struct checkpoint *pass, struct slot *slot)
+static void await_slot(struct worker *worker, struct checkpoint *part, struct slot *slot)
 {
-    if (pass->awaited == slot) {
+    if (part->awaited == slot) {
         return;
     }
-    if (pass->awaited != NULL) {
-        slot_count_waiter(pass->awaited, -1);
-        slot_end_turn(worker->node, pass->awaited);
+    if (part->awaited != NULL) {
+        slot_count_waiter(part->awaited, -1);
+        slot_end_turn(worker->node, part->awaited);
     }
     if (slot != NULL) {
         slot_count_waiter(slot, 1);
     }
-    pass->awaited = slot;
+    part->awaited = slot;
 }
 
-static enum slot_progress step_slot(struct worker *worker, struct checkpoint *pass)
+static enum slot_progress step_slot(struct worker *worker, struct checkpoint *part)
 {
-    struct slot *slot = &worker->node->slots[pass->slot];
+    struct slot *slot = &worker->node->slots[part->slot];
     enum slot_progress progress = SLOT_LATER;
     bool is_held = false;
     if (slot_try_lock(slot)) {
@@ -101,91 +105,94 @@ static enum slot_progress step_slot(struct worker *worker, struct checkpoint *pa
         is_held = progress == SLOT_LATER && slot->copy.hold != NULL;
         slot_unlock(slot);
     }
-    await_slot(worker, pass, is_held ? slot : NULL);
+    await_slot(worker, part, is_held ? slot : NULL);
     return progress;
 }
 
 /* Returns how many bytes this round may write. */
-static int64_t count_allowance(struct worker *worker, struct checkpoint *pass,
+static int64_t count_allowance(struct worker *worker, struct checkpoint *part,
                                const struct log_look *log, uint64_t now_us)
 {
     const uint64_t commands = stat_read(&worker->stats.commands) +
                               stat_read(&worker->stats.commands_from_peers) +
                               stat_read(&worker->stats.effects_applied);
-    const uint64_t earned = (now_us - pass->counted_us) * BYTES_PER_US +
-                            (log->effect_bytes - pass->effect_bytes) * EFFECT_FACTOR;
-    pass->asked_until_us = commands != pass->commands ? now_us + ASKED_US : pass->asked_until_us;
-    pass->commands = commands;
-    pass->counted_us = now_us;
-    pass->effect_bytes = log->effect_bytes;
-    pass->allowance += (int64_t)(earned / worker->node->worker_count);
-    pass->allowance = pass->allowance < 8 * ROUND_BYTES_MAX ? pass->allowance : 8 * ROUND_BYTES_MAX;
-    if (now_us >= pass->asked_until_us) {
-        pass->allowance = ROUND_BYTES;
+    const uint64_t earned = (now_us - part->counted_us) * BYTES_PER_US +
+                            (log->effect_bytes - part->effect_bytes) * EFFECT_FACTOR;
+    part->has_clients_until_us =
+        commands != part->commands ? now_us + HAS_CLIENTS_US : part->has_clients_until_us;
+    part->commands = commands;
+    part->counted_us = now_us;
+    part->effect_bytes = log->effect_bytes;
+    part->allowance += (int64_t)(earned / worker->node->worker_count);
+    part->allowance = part->allowance < 8 * ROUND_BYTES_MAX ? part->allowance : 8 * ROUND_BYTES_MAX;
+    if (now_us >= part->has_clients_until_us) {
+        part->allowance = ROUND_BYTES;
     }
-    return pass->allowance <= 0                ? 0
-           : pass->allowance / 8 > ROUND_BYTES ? pass->allowance / 8
+    return part->allowance <= 0                ? 0
+           : part->allowance / 8 > ROUND_BYTES ? part->allowance / 8
                                                : ROUND_BYTES;
 }
 
-static void end_round_of_slots(struct worker *worker, struct checkpoint *pass, uint64_t now_us)
+static void end_round_of_slots(struct worker *worker, struct checkpoint *part, uint64_t now_us)
 {
-    if (pass->has_skipped) {
-        pass->rest_until_us = now_us + RETRY_US;
+    if (part->has_skipped) {
+        part->rest_until_us = now_us + RETRY_US;
     } else {
-        atomic_store(&pass->done, pass->pass);
+        atomic_store(&part->done, part->number);
+        disk_wake_control(&worker->node->disk);
     }
-    pass->slot = worker->index;
-    pass->has_skipped = false;
+    part->slot = worker->index;
+    part->has_skipped = false;
 }
 
-static void go_on(struct worker *worker, struct checkpoint *pass)
+static void go_on(struct worker *worker, struct checkpoint *part)
 {
     struct disk *disk = &worker->node->disk;
+    assert(!worker->is_helper);
     const uint64_t now_us = clock_monotonic_us();
-    const uint64_t number = atomic_load(&disk->pass);
+    const uint64_t number = atomic_load(&disk->checkpoint);
     const struct log_look log = look_at_log(disk);
-    if (pass->pass != number) {
-        pass->pass = number;
-        pass->slot = worker->index;
-        pass->has_skipped = false;
-        pass->allowance = 0;
-        pass->counted_us = now_us;
-        pass->effect_bytes = log.effect_bytes;
+    if (part->number != number) {
+        part->number = number;
+        part->slot = worker->index;
+        part->has_skipped = false;
+        part->allowance = 0;
+        part->counted_us = now_us;
+        part->effect_bytes = log.effect_bytes;
     }
-    const int64_t budget = count_allowance(worker, pass, &log, now_us);
-    if (pass->awaited == NULL &&
-        (budget == 0 || now_us < pass->rest_until_us || log.queued >= CHECKPOINT_QUEUE_BYTES)) {
+    const int64_t budget = count_allowance(worker, part, &log, now_us);
+    if (part->awaited == NULL &&
+        (budget == 0 || now_us < part->rest_until_us || log.queued >= CHECKPOINT_QUEUE_BYTES)) {
         return;
     }
     int64_t written = 0;
-    for (unsigned slots = 0; slots < ROUND_SLOTS && written <= budget && pass->slot < SLOT_COUNT;
+    for (unsigned slots = 0; slots < ROUND_SLOTS && written <= budget && part->slot < SLOT_COUNT;
          slots++) {
-        const enum slot_progress progress = step_slot(worker, pass);
-        if (pass->awaited != NULL) {
+        const enum slot_progress progress = step_slot(worker, part);
+        if (part->awaited != NULL) {
             break;
         }
         if (progress == SLOT_MORE) {
             written = (int64_t)(disk_position(disk) - log.position);
         } else {
-            pass->has_skipped = pass->has_skipped || progress == SLOT_LATER;
-            pass->slot += worker->node->worker_count;
+            part->has_skipped = part->has_skipped || progress == SLOT_LATER;
+            part->slot += worker->node->worker_count;
         }
     }
-    pass->allowance -= written;
-    pass->again = pass->slot < SLOT_COUNT && pass->awaited == NULL;
-    if (pass->slot >= SLOT_COUNT) {
-        end_round_of_slots(worker, pass, now_us);
+    part->allowance -= written;
+    part->again = part->slot < SLOT_COUNT && part->awaited == NULL;
+    if (part->slot >= SLOT_COUNT) {
+        end_round_of_slots(worker, part, now_us);
     }
 }
 
 void disk_step(struct worker *worker)
 {
     struct disk *disk = &worker->node->disk;
-    struct checkpoint *pass = &disk->checkpoints[worker->index];
-    pass->again = false;
+    struct checkpoint *part = &disk->checkpoints[worker->index];
+    part->again = false;
     if (checkpoint_is_wanted(worker)) {
-        go_on(worker, pass);
+        go_on(worker, part);
     }
     if (atomic_load_explicit(&disk->wants_kick, memory_order_relaxed) &&
         atomic_exchange(&disk->wants_kick, false)) {
@@ -198,21 +205,21 @@ void disk_step(struct worker *worker)
 
 /* ---- for the control thread ---- */
 
-uint64_t checkpoint_begin(struct node *node, uint32_t from)
+void checkpoint_begin(struct node *node, uint32_t from)
 {
-    atomic_store(&node->disk.pass_from, from);
-    const uint64_t pass = atomic_fetch_add(&node->disk.pass, 1) + 1;
+    atomic_store(&node->disk.checkpoint_from, from);
+    atomic_fetch_add(&node->disk.checkpoint, 1);
     for (unsigned i = 0; i < node->worker_count && !atomic_load(&node->stopping); i++) {
         worker_wake(node->workers[i]);
     }
-    return pass;
 }
 
-bool checkpoint_is_done(const struct node *node, uint64_t pass)
+bool checkpoint_is_done(const struct node *node)
 {
+    const uint64_t latest = atomic_load(&node->disk.checkpoint);
     bool all = true;
     for (unsigned i = 0; i < node->worker_count; i++) {
-        all = all && atomic_load(&node->disk.checkpoints[i].done) >= pass;
+        all = all && atomic_load(&node->disk.checkpoints[i].done) == latest;
     }
     return all;
 }
@@ -220,11 +227,11 @@ bool checkpoint_is_done(const struct node *node, uint64_t pass)
 bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter)
 {
     struct disk *disk = &node->disk;
-    atomic_store(&disk->pass_from, 0);
+    atomic_store(&disk->checkpoint_from, 0);
     for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
         struct copy *copy = &slot->copy;
         copy_stop_for_good(copy, &adapter->copies);
-        copy->is_logged = true; /* also if a long command has kept the view from it */
+        copy->is_logged = true; /* a long command may have kept the view from this slot */
         while (write_slice(disk, copy, &adapter->copies) == SLOT_MORE) {
             if (atomic_exchange(&disk->wants_kick, false)) {
                 disk_kick(disk);
@@ -234,7 +241,7 @@ bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter)
             }
         }
         if (!copy->complete &&
-            copy->role != COPY_NONE) { /* or an older chain would pass for whole */
+            copy->role != COPY_NONE) { /* or an older chain would count as up to date */
             (void)disk_add(disk,
                            &(struct op){.kind = OP_STORED_GONE,
                                         .slot = copy->index,

@@ -1,6 +1,7 @@
 /*
- * The *pass*: each worker writes those of its slots that have no chain in the log, or one that
- * needs old segments (disk.pass_from). It does so a slice at a time, as for a refill. Beside
+ * A checkpoint writes full copies of the slots into the log, so that older segments can be deleted.
+ * There is no fork: each worker writes its share of the slots, a slice at a time, as for a refill.
+ * It skips a slot whose chain needs no segment before disk.checkpoint_from. While a worker has
  * clients it keeps to a rate, which rises with their writes, so that the files stay bounded.
  */
 #ifndef TORC_NODE_DISK_CHECKPOINT_H
@@ -9,47 +10,49 @@
 #include "node/core/worker.h"
 
 #ifndef CHECKPOINT_QUEUE_BYTES
-#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024) /* with so much in the queue a pass waits */
+#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024) /* a checkpoint pauses while so much is queued   \
+                                                   */
 #endif
 
-/* Of one worker. */
+/* One worker's part. Only that worker touches it, unless said. */
 struct checkpoint {
-    _Atomic uint64_t done; /* any thread: the number of the last pass that it has finished */
-    uint64_t pass;         /* that it is making */
-    uint32_t slot;         /* the next one */
-    bool has_skipped;      /* some that were busy, so it goes round again */
+    _Atomic uint64_t done; /* any thread: the number of the last checkpoint that it has finished */
+    uint64_t number;       /* of the checkpoint that the worker is writing */
+    uint32_t slot;         /* the next slot to write */
+    bool has_skipped;      /* some slots were busy, so the worker goes through all slots again */
     bool again;            /* call disk_step again at once */
-    struct slot *awaited;  /* a transaction has it: see core/slot_turns.h; NULL = none */
-    int64_t allowance;     /* bytes */
-    uint64_t counted_us, rest_until_us, asked_until_us; /* monotonic clock */
-    uint64_t effect_bytes, commands;                    /* as last seen */
+    struct slot *awaited;  /* a slot that a transaction holds (core/slot_turns.h); NULL = none */
+    int64_t allowance;     /* bytes that the rate allows now */
+    uint64_t counted_us, rest_until_us, has_clients_until_us; /* monotonic clock */
+    uint64_t effect_bytes, commands;                          /* as of counted_us */
 };
 
 static inline bool disk_is_used(const struct node *node)
 {
     return TORC_UNLIKELY(atomic_load_explicit(&node->disk.is_used, memory_order_relaxed));
 }
-/* True while the worker has a pass to make. */
+/* True while the worker has not finished its part of the latest checkpoint. */
 static inline bool checkpoint_is_wanted(const struct worker *worker)
 {
     const struct disk *disk = &worker->node->disk;
     return disk_is_used(worker->node) &&
-           atomic_load(&disk->checkpoints[worker->index].done) != atomic_load(&disk->pass);
+           atomic_load(&disk->checkpoints[worker->index].done) != atomic_load(&disk->checkpoint);
 }
 static inline bool checkpoint_has_work(const struct worker *worker)
 {
     return disk_is_used(worker->node) && worker->node->disk.checkpoints[worker->index].again;
 }
 
-/* A worker's part, in each round of its loop: goes on with the pass, and wakes the writer. */
+/* For each round of a worker's loop: goes on with the checkpoint, and wakes the writer. */
 void disk_step(struct worker *worker);
 
-/* Control thread. Has a pass made, and returns its number. */
-uint64_t checkpoint_begin(struct node *node, uint32_t from);
-/* True if all workers have finished that pass or a later one. */
-bool checkpoint_is_done(const struct node *node, uint64_t pass);
-/* When no other thread uses the slots any more: makes a pass, and says of all other slots that
- * they are gone. False: the log has broken. */
+/* Control thread. Has the workers write every slot that has no chain, or needs a segment before
+ * `from`. Each worker wakes the control thread when it is done. */
+void checkpoint_begin(struct node *node, uint32_t from);
+/* True if all workers have finished the latest checkpoint. */
+bool checkpoint_is_done(const struct node *node);
+/* When no other thread uses the slots any more: writes every complete copy that has no chain, and
+ * logs that the incomplete copies are gone. False: the log has broken. */
 bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter) TORC_MUST_USE;
 
 #endif

@@ -162,7 +162,8 @@ int manifest_read(const char *state_dir, struct manifest *manifest)
 
 /* ---- at the start ---- */
 
-/* Damage is found when the files are needed. Sets *on_epoch if the header can be read. */
+/* Ignores damage, which the loader reports if the files are needed. Sets *on_epoch if the header
+ * can be read. */
 static int check_owner(const struct config *config, const struct node_id *node,
                        const struct log *log, uint32_t segment, uint64_t *on_epoch)
 {
@@ -224,7 +225,7 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
             return result;
         }
     }
-    /* A segment is listed before it gets a batch, and until it is given up. */
+    /* An unlisted last segment has no batch yet, or was given up. Neither has anything of use. */
     if (last == manifest->last + 1 &&
         (disk_place_segment(manifest->synced) == last ||
          segment_size(config->data_dir, last) <= SEGMENT_BATCHES_AT) &&

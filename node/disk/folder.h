@@ -20,14 +20,17 @@
 struct manifest {
     uint64_t on_epoch;    /* see struct persistence; 0 = there are no files */
     uint32_t first, last; /* segments; none if first > last */
-    uint64_t synced;      /* a place that they reach; or the next one, if that was given up */
-    /* They have all that the node has acknowledged: WHOLE_BY_STOP; or as long as the mode is the
-     * `always` of this epoch. Else they are short: 0, or see manifest_cut. */
+    uint64_t
+        synced; /* a place that the segments reach; or the start of a segment that was given up */
+    /* Whether the files have every write that the node has acknowledged:
+     *      WHOLE_BY_STOP   yes, the node has stopped in order
+     *      an epoch        yes, as long as the mode is the `always` that was set in this epoch
+     *      0, or a cut     no; for the cut see manifest_cut */
     uint64_t whole;
 };
 
-/* The result of the recovery that has loaded the files when they were whole; 0 = none. They go on
- * giving that cut, also if the disk has not taken its claim. */
+/* After a recovery has loaded whole files, they stand for the recovery's resulting cut. The
+ * manifest records that cut, in case the disk fails before its claim is written. 0 = none. */
 static inline uint64_t manifest_cut(const struct manifest *manifest)
 {
     return manifest->whole != WHOLE_BY_STOP && manifest->whole >= persistence_first_count(1)
@@ -39,7 +42,7 @@ void segment_path(const char *folder, uint32_t segment, char path[SEGMENT_PATH_S
 /* The lowest and highest segment in the folder; first > last if it has none. TORC_EIO, with errno.
  */
 int folder_list(const char *folder, uint32_t *first, uint32_t *last) TORC_MUST_USE;
-/* 0 if it is not there. */
+/* 0 if the segment is not there. */
 uint64_t segment_size(const char *folder, uint32_t segment);
 /* Removes the segment, or with `keeps` gives it a name that ends in ".damaged". TORC_EIO, with
  * errno. */
@@ -51,8 +54,8 @@ const char *segment_error_text(int error);
 int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
 /* Errors are those of checked_file_read. */
 int manifest_read(const char *state_dir, struct manifest *manifest) TORC_MUST_USE;
-/* At the start: finds the node's files. *oldest is the lowest segment that may be there; those
- * before manifest->first are left over. It refuses files of another node or a later version, and
+/* At the start: finds the node's files. *oldest is the lowest segment that may be there; segments
+ * before manifest->first are left over. Refuses files of another node or a later version, and
  * logs why. */
 int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
                    struct manifest *manifest, uint32_t *oldest) TORC_MUST_USE;
@@ -62,8 +65,8 @@ struct folder_source {
     struct disk_source source;
     const char *folder;
     int fd;
-    bool syncs; /* each file, so that what a killed process has left in the kernel's cache stays */
-    /* Optional. After each read; false ends it. */
+    bool syncs; /* syncs each file first: a killed process may have left data in the page cache */
+    /* Optional. Called after each read; false ends the reading. */
     bool (*goes_on)(void *context, size_t size);
     void *context;
 };

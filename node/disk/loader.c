@@ -6,6 +6,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "replication/copy_disk.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define LOCK_LOOK_NS 100000
@@ -18,7 +19,8 @@ struct load {
     bool is_too_big;
 };
 
-/* A node that is full is a little over its limit, and must come back with the same one. */
+/* A node that is full is a little over its limit, and must be able to restart with the same limit.
+ */
 static bool is_over_limit(const struct node *node)
 {
     const uint64_t limit = atomic_load(&node->config.memory_bytes_max);
@@ -38,6 +40,7 @@ static bool goes_on(void *context, size_t size)
 
 static void load_init(struct load *load, struct loader *loader, struct worker *helper)
 {
+    assert(loader_is_busy(loader));
     *load = (struct load){.loader = loader, .helper = helper};
     folder_source_init(&load->files, loader->node->config.data_dir);
     load->files.goes_on = goes_on;
@@ -129,7 +132,7 @@ static void load_op(void *context, const struct op *op)
     is_long ? slot_unlock_long(slot) : slot_unlock(slot);
 }
 
-/* From here on the slot's chain is what was loaded. Slot lock held. */
+/* Logs that the slot's chain continues from the loaded state. Slot lock held. */
 static void log_loaded(const struct load *load, uint16_t index)
 {
     struct loader *loader = load->loader;
@@ -174,7 +177,8 @@ static void end_slot(const struct load *load, uint16_t index)
     slot_unlock(slot);
 }
 
-/* What a recovery has loaded is a cut too: the nodes come back to it if they all fail again. */
+/* What a recovery has loaded is a cut too: the nodes come back to this cut if they all fail again.
+ */
 static void claim_result(struct loader *loader)
 {
     struct disk *disk = &loader->node->disk;
@@ -230,11 +234,14 @@ static void load_slots(struct task *task, struct worker *helper, bool stopping)
 
 static void done(struct task *task)
 {
-    atomic_store(&((struct loader *)task)->is_busy, false);
+    struct loader *loader = (struct loader *)task;
+    atomic_store(&loader->is_busy, false);
+    disk_wake_control(&loader->node->disk);
 }
 
 static void begin(struct loader *loader, void (*run)(struct task *, struct worker *, bool))
 {
+    assert(!loader_is_busy(loader));
     loader->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
     atomic_store(&loader->read_bytes, 0);
     atomic_store(&loader->is_busy, true);

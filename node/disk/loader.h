@@ -1,7 +1,8 @@
 /*
- * Reads the files that earlier runs of the node have left: first to learn what they hold, then to
- * load slots by a plan (replication/disk/recovery.h). A helper does that. The control thread owns
- * the loader, and leaves it alone while loader_is_busy.
+ * Reads the files that earlier runs of the node have left. A *scan* learns what they hold, and a
+ * *load* fills slots by a plan (replication/disk/recovery.h). A helper thread does both, and the
+ * control thread is woken at the end. The control thread owns the loader, and changes nothing in it
+ * while loader_is_busy.
  */
 #ifndef TORC_NODE_DISK_LOADER_H
 #define TORC_NODE_DISK_LOADER_H
@@ -13,11 +14,11 @@
 struct loader {
     struct task task;
     struct node *node;
-    struct manifest manifest; /* as the node has found it */
+    struct manifest manifest; /* as it was when the node started */
 
     /* any thread */
     _Atomic bool is_busy;
-    _Atomic uint64_t read_bytes; /* in the present step */
+    _Atomic uint64_t read_bytes; /* by the present scan or load */
 
     /* for loader_begin_load */
     struct recovery_plan plan;
@@ -25,12 +26,12 @@ struct loader {
     uint64_t epoch; /* of the plan's view */
 
     /* results */
-    int result;               /* TORC_ETOOBIG: the keys do not fit --memory */
-    struct disk_index *index; /* owned; NULL = the files were not read */
-    struct holdings files;    /* what they can give */
-    struct slot_set loaded, emptied;
-    uint64_t whole_cut;    /* see manifest_cut */
-    struct slot_set unfit; /* their chains could not be applied */
+    int result;                      /* TORC_ETOOBIG: the keys do not fit --memory */
+    struct disk_index *index;        /* owned; NULL = the files were not read */
+    struct holdings files;           /* what the files can give */
+    struct slot_set loaded, emptied; /* by the last load: from the files, or without any keys */
+    uint64_t whole_cut;              /* see manifest_cut */
+    struct slot_set unfit;           /* slots whose chains could not be applied */
 };
 
 void loader_begin_scan(struct loader *loader);
@@ -39,7 +40,7 @@ static inline bool loader_is_busy(const struct loader *loader)
 {
     return atomic_load(&loader->is_busy);
 }
-/* In the caller's thread. True unless the files surely have no key. */
+/* Reads the files in the caller's thread. True unless the files surely have no key. */
 bool loader_finds_keys(const struct node *node, const struct manifest *manifest);
 
 #endif

@@ -1,4 +1,4 @@
-/* Slots, for messages. Pure. */
+/* Describes a set of slots for a log line or a report. Pure. */
 #ifndef TORC_NODE_DISK_SLOT_TEXT_H
 #define TORC_NODE_DISK_SLOT_TEXT_H
 

@@ -96,7 +96,7 @@ static void done(struct task *task)
     struct long_effect *effect = (struct long_effect *)task;
     struct worker *worker = effect->task.worker;
     struct peer *peer = peers_at(worker->node->peers, effect->sender);
-    if (disk_gates(&worker->node->disk)) {
+    if (disk_is_awaited(&worker->node->disk)) {
         atomic_store(&peer->disk_positions[effect->shard], disk_position(&worker->node->disk));
         worker->acks_arrived = true;
     }

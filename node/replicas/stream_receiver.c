@@ -227,7 +227,7 @@ static bool advance_acked(struct bus_connection *bus)
 {
     struct disk *disk = &bus->worker->node->disk;
     const uint64_t before = bus->acked;
-    if (!disk_gates(disk)) {
+    if (!disk_is_awaited(disk)) {
         bus->acked = bus->position;
         bus->unsynced_count = 0;
         return bus->acked != before;
@@ -264,7 +264,7 @@ void streams_follow_disk(struct worker *worker)
 bool stream_may_resume(const struct bus_connection *bus)
 {
     const struct disk *disk = &bus->worker->node->disk;
-    return !disk_gates(disk) ||
+    return !disk_is_awaited(disk) ||
            (atomic_load(&bus->peer->long_effects) == 0 &&
             disk_has_synced(disk, atomic_load(&bus->peer->disk_positions[bus->shard])));
 }
@@ -282,7 +282,7 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     do {
         buf_consume(&bus->in, apply_all(bus, &skipped, broken));
     } while (bus->input_taken);
-    if (disk_gates(&bus->worker->node->disk)) {
+    if (disk_is_awaited(&bus->worker->node->disk)) {
         atomic_store(&bus->peer->disk_positions[bus->shard],
                      disk_position(&bus->worker->node->disk));
     }

@@ -5,6 +5,7 @@
 #include "replication/cut.h"
 #include "replication/disk/recovery.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define REPEAT_MS 250
@@ -13,26 +14,26 @@
 
 /* ---- messages ---- */
 
-#define NEWS_NUMBERS (sizeof(struct cut_news) / sizeof(uint64_t))
+#define PROGRESS_NUMBERS (sizeof(struct cut_progress) / sizeof(uint64_t))
 
-union news_numbers {
-    struct cut_news news;
-    uint64_t numbers[NEWS_NUMBERS];
+union progress_numbers {
+    struct cut_progress progress;
+    uint64_t numbers[PROGRESS_NUMBERS];
 };
 
-void cut_news_merge(struct cut_news *news, const struct cut_news *other)
+void cut_progress_merge(struct cut_progress *progress, const struct cut_progress *other)
 {
-    union news_numbers ours = {*news};
-    const union news_numbers theirs = {*other};
-    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+    union progress_numbers ours = {*progress};
+    const union progress_numbers theirs = {*other};
+    for (size_t i = 0; i < PROGRESS_NUMBERS; i++) {
         ours.numbers[i] = theirs.numbers[i] > ours.numbers[i] ? theirs.numbers[i] : ours.numbers[i];
     }
-    *news = ours.news;
+    *progress = ours.progress;
 }
 
 void cut_message_encode(const struct cut_message *message, struct buf *out)
 {
-    const union news_numbers all = {message->news};
+    const union progress_numbers all = {message->progress};
     write_u8(out, message->kind);
     write_u8(out, message->state);
     write_u8(out, message->logs);
@@ -41,14 +42,14 @@ void cut_message_encode(const struct cut_message *message, struct buf *out)
     write_u64(out, message->counter);
     write_u64(out, message->wall_ms);
     write_u64(out, message->rewritten);
-    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+    for (size_t i = 0; i < PROGRESS_NUMBERS; i++) {
         write_u64(out, all.numbers[i]);
     }
 }
 
 int cut_message_decode(struct bytes input, struct cut_message *out)
 {
-    union news_numbers all;
+    union progress_numbers all;
     struct reader reader;
     reader_init(&reader, input);
     out->kind = read_u8(&reader);
@@ -59,20 +60,20 @@ int cut_message_decode(struct bytes input, struct cut_message *out)
     out->counter = read_u64(&reader);
     out->wall_ms = read_u64(&reader);
     out->rewritten = read_u64(&reader);
-    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+    for (size_t i = 0; i < PROGRESS_NUMBERS; i++) {
         all.numbers[i] = read_u64(&reader);
     }
-    out->news = all.news;
-    const bool is_lawful = out->kind >= CUT_PASS && out->kind <= CUT_POLLED &&
-                           out->state <= CUT_FAILING && out->cut < CUT_MAX &&
-                           out->counter < CUT_MAX;
-    return is_lawful ? reader_finish(&reader) : TORC_ECORRUPT;
+    out->progress = all.progress;
+    const bool is_valid = out->kind >= CUT_DRAIN && out->kind <= CUT_POLLED &&
+                          out->state <= CUT_FAILING && out->cut < CUT_MAX && out->counter < CUT_MAX;
+    return is_valid ? reader_finish(&reader) : TORC_ECORRUPT;
 }
 
 /* ---- leading ---- */
 
-/* During a recovery there are none: a durable cut would let nodes delete what others still need.
- * Nor before it: a cut that leaves out all slots would hide the last real one. */
+/* There are no rounds during a recovery: a durable cut would let nodes delete what others still
+ * need. Nor while no slot is served: a cut that leaves out all slots would hide the last real cut.
+ */
 int cut_rounds_leader(const struct view *view)
 {
     bool any = false;
@@ -91,8 +92,8 @@ int cut_rounds_leader(const struct view *view)
 void cut_leader_receive(struct cut_leader *leader, size_t node, const struct cut_message *answer)
 {
     const struct cut_message *round = &leader->round;
-    if (round->kind != 0 && answer->kind == round->kind + 1 && answer->epoch == round->epoch &&
-        answer->cut == round->cut) {
+    if (round->kind != CUT_NO_MESSAGE && answer->kind == round->kind + 1 &&
+        answer->epoch == round->epoch && answer->cut == round->cut) {
         leader->states[node] = answer->state;
         leader->rewritten =
             answer->rewritten < leader->rewritten ? answer->rewritten : leader->rewritten;
@@ -145,8 +146,8 @@ static bool has_moves(const struct view *view)
     return view->changing && view->persistence.mode != PERSIST_ALWAYS;
 }
 
-/* True if every slot that can move has a new owner that passes the test. A slot may leave disks
- * that all fail, wherever it goes. */
+/* True if every slot that can move has a new owner that passes the test. A slot whose present
+ * owners all have failing disks is exempt: it loses nothing by moving. */
 static bool covers_moves(const struct cut_leader *leader, const struct view *view, state_test *test)
 {
     if (!has_moves(view) || all_pass(leader, view, test)) {
@@ -183,7 +184,7 @@ static bool covers(const struct cut_leader *leader, const struct view *view, sta
     return covers_moves(leader, view, test);
 }
 
-/* Differs when slots have other owners, or owners were refilled. 0 while that is under way. */
+/* A hash that changes when slots get other owners, or owners restart. 0 during such a change. */
 static uint64_t find_shape(const struct view *view)
 {
     uint64_t shape = view_ring_tag(view) + view->persistence.mode_epoch;
@@ -198,55 +199,65 @@ static uint64_t find_shape(const struct view *view)
 }
 
 static void want_snapshot_if_due(struct cut_leader *leader, const struct view *view,
-                                 const struct cut_clock *clock, struct cut_news *news)
+                                 const struct cut_clock *clock, struct cut_progress *progress)
 {
     const uint64_t shape = find_shape(view);
-    if (leader->snapshot_ms == 0 || news->wanted >= news->saved) {
+    if (leader->snapshot_ms == 0 || progress->wanted >= progress->saved) {
         leader->snapshot_ms = clock->now_ms;
     }
     const bool is_time = clock->snapshot_every_ms != 0 &&
                          clock->now_ms >= leader->snapshot_ms + clock->snapshot_every_ms;
     if (is_time || (shape != 0 && shape != leader->shape)) {
         leader->shape = shape != 0 ? shape : leader->shape;
-        news->wanted = clock->counter;
+        progress->wanted = clock->counter;
     }
 }
 
 static void begin_stage(struct cut_leader *leader, enum cut_message_kind kind, uint64_t now_ms)
 {
+    const enum cut_message_kind was = (enum cut_message_kind)leader->round.kind;
+    assert(kind != CUT_DRAIN || was == CUT_NO_MESSAGE);
+    assert(kind != CUT_CLAIM || was == CUT_DRAIN);
+    assert(kind != CUT_PROGRESS || was == CUT_DRAIN || was == CUT_CLAIM);
     leader->round.kind = (uint8_t)kind;
     leader->stage_ms = now_ms;
     memset(leader->states, CUT_SILENT, sizeof(leader->states));
 }
 
-static bool begin_round(struct cut_leader *leader, const struct view *view,
-                        const struct cut_clock *clock, struct cut_news *news)
+static uint64_t next_round_ms(const struct cut_leader *leader, const struct cut_progress *progress)
 {
-    const bool is_awaited = news->wanted >= news->saved && news->wanted >= news->failed;
-    if (clock->now_ms < leader->began_ms + (is_awaited ? HURRY_MS : CUT_PERIOD_MS)) {
+    const bool is_awaited =
+        progress->wanted >= progress->saved && progress->wanted >= progress->failed;
+    return leader->began_ms + (is_awaited ? HURRY_MS : CUT_PERIOD_MS);
+}
+
+static bool begin_round(struct cut_leader *leader, const struct view *view,
+                        const struct cut_clock *clock, struct cut_progress *progress)
+{
+    if (clock->now_ms < next_round_ms(leader, progress)) {
         return false;
     }
     const bool takes_snapshots = view->persistence.mode == PERSIST_SNAPSHOT;
     if (takes_snapshots) {
-        want_snapshot_if_due(leader, view, clock, news);
+        want_snapshot_if_due(leader, view, clock, progress);
     }
     leader->round = (struct cut_message){.logs = !takes_snapshots || view->changing ||
-                                                 news->wanted >= news->saved,
+                                                 progress->wanted >= progress->saved,
                                          .epoch = view->epoch,
                                          .cut = clock->counter + 1,
                                          .wall_ms = clock->wall_ms};
     leader->began_ms = clock->now_ms;
     leader->rewritten = UINT64_MAX;
-    begin_stage(leader, CUT_PASS, clock->now_ms);
+    begin_stage(leader, CUT_DRAIN, clock->now_ms);
     return true;
 }
 
 static void note_covered(const struct cut_leader *leader, const struct view *view,
-                         struct cut_news *news)
+                         struct cut_progress *progress)
 {
-    struct cut_news now = {.covered = leader->round.cut,
-                           .covered_ms = leader->round.wall_ms,
-                           .movable = leader->round.cut};
+    struct cut_progress now = {.covered = leader->round.cut,
+                               .covered_ms = leader->round.wall_ms,
+                               .movable = leader->round.cut};
     if (!leader->was_preparing) {
         now.saved = now.covered;
         now.saved_ms = now.covered_ms;
@@ -255,72 +266,75 @@ static void note_covered(const struct cut_leader *leader, const struct view *vie
         !any_is(leader, view, CUT_FAILING)) {
         now.everywhere = now.covered;
     }
-    cut_news_merge(news, &now);
+    cut_progress_merge(progress, &now);
 }
 
 /* Returns the next stage. */
-static enum cut_message_kind after_pass(struct cut_leader *leader, const struct view *view,
-                                        struct cut_news *news)
+static enum cut_message_kind after_drain(struct cut_leader *leader, const struct view *view,
+                                         struct cut_progress *progress)
 {
     if (!leader->round.logs) {
-        return CUT_NEWS;
+        return CUT_PROGRESS;
     }
-    cut_news_merge(news, &(struct cut_news){.rewritten = leader->rewritten});
+    cut_progress_merge(progress, &(struct cut_progress){.rewritten = leader->rewritten});
     leader->was_preparing = any_is(leader, view, CUT_PREPARING);
     if (!covers(leader, view, is_ready)) {
-        news->failed = covers(leader, view, may_get_ready) ? news->failed : leader->round.cut;
+        progress->failed =
+            covers(leader, view, may_get_ready) ? progress->failed : leader->round.cut;
         /* The move may be the remedy for the disk that fails. */
-        const bool serves_moves = has_moves(view) && news->wanted >= news->movable &&
-                                  news->failed == leader->round.cut &&
+        const bool serves_moves = has_moves(view) && progress->wanted >= progress->movable &&
+                                  progress->failed == leader->round.cut &&
                                   covers_moves(leader, view, is_ready);
-        return serves_moves ? CUT_CLAIM : CUT_NEWS;
+        return serves_moves ? CUT_CLAIM : CUT_PROGRESS;
     }
     if (leader->was_preparing && view->persistence.mode == PERSIST_SNAPSHOT) {
-        return CUT_NEWS;
+        return CUT_PROGRESS;
     }
-    if (!any_is(leader, view, CUT_READY) && news->durable >= persistence_first_count(view->epoch)) {
-        note_covered(leader, view, news);
-        return CUT_NEWS;
+    if (!any_is(leader, view, CUT_READY) &&
+        progress->durable >= persistence_first_count(view->epoch)) {
+        note_covered(leader, view, progress);
+        return CUT_PROGRESS;
     }
     return CUT_CLAIM;
 }
 
-/* 0 = it stays in this one. */
+/* CUT_NO_MESSAGE = the round stays in its stage. */
 static enum cut_message_kind next_stage(struct cut_leader *leader, const struct view *view,
-                                        uint64_t now_ms, struct cut_news *news)
+                                        uint64_t now_ms, struct cut_progress *progress)
 {
     const bool all_answered = !any_is(leader, view, CUT_SILENT);
-    if (leader->round.kind == CUT_PASS) {
-        return all_answered ? after_pass(leader, view, news) : 0;
+    if (leader->round.kind == CUT_DRAIN) {
+        return all_answered ? after_drain(leader, view, progress) : CUT_NO_MESSAGE;
     }
     if (!all_answered && now_ms < leader->stage_ms + CLAIM_WAIT_MS) {
-        return 0;
+        return CUT_NO_MESSAGE;
     }
     if (!covers(leader, view, is_ready)) {
         if (all_answered && covers_moves(leader, view, is_ready)) {
-            news->movable = leader->round.cut;
+            progress->movable = leader->round.cut;
         }
-        return all_answered ? CUT_NEWS : 0;
+        return all_answered ? CUT_PROGRESS : CUT_NO_MESSAGE;
     }
-    news->durable = leader->round.cut;
-    note_covered(leader, view, news);
-    return CUT_NEWS;
+    progress->durable = leader->round.cut;
+    note_covered(leader, view, progress);
+    return CUT_PROGRESS;
 }
 
 bool cut_leader_step(struct cut_leader *leader, const struct view *view,
-                     const struct cut_clock *clock, struct cut_news *news, struct cut_message *out)
+                     const struct cut_clock *clock, struct cut_progress *progress,
+                     struct cut_message *out)
 {
     if (leader->round.epoch != view->epoch) {
-        leader->round.kind = 0;
+        leader->round.kind = CUT_NO_MESSAGE;
         leader->began_ms = 0;
     }
-    if (leader->round.kind == 0) {
-        if (!begin_round(leader, view, clock, news)) {
+    if (leader->round.kind == CUT_NO_MESSAGE) {
+        if (!begin_round(leader, view, clock, progress)) {
             return false;
         }
     } else {
-        const enum cut_message_kind next = next_stage(leader, view, clock->now_ms, news);
-        if (next != 0) {
+        const enum cut_message_kind next = next_stage(leader, view, clock->now_ms, progress);
+        if (next != CUT_NO_MESSAGE) {
             begin_stage(leader, next, clock->now_ms);
         } else if (clock->now_ms < leader->sent_ms + REPEAT_MS) {
             return false;
@@ -328,10 +342,22 @@ bool cut_leader_step(struct cut_leader *leader, const struct view *view,
     }
     leader->sent_ms = clock->now_ms;
     *out = leader->round;
-    if (leader->round.kind == CUT_NEWS) {
-        leader->round.kind = 0;
+    if (leader->round.kind == CUT_PROGRESS) {
+        leader->round.kind = CUT_NO_MESSAGE;
     }
     return true;
+}
+
+uint64_t cut_leader_due_ms(const struct cut_leader *leader, const struct cut_progress *progress,
+                           uint64_t now_ms)
+{
+    if (leader->round.kind == CUT_NO_MESSAGE) {
+        return next_round_ms(leader, progress);
+    }
+    const uint64_t repeat_ms = leader->sent_ms + REPEAT_MS;
+    const uint64_t limit_ms = leader->stage_ms + CLAIM_WAIT_MS;
+    return leader->round.kind == CUT_CLAIM && now_ms < limit_ms && limit_ms < repeat_ms ? limit_ms
+                                                                                        : repeat_ms;
 }
 
 /* ---- polls ---- */

@@ -1,17 +1,20 @@
 /*
- * How the cluster makes a cut (cut.h) durable. The first node that is up leads a round, twice a
- * second, and each round belongs to one view. Pure; one owner.
+ * How the cluster saves one moment on all disks. A *cut* k is the state after all effects with a
+ * count below k (cut.h). The first node that is up leads a round twice a second. A round belongs to
+ * one view, and has three messages from the leader:
  *
- *      PASS k ──► each node raises its counter to k, and waits until the members of the slots
- *                 that it leads have acknowledged all that came before ──► PASSED
- *      CLAIM k ─► so each owner's log has every effect below k. It says so in its files, and syncs
- *                 them ──► CLAIMED
- *      NEWS       k is durable, if every slot has an owner that has claimed it
+ *      DRAIN k ──► each node raises its counter to k, and waits until its replicas have
+ *                  acknowledged all earlier effects ──► DRAINED
+ *      CLAIM k ──► each owner's log now has every effect below k. The node writes a record that
+ *                  says so, its *claim*, and syncs its files ──► CLAIMED
+ *      PROGRESS    k is durable if every slot has an owner that has claimed k
  *
- * While slots move, one of the new owners must have claimed it too. So the last durable cut of a
- * slot is always on the disk of a node that the ring places there.
+ * The leader skips CLAIM if nothing has changed, or if too few nodes are ready. While slots move,
+ * one of the new owners must have claimed k too. So the last durable cut of a slot is always on the
+ * disk of a node that the ring places the slot on.
  *
- * A message may be lost or repeated. docs/internals/protocol.md, "Cuts", is normative.
+ * Messages may be lost or repeated. docs/internals/protocol.md, "Cuts", is normative. Pure; one
+ * owner.
  */
 #ifndef TORC_REPLICATION_DISK_CUT_ROUNDS_H
 #define TORC_REPLICATION_DISK_CUT_ROUNDS_H
@@ -25,68 +28,77 @@
 
 #define CUT_PERIOD_MS 500
 
-/* Every message carries it. The numbers are counts, and only grow; 0 = none. */
-struct cut_news {
-    uint64_t durable;    /* the last cut that is */
-    uint64_t covered;    /* files have all below it: `durable`, or later if nothing has changed */
-    uint64_t saved;      /* the same, and no node was still writing its copies */
-    uint64_t everywhere; /* the same, and every owner has claimed it */
-    uint64_t failed;     /* disks that fail have kept this cut from becoming durable */
-    uint64_t wanted;     /* somebody waits until `saved` is higher */
-    uint64_t rewrite;    /* somebody has asked all nodes for a new generation, at this count */
-    uint64_t rewritten;  /* all have written the one that was asked for at this count */
-    uint64_t covered_ms; /* when `covered` was; wall clock */
-    uint64_t saved_ms;
-    uint64_t movable; /* slots that their new owners had below this count are on their disks */
+/* What is saved and what is asked for, in the whole cluster. Every message carries it. The fields
+ * are counts unless their name says otherwise, and only grow; 0 = none. */
+struct cut_progress {
+    uint64_t durable; /* the newest cut that is on disk for every slot that is served */
+    uint64_t covered; /* all writes below it are on disk; above `durable` in an idle cluster */
+    uint64_t saved;   /* as `covered`, of a round in which no node was writing a first checkpoint */
+    uint64_t everywhere; /* as `covered`, but on the disk of every owner */
+    uint64_t failed;     /* the newest cut that failing disks have kept from becoming durable */
+    uint64_t wanted;     /* somebody waits until `saved` is above this count */
+    uint64_t rewrite;    /* the count of the last BGREWRITEAOF */
+    uint64_t rewritten;  /* the count of the last BGREWRITEAOF that all nodes have finished */
+    uint64_t covered_ms; /* the time of `covered`; wall clock */
+    uint64_t saved_ms;   /* the time of `saved`; wall clock */
+    uint64_t movable;    /* new owners of moving slots have synced what they got below this count */
 };
 
-void cut_news_merge(struct cut_news *news, const struct cut_news *other);
+/* Keeps the higher value of each field. */
+void cut_progress_merge(struct cut_progress *progress, const struct cut_progress *other);
 
 enum cut_message_kind {
-    CUT_PASS = 1,
-    CUT_PASSED = 2,
+    CUT_NO_MESSAGE = 0, /* never sent */
+    CUT_DRAIN = 1,
+    CUT_DRAINED = 2,
     CUT_CLAIM = 3,
     CUT_CLAIMED = 4,
-    CUT_NEWS = 5,
-    CUT_POLL = 6, /* any node asks for the others' counters; `cut` is its number for that */
+    CUT_PROGRESS = 5,
+    CUT_POLL = 6, /* any node asks for the others' counters; `cut` is the number of the poll */
     CUT_POLLED = 7,
 };
 
+/* A node's answer to the leader. */
 enum cut_state {
     CUT_SILENT,    /* no answer yet */
-    CUT_READY,     /* it can claim the cut; in CUT_CLAIMED, it has */
-    CUT_UNCHANGED, /* the same, and it has written nothing since the durable cut */
-    CUT_PREPARING, /* its copies are being written, or its disk is slow */
-    CUT_FAILING,
+    CUT_READY,     /* the node can claim the cut; in CUT_CLAIMED, it has claimed it */
+    CUT_UNCHANGED, /* as CUT_READY, and the node has logged nothing since the durable cut */
+    CUT_PREPARING, /* the node is writing its first checkpoint, or its disk is slow */
+    CUT_FAILING,   /* the node cannot write to its disk */
 };
 
 struct cut_message {
-    uint8_t kind;   /* enum cut_message_kind */
-    uint8_t state;  /* answers: enum cut_state */
-    bool logs;      /* of the leader: false between two snapshots */
+    uint8_t kind;  /* enum cut_message_kind */
+    uint8_t state; /* answers: enum cut_state */
+    bool logs;     /* from the leader: nodes are to keep their logs open. False between snapshots */
     uint64_t epoch; /* of the sender's view */
     uint64_t cut;
     uint64_t counter;   /* of the sender */
-    uint64_t wall_ms;   /* of the leader: when the round began */
-    uint64_t rewritten; /* answers: as in the news, of the sender alone */
-    struct cut_news news;
+    uint64_t wall_ms;   /* from the leader: when the round began */
+    uint64_t rewritten; /* answers: the last BGREWRITEAOF that the sender has finished */
+    struct cut_progress progress;
 };
 
 void cut_message_encode(const struct cut_message *message, struct buf *out);
 int cut_message_decode(struct bytes input, struct cut_message *out) TORC_MUST_USE;
 
-/* The node that leads the rounds, in view->nodes; -1 = there are none under this view. */
+/* The node that leads the rounds, as an index in view->nodes; -1 = this view has no rounds. */
 int cut_rounds_leader(const struct view *view);
 
-/* Zeroed = it has not led yet. */
+/* Zeroed = this node has not led yet. */
 struct cut_leader {
-    struct cut_message round; /* what it has sent last; kind 0 = no round is under way */
-    uint64_t began_ms, sent_ms, stage_ms; /* monotonic clock */
-    uint64_t snapshot_ms;                 /* the same: when the last one was wanted */
-    uint64_t shape;                       /* of the cluster at that time */
-    uint64_t rewritten;                   /* the least that the answers have said */
+    /* The message of the present stage. Its kind is the state of the round:
+     *
+     *      NO_MESSAGE ──► DRAIN ──► CLAIM ──► PROGRESS ──► NO_MESSAGE
+     *                       └────────────────────▲              a new view ends any stage
+     */
+    struct cut_message round;
+    uint64_t began_ms, sent_ms, stage_ms; /* of the round, message and stage; monotonic clock */
+    uint64_t snapshot_ms;                 /* when a snapshot was last under way; monotonic clock */
+    uint64_t shape;                       /* a hash of who owned what at the last snapshot */
+    uint64_t rewritten;                   /* the lowest `rewritten` in the answers of this round */
     uint8_t states[NODES_MAX];            /* enum cut_state, by view->nodes */
-    bool was_preparing;                   /* a node, in its answer to PASS */
+    bool was_preparing;                   /* some node has answered DRAIN with CUT_PREPARING */
 };
 
 struct cut_clock {
@@ -95,12 +107,16 @@ struct cut_clock {
     uint64_t snapshot_every_ms; /* 0 = never */
 };
 
-/* An answer of view->nodes[node]. */
+/* Takes an answer of view->nodes[node]. */
 void cut_leader_receive(struct cut_leader *leader, size_t node, const struct cut_message *answer);
-/* Does what is due, and updates the news. True: *out is to be sent to every node that is not down,
+/* Does what is due, and updates *progress. True: *out is to be sent to every node that is not down,
  * this one included. */
 bool cut_leader_step(struct cut_leader *leader, const struct view *view,
-                     const struct cut_clock *clock, struct cut_news *news, struct cut_message *out);
+                     const struct cut_clock *clock, struct cut_progress *progress,
+                     struct cut_message *out);
+/* When cut_leader_step is due again, unless an answer, a view or new progress comes first. */
+uint64_t cut_leader_due_ms(const struct cut_leader *leader, const struct cut_progress *progress,
+                           uint64_t now_ms);
 
 /* A node's counter may lag behind that of a write which another node has acknowledged. So whoever
  * waits for a cut with all earlier writes first hears from every node, under one view. */
@@ -110,11 +126,12 @@ struct cut_poll {
     bool has_answered[NODES_MAX]; /* by view->nodes */
 };
 
-/* Asks for a poll that begins after this call. It is over when `done` has reached the result. */
+/* Asks for a poll that begins after this call, and returns its number. The poll is over when `done`
+ * has reached that number. */
 uint64_t cut_poll_want(struct cut_poll *poll);
-/* An answer of view->nodes[node]. */
+/* Takes an answer of view->nodes[node]. */
 void cut_poll_receive(struct cut_poll *poll, size_t node, const struct cut_message *answer);
-/* As cut_leader_step. */
+/* As cut_leader_step. While a poll is under way, the next step is due at `repeat_ms`. */
 bool cut_poll_step(struct cut_poll *poll, const struct view *view, uint64_t now_ms,
                    struct cut_message *out);
 

@@ -4,8 +4,8 @@
  *
  *      header | mark | mark | batch | batch | ...
  *
- * The marks say how far the file was synced. A bad batch before that is damage; after it, it is
- * the end. docs/internals/protocol.md, "Data files", is normative.
+ * The marks say how far the file was synced. A bad batch before that offset is damage. A bad batch
+ * after it is the torn end of the file. docs/internals/protocol.md, "Data files", is normative.
  */
 #ifndef TORC_REPLICATION_DISK_DISK_FORMAT_H
 #define TORC_REPLICATION_DISK_DISK_FORMAT_H
@@ -26,7 +26,7 @@
 #define SEGMENT_NUMBER_MAX ((UINT32_C(1) << 24) - 2)
 #define BATCH_HEADER_SIZE 16
 
-/* A place in a node's files. Later places are higher; 0 = none. */
+/* A *place* is a segment and an offset in one number. Later places are higher; 0 = none. */
 static inline uint64_t disk_place(uint32_t segment, uint64_t offset)
 {
     return (uint64_t)segment << 40 | offset;
@@ -49,12 +49,12 @@ struct segment_header {
 
 /* Appends all that comes before the batches. */
 void segment_header_encode(const struct segment_header *header, struct buf *out);
-/* Decodes that. TORC_ECORRUPT, TORC_EVERSION. */
+/* Decodes the header, and the higher of the marks. TORC_ECORRUPT, TORC_EVERSION. */
 int segment_header_decode(struct bytes input, struct segment_header *header,
                           uint64_t *synced) TORC_MUST_USE;
-/* All checksums of a file begin with it, so that bytes of other files never pass. */
+/* The seed of all checksums in the file, so that bytes of other files never pass. */
 uint64_t segment_seed(const struct segment_header *header);
-/* The marks take turns, so that a torn write leaves the other one. Returns the offset for it. */
+/* The marks take turns, so that a torn write leaves the other one. Returns the mark's offset. */
 uint64_t segment_mark_encode(uint64_t seed, uint64_t synced, unsigned turn,
                              char out[SEGMENT_MARK_SIZE]);
 
@@ -62,23 +62,24 @@ enum batch_kind { BATCH_OPS = 1, BATCH_CLAIM = 2 };
 
 /* Fills in the first BATCH_HEADER_SIZE of `size` bytes, for that offset of the file. */
 void batch_seal(char *batch, size_t size, enum batch_kind kind, uint64_t seed, uint64_t offset);
-/* The whole size that these BATCH_HEADER_SIZE bytes name, unchecked. */
+/* The size of the batch with this header, the header included. Unchecked. */
 uint64_t batch_size(const char *header);
-/* Returns its kind; 0 if the checksum is wrong. */
+/* Returns the batch's kind; 0 if the checksum is wrong. */
 uint8_t batch_check(struct bytes batch, uint64_t seed, uint64_t offset);
 
-/* The files, up to here, can give these slots as they were at a cut. */
+/* A record in the log which says: the log before this record can give `slots` as they were at the
+ * cut. */
 struct disk_claim {
     uint64_t cut;
     uint64_t durable; /* the highest cut that the node knew to be durable; 0 = none */
     uint64_t wall_ms; /* of the cut */
     struct slot_set slots;
-    struct slot_set left_out; /* had no owner that was up */
+    struct slot_set left_out; /* slots that the cut lacks, because no owner was up */
 };
 
-/* With `same_sets` it leaves the sets out: they are those of the claim before it in the file. */
+/* `same_sets` omits the two sets, because they equal those of the file's previous claim. */
 void disk_claim_encode(const struct disk_claim *claim, bool same_sets, struct buf *out);
-/* *claim is the claim before it in the file, or zeroed. TORC_ECORRUPT. */
+/* On entry *claim is the file's previous claim, or zeroed. TORC_ECORRUPT. */
 int disk_claim_decode(struct bytes input, struct disk_claim *claim) TORC_MUST_USE;
 
 #endif

@@ -8,20 +8,22 @@
 
 enum anchor_kind { ANCHOR_WHOLE, ANCHOR_RESUME, ANCHOR_GONE };
 
+/* An operation at which a slot's chain begins, resumes or ends. */
 struct anchor {
-    uint64_t place, count;   /* of the operation */
-    struct disk_target from; /* whole: the place of its beginning. Resume: what goes on */
-    uint32_t previous;       /* of the same slot, as in `newest` */
-    uint8_t kind;            /* enum anchor_kind */
+    uint64_t place, count; /* of the operation */
+    struct disk_target
+        from;          /* ANCHOR_WHOLE: where the copy begins. ANCHOR_RESUME: the loaded state */
+    uint32_t previous; /* of the same slot, as in `newest` */
+    uint8_t kind;      /* enum anchor_kind */
 };
 
 /* The part of a chain that lies between two places. */
 struct span {
     uint64_t from, to;
-    uint64_t limit; /* of the counts of effects; 0 = it is a whole copy */
+    uint64_t limit; /* of the counts of effects; 0 = the span is a full copy */
 };
 
-/* The others make up a whole copy. */
+/* True for the operations that extend a chain. All others are parts of a full copy. */
 static bool follows_whole_copy(const struct op *op)
 {
     return op->kind == OP_EFFECT || (op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0);
@@ -41,7 +43,7 @@ static void add_damage(struct disk_index *index, uint64_t place, int error)
     buf_append(&index->damages, &(struct disk_damage){place, error}, sizeof(struct disk_damage));
 }
 
-/* Somebody has relied on the file up to that place. */
+/* The manifest or a RESUME refers to `place`, so a segment that ends before it is damaged. */
 static void expect(struct disk_index *index, uint64_t place)
 {
     const uint32_t segment = disk_place_segment(place);
@@ -112,7 +114,7 @@ static void note_claim(struct disk_index *index, const struct disk_claim *claim,
     index->claims[index->claim_count++] = (struct placed_claim){*claim, place};
 }
 
-/* Sets index->end to where it has stopped. */
+/* Sets index->end to where the reading has stopped. */
 static int scan_segment(struct disk_index *index, struct segment_reader *reader,
                         const struct disk_source *source, uint32_t segment)
 {
@@ -175,12 +177,12 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
 void disk_index_assume_cut(struct disk_index *index, uint64_t cut)
 {
     struct disk_claim claim = {.cut = cut};
-    bool is_news = true;
+    bool is_new = true;
     for (size_t i = 0; i < index->claim_count; i++) {
         const struct disk_claim *known = &index->claims[i].claim;
-        is_news = is_news && known->cut != cut && known->durable < cut;
+        is_new = is_new && known->cut != cut && known->durable < cut;
     }
-    if (is_news) {
+    if (is_new) {
         memset(&claim.slots, UINT8_MAX, sizeof(claim.slots));
         note_claim(index, &claim, index->end);
         index->assumes_cut = true;
@@ -328,7 +330,7 @@ static int visit_ops(struct walk *walk, const struct read_batch *batch)
     return TORC_OK;
 }
 
-/* Up to `end`, which the first pass has reached. */
+/* Up to `end`, which disk_index_create has reached. */
 static int visit_segment(struct walk *walk, struct segment_reader *reader,
                          const struct disk_source *source, uint64_t end)
 {

@@ -1,9 +1,11 @@
 /*
- * What a node's files can give. One pass over them builds the index; a second one visits the
- * operations that bring slots to a chosen state. Pure; one owner.
+ * An index of a node's data files: which slots they can restore, and to which moments. The files
+ * are read once to build the index, and a second time to visit the operations that bring slots to a
+ * chosen state. Pure; one owner.
  *
- * A slot's *chain* is a whole copy, as a refill sends it, and the effects after it. A chain that
- * was loaded goes on after an OP_STORED_RESUME; what lay between is void.
+ * A slot's *chain* is a full copy, as a refill sends it, and the effects after it. After a node has
+ * loaded a chain, it logs an OP_STORED_RESUME, which points to where the loading stopped. The
+ * effects between that place and the RESUME are void.
  *
  *      BEGIN keys END  effect effect | effect effect   RESUME  effect ...
  *                                    └─── the cut ◄──────┘
@@ -14,9 +16,9 @@
 #include "replication/disk/disk_reader.h"
 #include "replication/op.h"
 
-#define DISK_CLAIMS_KEPT 16 /* the latest ones, and that of the durable cut */
+#define DISK_CLAIMS_KEPT 16 /* the latest claims, and the claim of the durable cut */
 
-/* A state of a slot: by the operations before a place whose counts are below a limit. */
+/* A state of a slot: the result of the operations before `place` with counts below `limit`. */
 struct disk_target {
     uint64_t place; /* 0 = none */
     uint64_t limit;
@@ -36,17 +38,17 @@ struct disk_index {
     uint32_t first, last; /* segments */
     uint64_t end;         /* the place after everything */
     uint64_t bytes;       /* of good batches */
-    uint64_t key_count;   /* operations of whole copies that bring keys */
+    uint64_t key_count;   /* operations of full copies that bring keys */
     uint64_t effect_count;
     struct buf damages; /* struct disk_damage each */
     size_t claim_count;
     struct placed_claim claims[DISK_CLAIMS_KEPT]; /* the oldest first */
-    bool assumes_cut; /* the last of them is from disk_index_assume_cut */
+    bool assumes_cut;                             /* the last claim is from disk_index_assume_cut */
 
     struct buf anchors;          /* where chains begin, go on and end */
     uint32_t newest[SLOT_COUNT]; /* 1 + the index of the slot's last anchor; 0 = none */
-    uint64_t begun[SLOT_COUNT];  /* place of a whole copy that has not ended yet */
-    struct buf ends;             /* of the segments, u64 each */
+    uint64_t begun[SLOT_COUNT];  /* place of a full copy that has not ended yet */
+    struct buf ends;             /* the place where each segment ends, u64 each */
 };
 
 /* Reads the segments `first` to `last`; none if first > last. `synced` is a place that they are
@@ -55,7 +57,7 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
                       uint64_t synced, struct disk_index **out) TORC_MUST_USE;
 void disk_index_destroy(struct disk_index *index); /* NULL is allowed */
 
-/* Notes that the files have that cut of every slot that they have, although no claim says so. */
+/* Adds a claim of `cut` for all slots at the end of the files. See manifest_cut for the reason. */
 void disk_index_assume_cut(struct disk_index *index, uint64_t cut);
 
 /* Borrowed. */
@@ -73,8 +75,8 @@ uint32_t disk_index_needs(const struct disk_index *index, uint16_t slot, struct 
 
 /* The payload is borrowed until it returns, and may be written to. */
 typedef void disk_op_visitor(void *context, const struct op *op);
-/* Visits the operations for targets[slot], of all slots in one pass. Each target is none, or one
- * that the files can give. Errors are those of segment_reader_next. */
+/* Visits the operations for targets[slot], of all slots in one reading. Each target is none, or a
+ * state that the files can give. Errors are those of segment_reader_next. */
 int disk_index_visit(const struct disk_index *index, const struct disk_source *source,
                      const struct disk_target targets[SLOT_COUNT], disk_op_visitor *visit,
                      void *context) TORC_MUST_USE;

@@ -82,8 +82,10 @@ struct disk_batch *disk_log_take(struct disk_log *log)
 
 struct disk_batch *disk_log_give_back(struct disk_log *log, struct disk_batch *batch)
 {
+    assert(log->queued >= buf_size(&batch->bytes));
     log->queued -= buf_size(&batch->bytes);
-    if (!log->is_open || log->spare_count == SPARE_MAX || batch->bytes.capacity < DISK_BATCH_SIZE ||
+    if (!disk_log_is_open(log) || log->spare_count == SPARE_MAX ||
+        batch->bytes.capacity < DISK_BATCH_SIZE ||
         batch->bytes.capacity > 2 * (size_t)DISK_BATCH_SIZE) {
         return batch;
     }
@@ -93,14 +95,23 @@ struct disk_batch *disk_log_give_back(struct disk_log *log, struct disk_batch *b
     return NULL;
 }
 
-/* ---- eras ---- */
+/* ---- opening and closing ---- */
+
+static void enter(struct disk_log *log, enum disk_log_state next)
+{
+    assert(next != DISK_LOG_OPEN || log->state != DISK_LOG_OPEN);
+    log->state = next;
+    for (; next != DISK_LOG_OPEN && log->spare != NULL; log->spare_count--) {
+        struct disk_batch *batch = log->spare;
+        log->spare = batch->next;
+        disk_batch_destroy(batch);
+    }
+}
 
 void disk_log_open(struct disk_log *log, uint32_t segment)
 {
-    assert(!log->is_open);
-    log->is_open = true;
-    log->is_broken = false;
-    log->era++;
+    enter(log, DISK_LOG_OPEN);
+    log->opening++;
     log->chained = (struct slot_set){0};
     log->segment = segment;
     log->claim_segment = 0;
@@ -108,23 +119,25 @@ void disk_log_open(struct disk_log *log, uint32_t segment)
 
 void disk_log_close(struct disk_log *log)
 {
-    log->is_open = false;
-    for (; log->spare != NULL; log->spare_count--) {
-        struct disk_batch *batch = log->spare;
-        log->spare = batch->next;
-        disk_batch_destroy(batch);
+    if (disk_log_is_open(log)) {
+        enter(log, DISK_LOG_CLOSED);
     }
 }
 
 void disk_log_break(struct disk_log *log)
 {
-    disk_log_close(log);
-    log->is_broken = true;
+    enter(log, DISK_LOG_BROKEN);
     for (struct disk_batch *batch = disk_log_take(log); batch != NULL;) {
         struct disk_batch *next = batch->next;
         disk_batch_destroy(disk_log_give_back(log, batch));
         batch = next;
     }
+}
+
+void disk_log_reset(struct disk_log *log)
+{
+    disk_log_break(log);
+    enter(log, DISK_LOG_CLOSED);
 }
 
 void disk_log_deinit(struct disk_log *log)
@@ -134,14 +147,14 @@ void disk_log_deinit(struct disk_log *log)
 
 /* ---- operations ---- */
 
-/* Follows what the operation does to the chain. False: it belongs to none. */
+/* Updates the slot's chain for the operation. False: the operation is not to be logged. */
 static bool follow(struct disk_log *log, const struct op *op, enum disk_cause cause)
 {
     struct disk_chain *chain = &log->chains[op->slot];
     const bool goes_on = slot_set_has(&log->chained, op->slot);
     if (op->kind == OP_EFFECT || (op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0)) {
         if ((op->flags & OP_FLAG_MISSED) != 0) {
-            chain->since_count = op->view_epoch; /* it was made at a lower count */
+            chain->since_count = op->view_epoch; /* the effect was made at a lower count */
         }
         return goes_on;
     }
@@ -151,11 +164,11 @@ static bool follow(struct disk_log *log, const struct op *op, enum disk_cause ca
         return true;
     }
     if (op->kind == OP_REFILL_BEGIN) {
-        chain->refill_era = (op->flags & OP_FLAG_LAST) == 0 ? log->era : 0;
+        chain->refill_opening = (op->flags & OP_FLAG_LAST) == 0 ? log->opening : 0;
         chain->refill_segment = log->segment;
-        return chain->refill_era != 0;
+        return chain->refill_opening != 0;
     }
-    if (chain->refill_era != log->era) {
+    if (chain->refill_opening != log->opening) {
         assert(!goes_on || cause == DISK_CHECKPOINT); /* no chain begins during a refill */
         return false;
     }
@@ -201,7 +214,7 @@ void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cau
                   struct disk_batch **large)
 {
     log->position += op_size(op);
-    if (log->is_open && follow(log, op, cause)) {
+    if (disk_log_is_open(log) && follow(log, op, cause)) {
         append(log, op, large);
     }
 }
@@ -210,7 +223,7 @@ void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_se
 {
     assert(op->kind == OP_STORED_RESUME);
     log->position += op_size(op);
-    if (log->is_open) {
+    if (disk_log_is_open(log)) {
         slot_set_put(&log->chained, op->slot, true);
         log->chains[op->slot] = (struct disk_chain){.base_segment = base_segment,
                                                     .since_count = op->view_epoch,
@@ -224,7 +237,7 @@ void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_se
 void disk_log_claim(struct disk_log *log, const struct disk_claim *claim)
 {
     log->position += BATCH_HEADER_SIZE;
-    if (!log->is_open || !add_batch(log, BATCH_CLAIM)) {
+    if (!disk_log_is_open(log) || !add_batch(log, BATCH_CLAIM)) {
         return;
     }
     const bool same_sets =
@@ -242,7 +255,7 @@ void disk_log_claim(struct disk_log *log, const struct disk_claim *claim)
 
 bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots, uint64_t cut)
 {
-    bool can = log->is_open;
+    bool can = disk_log_is_open(log);
     for (unsigned slot = 0; slot < SLOT_COUNT && can; slot++) {
         can = !slot_set_has(slots, slot) ||
               (disk_log_has_chain(log, slot) && log->chains[slot].since_count < cut);
@@ -252,7 +265,7 @@ bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots
 
 uint32_t disk_log_needs(const struct disk_log *log, uint64_t cut)
 {
-    uint32_t oldest = log->is_open ? log->segment : 0;
+    uint32_t oldest = disk_log_is_open(log) ? log->segment : 0;
     for (unsigned slot = 0; slot < SLOT_COUNT && oldest > 0; slot++) {
         const struct disk_chain *chain = &log->chains[slot];
         if (disk_log_has_chain(log, slot) && chain->base_count >= cut && chain->since_count < cut) {
@@ -260,7 +273,7 @@ uint32_t disk_log_needs(const struct disk_log *log, uint64_t cut)
         } else if (disk_log_has_chain(log, slot) && chain->base_segment < oldest) {
             oldest = chain->base_segment;
         }
-        if (chain->refill_era == log->era && chain->refill_segment < oldest) {
+        if (chain->refill_opening == log->opening && chain->refill_segment < oldest) {
             oldest = chain->refill_segment;
         }
     }

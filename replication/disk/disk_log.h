@@ -1,9 +1,17 @@
 /*
- * The writing side of a node's files: the queue of batches, and which slots have a chain that goes
- * on (disk_index.h). Pure; the caller has one lock around it.
+ * The write-ahead log before it reaches the files: a queue of batches for the writer. The log also
+ * tracks which slots have a *chain*, that is a full copy in the files and every effect since
+ * (disk_index.h). Pure; the caller holds one lock around it.
  *
- * A *position* counts the bytes that were offered, also those that were not taken. An *era* is a
- * time in which the log was open; every chain ends with it.
+ *                   open            break: a write has failed, or the queue is too long
+ *          CLOSED ───────► OPEN ─────────────────────────────────────────────► BROKEN
+ *            ▲ ▲   close   │ ▲                        open                      │ │
+ *            │ └───────────┘ └──────────────────────────────────────────────────┘ │
+ *            └──────────────────────────────── reset ─────────────────────────────┘
+ *
+ * A closed log may break too, if the writer fails at what was still queued. A log that is not open
+ * drops operations, so each *opening* begins without chains. A *position* counts the bytes of all
+ * operations that were offered, including the dropped ones.
  */
 #ifndef TORC_REPLICATION_DISK_DISK_LOG_H
 #define TORC_REPLICATION_DISK_DISK_LOG_H
@@ -23,41 +31,54 @@ struct disk_batch {
 };
 
 struct disk_chain {
-    uint32_t base_segment;   /* in which its whole copy begins */
-    uint32_t refill_era;     /* in which a whole copy has begun that has not ended, */
-    uint32_t refill_segment; /* and where */
-    uint64_t since_count;    /* it has every state of the slot after this count, */
-    uint64_t base_count;     /* and after this one it needs no older segment */
+    uint32_t base_segment;   /* in which the chain's full copy begins */
+    uint32_t refill_opening; /* a new full copy has begun in this opening, and is unfinished */
+    uint32_t refill_segment; /* in which the unfinished copy begins */
+    uint64_t since_count;    /* the files can give the slot at every cut above this count */
+    uint64_t base_count;     /* cuts above this count need no segment before base_segment */
+};
+
+enum disk_log_state {
+    DISK_LOG_CLOSED, /* operations are dropped on purpose; queued batches are still written */
+    DISK_LOG_OPEN,   /* operations are queued */
+    DISK_LOG_BROKEN, /* operations were lost, and the queue was dropped */
 };
 
 /* Zeroed = closed. */
 struct disk_log {
-    bool is_open;
-    bool is_broken; /* it was closed because something could not be written */
-    uint32_t era;
+    enum disk_log_state state;
+    uint32_t opening; /* how often the log has been opened */
     uint32_t segment; /* for the next batch */
     uint64_t position;
-    uint64_t effect_bytes;  /* that were ever taken */
-    uint64_t highest_count; /* of all operations that were taken */
-    uint64_t queued;        /* bytes in batches that were not given back yet */
-    uint64_t queued_max;    /* more break it */
+    uint64_t effect_bytes;  /* of all effects that were ever queued */
+    uint64_t highest_count; /* of all operations that were ever queued */
+    uint64_t queued;        /* bytes in batches that the writer has not given back yet */
+    uint64_t queued_max;    /* a longer queue breaks the log */
     struct disk_batch *first, *last;
     struct disk_batch *spare;
     unsigned spare_count;
-    uint32_t claim_segment;  /* that has `claim`; 0 = none */
-    struct disk_claim claim; /* the last one */
-    struct slot_set chained; /* their chains go on in this era. Apart, because every effect asks */
+    uint32_t claim_segment;  /* the segment that has `claim`; 0 = none */
+    struct disk_claim claim; /* the last one that was queued */
+    struct slot_set
+        chained; /* slots with a chain. Not in `chains`, because every effect reads it */
     struct disk_chain chains[SLOT_COUNT];
 };
 
 void disk_log_deinit(struct disk_log *log);
 
-/* Begins an era, in that segment. */
+/* The log must not be open. Its next batch goes to `segment`. */
 void disk_log_open(struct disk_log *log, uint32_t segment);
-/* Ends it. What is queued stays. */
+/* Closes the log if it is open. The queue stays. */
 void disk_log_close(struct disk_log *log);
-/* Ends it, and drops what is queued. */
+/* In any state. Drops the queue. */
 void disk_log_break(struct disk_log *log);
+/* In any state. Drops the queue and closes the log, for files that are about to be deleted. */
+void disk_log_reset(struct disk_log *log);
+
+static inline bool disk_log_is_open(const struct disk_log *log)
+{
+    return log->state == DISK_LOG_OPEN;
+}
 
 /* A batch for one large operation, so that it is copied without the lock. NULL without memory. */
 struct disk_batch *disk_batch_create(const struct op *op);
@@ -67,23 +88,25 @@ enum disk_cause {
     DISK_CHANGE,     /* the copy has changed, or is being replaced */
     DISK_CHECKPOINT, /* the copy is written as it is */
 };
-/* Takes the operation if it belongs to a chain. `view_epoch` is its count. `*large` is NULL, or
- * its batch; then it is moved if it is taken. Without memory or room the log breaks. An
- * OP_REFILL_BEGIN with OP_FLAG_LAST says that a refill was given up. */
+/* Queues the operation if it belongs to a chain or to a full copy. op->view_epoch is its count
+ * (cut.h). `*large` is NULL, or a batch from disk_batch_create, which is moved if it is queued.
+ * Without memory or room the log breaks. An OP_REFILL_BEGIN with OP_FLAG_LAST says that a refill
+ * was given up. */
 void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
                   struct disk_batch **large);
-/* For an OP_STORED_RESUME. `base_segment`: see disk_index_needs. */
+/* Queues an OP_STORED_RESUME: the slot continues a chain of an earlier run, whose full copy begins
+ * in `base_segment`. */
 void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment);
-/* The log must have all effects below the cut in those slots. */
+/* Queues a claim. The log must have all effects below the cut in the claim's slots. */
 void disk_log_claim(struct disk_log *log, const struct disk_claim *claim);
 
 static inline bool disk_log_has_chain(const struct disk_log *log, unsigned slot)
 {
-    return log->is_open && slot_set_has(&log->chained, slot);
+    return disk_log_is_open(log) && slot_set_has(&log->chained, slot);
 }
 static inline bool disk_log_has_refill(const struct disk_log *log, unsigned slot)
 {
-    return log->is_open && log->chains[slot].refill_era == log->era;
+    return disk_log_is_open(log) && log->chains[slot].refill_opening == log->opening;
 }
 /* True if the chains of all these slots reach back to the cut. */
 bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots, uint64_t cut);

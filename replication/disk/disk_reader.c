@@ -6,7 +6,7 @@
 #define DISK_READ_SIZE (1024u * 1024)
 #endif
 
-/* Makes `ahead` have at least `size` bytes, which the file has. */
+/* Reads until `ahead` has at least `size` bytes. The file must be long enough. */
 static int read_ahead(struct segment_reader *reader, uint64_t size, uint64_t usual_size)
 {
     const uint64_t have = buf_size(&reader->ahead);

@@ -9,7 +9,8 @@ struct disk_source {
     void *context;
     /* 0, TORC_ENOTFOUND or TORC_EIO. */
     int (*open)(void *context, uint32_t segment, uint64_t *size);
-    /* All of these bytes. 0 or TORC_EIO; or TORC_ECLOSED, to end whatever reads. */
+    /* Reads exactly `size` bytes. 0 or TORC_EIO; or TORC_ECLOSED, which makes the reader give up.
+     */
     int (*read)(void *context, uint64_t offset, char *out, size_t size);
 };
 
@@ -19,7 +20,7 @@ struct segment_reader {
     struct segment_header header;
     uint64_t size, synced; /* of the file */
     uint64_t offset;       /* of the next batch; or of the damage */
-    struct buf ahead;      /* the bytes from there on */
+    struct buf ahead;      /* bytes read from `offset` on */
 };
 
 struct read_batch {

@@ -136,8 +136,8 @@ struct survey {
     const struct holdings *const *all;
     int self;
     bool accepts_loss;
-    bool has_damage;          /* any node */
-    struct slot_set left_out; /* of the cut of the view's recovery */
+    bool has_damage;          /* some node has damaged files */
+    struct slot_set left_out; /* slots that the cut of the view's recovery left out */
 };
 
 struct slot_facts {
@@ -147,12 +147,12 @@ struct slot_facts {
     uint16_t holders[COPIES_MAX];
     uint64_t last_claim;                    /* of any holder; 0 = none */
     int absent;                             /* a node that is down and may have more; -1 = none */
-    bool is_kept;                           /* an owner is up, or a holder has it in memory */
-    bool is_decided;                        /* the view's recovery holds for it */
-    bool whole, on_file, restored, damaged; /* of any holder */
-    bool has_witness;                       /* a holder whose files show its last cut */
-    bool has_newcomer; /* a holder that has not claimed it, so any node may have the last cut */
-    bool was_whole;    /* at a holder, but for damage. Any other copy may lack what that one had */
+    bool is_kept;                           /* an owner is up, or a holder has the slot in memory */
+    bool is_decided;                        /* the view's recovery applies to the slot */
+    bool whole, on_file, restored, damaged; /* true if so at any holder */
+    bool has_witness;                       /* some holder's files show that holder's last cut */
+    bool has_newcomer; /* some holder never claimed the slot: any node may have its last cut */
+    bool was_whole;    /* a holder's whole files are damaged; other copies may have less */
 };
 
 static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
@@ -160,7 +160,7 @@ static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
     return holdings->is_whole && slot_set_has(&holdings->on_file, slot);
 }
 
-/* 0 = none. */
+/* The highest cut that the node has claimed for the slot; 0 = none. */
 static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
 {
     uint64_t last = 0;
@@ -260,7 +260,8 @@ static enum load_kind do_without(const struct survey *survey, const struct slot_
     return LOAD_NOTHING;
 }
 
-/* As last_claim. A node that runs on does not read its files, but its memory has all of them. */
+/* As last_claim. A node that runs on does not read its files, but its memory has all that they
+ * have. */
 static uint64_t best_claim(const struct survey *survey, const struct slot_facts *facts, int node)
 {
     const struct holdings *holdings = survey->all[node];
@@ -291,7 +292,8 @@ static int find_better_former_owner(const struct survey *survey, const struct sl
     return former;
 }
 
-/* Of short copies all are loaded, and the new primary takes the one that goes furthest. */
+/* Without whole files every holder loads the slot, and the new primary takes the copy that goes
+ * furthest. */
 static enum load_kind plan_undecided(const struct survey *survey, const struct slot_facts *facts,
                                      struct recovery_plan *plan)
 {
@@ -317,7 +319,7 @@ static bool claims(const struct holdings *holdings, uint64_t cut, uint16_t slot)
     return held != NULL && slot_set_has(&held->slots, slot);
 }
 
-/* The first claim above that count with which the slot has returned; 0 = none. */
+/* The first claim above the count `above` with which the slot has returned; 0 = none. */
 static uint64_t find_return(const struct survey *survey, uint16_t slot, uint64_t above)
 {
     uint64_t first = 0;
@@ -335,7 +337,7 @@ static uint64_t find_return(const struct survey *survey, uint16_t slot, uint64_t
 }
 
 /* What all nodes together hold of the cut. The result of a recovery lacks the slots whose loader
- * could not write. Nobody has served them before they returned, so that is as good as left out. */
+ * could not write. Nobody served those slots before they returned, so they count as left out. */
 static struct held_cut join_claims(const struct survey *survey, uint64_t cut)
 {
     struct held_cut all = {.cut = cut};
@@ -419,7 +421,7 @@ static bool supplies(const struct survey *survey, const struct slot_facts *facts
                                 find_supply(survey, facts, demand, node) != LOAD_NOTHING);
 }
 
-/* Others than its holders load a slot only if no holder can, or if they may have more. */
+/* A node that is no holder loads a slot only if no holder can, or if it may have more. */
 static enum load_kind plan_decided(const struct survey *survey, const struct slot_facts *facts,
                                    struct recovery_plan *plan)
 {
@@ -468,8 +470,9 @@ static uint64_t next_cut(const struct survey *survey, uint64_t above)
     return highest;
 }
 
-/* 0 = there is none; then *lacking is what the best one lacks. A cut that lacks only `damaged`
- * slots may have been durable, so no earlier one will do. */
+/* The highest cut that covers all `needed` slots. 0 = there is none; then *lacking is what the best
+ * cut lacks. A cut that lacks only `damaged` slots may have been durable, so no earlier cut will
+ * do. */
 static uint64_t find_common_cut(const struct survey *survey, const struct slot_set *needed,
                                 const struct slot_set *damaged, struct slot_set *lacking)
 {
@@ -493,14 +496,16 @@ static uint64_t find_common_cut(const struct survey *survey, const struct slot_s
     return 0;
 }
 
-/* Of the slots that the view's recovery does not hold for, unless said. */
+/* A summary of the slots that the view's recovery does not apply to, unless a field says otherwise.
+ */
 struct census {
-    bool any_kept;    /* of all slots */
-    bool any_decided; /* the same */
+    bool any_kept;    /* of all slots: see slot_facts.is_kept */
+    bool any_decided; /* of all slots: see slot_facts.is_decided */
     bool any, all_whole, has_witness;
-    uint64_t last_whole, last_short; /* the last epoch in which such a slot had an owner up */
-    struct slot_set held;            /* they have holders */
-    struct slot_set damaged;         /* the files that should have their last cut may be */
+    uint64_t last_whole,
+        last_short;          /* last epoch in which a slot with whole, or short, files was served */
+    struct slot_set held;    /* slots that have holders */
+    struct slot_set damaged; /* slots whose last cut may be in damaged files */
 };
 
 static struct census take_census(const struct survey *survey, struct recovery_plan *plan)
@@ -549,13 +554,13 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         return false;
     }
     if (plan->awaited >= 0) {
-        return true; /* it may have its memory, or a later cut */
+        return true; /* the awaited node may have its memory, or a later cut */
     }
     if (census.any_decided) {
         plan->proposal.kind = PROPOSE_RECOVERY_AGAIN; /* no cut is made during a recovery */
         return true;
     }
-    /* Without a witness, a node that has been down for long would supply its old cut. */
+    /* If no holder shows its last cut, a node that was down for long would supply an old cut. */
     struct slot_set lacking = census.held;
     const uint64_t cut =
         census.has_witness ? find_common_cut(survey, &census.held, &census.damaged, &lacking) : 0;

@@ -1,21 +1,24 @@
 /*
- * Which node loads which slot from its files, and up to where. Files count only for a slot that
- * has no owner up, and of which no last holder (view_last_holders) has kept its memory. Each node
- * asks all others what they hold, and computes its own part. A new primary then finds the loaded
- * copies as it finds any others: see takeover.h. Pure.
+ * The plan of a recovery: which node loads which slot from its files, and up to which moment. Each
+ * node asks all others what they hold, and computes its own part. A new primary then finds the
+ * loaded copies as it finds any others: see takeover.h. Pure.
  *
- *      some node has kept its memory   a whole copy; else all that the holders have
- *      none has                        a view decides: the whole copies, if every slot has one;
- *                                      else the highest cut that every slot is claimed for
+ * A slot's *holders* are the owners that were up last (view_last_holders). Files count only for a
+ * slot that has no owner up, and whose holders have all lost their memory. Files are *whole* if
+ * they have every write that their node has acknowledged, and else *short*.
  *
- * A former owner that has claimed a later cut than the holders adds its copy to theirs: from its
- * files, or from its memory if it was only cut off.
+ *      other slots are still in memory   the slot comes from whole files; failing that, all holders
+ *                                        load it, and the copy that goes furthest counts
+ *      no slot is in memory              a view decides for all slots: whole files, if every slot
+ *                                        has them; else the highest cut claimed for every slot
  *
- * Where that is not possible the slot waits: for a holder, or for the operator to accept a loss.
+ * A former owner that has claimed a later cut than the holders offers its copy too: from its files,
+ * or from its memory if it was only cut off. If no rule gives a slot, the slot waits for a holder
+ * to start, or for the operator to accept a loss.
  *
- * A cut leaves out the slots that have no owner up. A node with which such slots *return* claims
- * them before it is up, under the last count of its view. So a recovery to that cut finds what the
- * slots had when they were next served.
+ * A cut leaves out the slots that have no owner up. When a node brings such slots back, they
+ * *return*: the node claims them before it is up, under the last count of its view. So a recovery
+ * to that cut finds what the slots had when they were next served.
  */
 #ifndef TORC_REPLICATION_DISK_RECOVERY_H
 #define TORC_REPLICATION_DISK_RECOVERY_H
@@ -28,59 +31,61 @@ struct held_cut {
     struct slot_set slots, left_out; /* as in struct disk_claim */
 };
 
-/* What a node holds. */
+/* What a node has in its memory and its files. */
 struct holdings {
     bool accepts_loss;
-    bool is_whole;             /* its files have every write that it has acknowledged */
-    bool is_damaged;           /* so they may lack slots that they had */
-    bool assumes_cut;          /* the last one, also for slots that others had taken over */
-    struct slot_set in_memory; /* complete copies, apart from the next */
-    struct slot_set restored;  /* from files, and not served since */
+    bool is_whole;    /* its files have every write that it has acknowledged */
+    bool is_damaged;  /* its files may lack slots that they once had */
+    bool assumes_cut; /* the last of `cuts` is from the manifest, and may name slots that had moved
+                         on */
+    struct slot_set in_memory; /* complete copies that are not in `restored` */
+    struct slot_set restored;  /* loaded from files, and not served since */
     struct slot_set on_file;
     uint64_t running_claim; /* of a node that serves: the last cut that it has claimed */
     size_t cut_count;
     struct held_cut cuts[DISK_CLAIMS_KEPT];
 };
 
-/* Sets what follows from the files, but for is_whole. */
+/* Sets the fields that describe the files, except is_whole. */
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index);
-/* For slots that could not be loaded after all. */
+/* Stops offering these slots, which could not be loaded after all. */
 void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots);
-/* For a node that serves. It still tells which slots that cut has left out. */
+/* For a node that serves, whose old files no longer count. Keeps only which slots `cut` left out.
+ */
 void holdings_withdraw_files(struct holdings *holdings, uint64_t cut);
 void holdings_encode(const struct holdings *holdings, struct buf *out);
 int holdings_decode(struct bytes input, struct holdings *out) TORC_MUST_USE;
 
 enum load_kind {
     LOAD_NOTHING,
-    LOAD_RESULT,    /* what it has loaded for this recovery before */
-    LOAD_CUT,       /* that of the recovery */
-    LOAD_BELOW_CUT, /* the cut has left the slot out: all that it had by then */
-    LOAD_RETURN,    /* the same, but it has returned since: what it had then */
-    LOAD_FORMER,    /* at a former owner: all that it had of the slot */
-    LOAD_FORMER_BELOW_CUT,
-    LOAD_MEMORY,       /* a former owner that has run on offers the copy that it has */
-    LOAD_WHOLE_RETURN, /* in place of a whole copy that has been served since */
-    LOAD_ALL,
-    LOAD_SALVAGE, /* all before the damage; or an empty copy */
-    LOAD_EMPTY,
+    LOAD_RESULT,           /* what the node had loaded for this recovery before it restarted */
+    LOAD_CUT,              /* the recovery's cut */
+    LOAD_BELOW_CUT,        /* the cut left the slot out: all that the files have below the cut */
+    LOAD_RETURN,           /* the cut left the slot out: the slot as it was at its return */
+    LOAD_FORMER,           /* at a former owner: all that its files have of the slot */
+    LOAD_FORMER_BELOW_CUT, /* as LOAD_FORMER, but only below the cut */
+    LOAD_MEMORY,           /* a former owner that has run on offers the copy that it has */
+    LOAD_WHOLE_RETURN, /* the slot was served after its whole files were loaded: as at its return */
+    LOAD_ALL,          /* all that the files have */
+    LOAD_SALVAGE,      /* all before the damage; or an empty copy */
+    LOAD_EMPTY,        /* no file ever had the slot */
 };
 
 struct recovery_plan {
-    struct persistence_proposal
-        proposal;              /* if set, a view must grant it before anything is loaded */
+    /* If it is set, a view must grant it before anything is loaded. */
+    struct persistence_proposal proposal;
     uint8_t loads[SLOT_COUNT]; /* enum load_kind, for this node */
     struct slot_set decided;   /* the slots for which the view's recovery holds */
-    struct slot_set waiting;   /* for a holder that is down */
-    int awaited;               /* one of those, in view->nodes; -1 = none */
-    struct slot_set stuck;     /* no files can give them */
+    struct slot_set waiting;   /* slots that wait for a holder that is down */
+    int awaited;               /* one such holder, in view->nodes; -1 = none */
+    struct slot_set stuck;     /* slots that no files can give */
     bool must_not_serve; /* nothing can be loaded yet, or what is loaded may not be the best */
 };
 
 /* `all` has the holdings of each of view->nodes; NULL for those that are down. */
 void recovery_plan(const struct view *view, int self, const struct holdings *const *all,
                    struct recovery_plan *plan);
-/* The state that the index gives for that load; none for an empty copy. */
+/* The state in the index that `kind` stands for; none for an empty copy. */
 struct disk_target recovery_target(const struct recovery *recovery, const struct disk_index *index,
                                    uint16_t slot, enum load_kind kind);
 /* True while slots wait for the view's recovery. */

@@ -136,7 +136,7 @@ static void read_messages(struct bytes input)
         assert(holdings.cut_count <= DISK_CLAIMS_KEPT);
     }
     if (cut_message_decode(input, &message) == TORC_OK) {
-        assert(message.kind >= CUT_PASS && message.kind <= CUT_NEWS);
+        assert(message.kind >= CUT_DRAIN && message.kind <= CUT_PROGRESS);
     }
 }
 

@@ -1,6 +1,7 @@
 /*
- * The control thread's part in persistence: it follows the view's mode, has generations written,
- * takes part in cuts and recoveries, and answers the clients that wait for the disk. Control
+ * Persistence, as the rest of the node sees it. It follows the mode that the view names, keeps this
+ * node's files, saves one moment together with the other nodes, loads the files after a restart,
+ * and answers SAVE and the like. docs/internals/architecture.md walks through all that. Control
  * thread, unless said.
  */
 #ifndef TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_H
@@ -14,49 +15,53 @@
 #include <stdint.h>
 
 struct async_reply;
-struct control_thread;
+struct copy_adapter;
+struct ev_loop;
 struct node;
+struct peer;
 struct persistence_driver;
-struct takeover_driver;
+struct quorum;
 
+/* The diagram is in recovery_driver.h. */
 enum recovery_stage {
-    RECOVERY_NONE,
-    RECOVERY_READING, /* it finds out what its files hold */
-    RECOVERY_ASKING,  /* what the others hold; or a view has to decide */
-    RECOVERY_LOADING,
-    RECOVERY_WAITING, /* for a node that is down */
-    RECOVERY_STUCK,   /* for the operator: no files can give some slots */
+    RECOVERY_NONE,    /* this node has nothing to load or to wait for */
+    RECOVERY_READING, /* the loader finds out what this node's files hold */
+    RECOVERY_ASKING,  /* waits to hear what the other nodes hold, or for a view to decide */
+    RECOVERY_LOADING, /* the loader fills slots from the files */
+    RECOVERY_WAITING, /* slots wait for a node that is down */
+    RECOVERY_STUCK,   /* slots wait for the operator, because no files can give them */
 };
 
 struct persistence_status {
     uint8_t mode;          /* enum persist_mode */
-    bool is_pinned;        /* see struct persistence */
+    bool is_pinned;        /* CONFIG SET has chosen the mode */
     bool is_failing;       /* this node's files do not follow its keys */
-    int error;             /* the errno of that; 0 = the disk is too slow */
-    bool is_whole;         /* --persist always holds here */
-    bool is_writing;       /* this node makes a pass */
-    bool is_saving;        /* in the cluster: a snapshot or a BGSAVE is under way, */
-    bool is_rewriting;     /* or a BGREWRITEAOF */
+    int error;             /* the errno of that failure; 0 = the disk is too slow */
+    bool is_whole;         /* the promise of --persist always holds at this node */
+    bool is_writing;       /* this node writes a checkpoint */
+    bool is_saving;        /* a snapshot or a BGSAVE is under way in the cluster */
+    bool is_rewriting;     /* a BGREWRITEAOF is under way in the cluster */
     bool save_has_failed;  /* the last cut could not become durable */
-    bool files_are_needed; /* see struct capacity */
-    uint64_t covered_ms;   /* the cluster's files have all before it; wall clock; 0 = none */
-    uint64_t saved_ms;     /* the same, once no node was still writing its copies: LASTSAVE */
+    bool files_are_needed; /* see persistence_files_are_needed */
+    uint64_t covered_ms;   /* all writes before this time are on disk; wall clock; 0 = none */
+    uint64_t saved_ms;     /* LASTSAVE: see cut_progress.saved */
     struct save_history history;
 
     /* this node's disk */
     uint64_t file_bytes, queued_bytes, written_bytes;
     uint64_t sync_count, sync_us, failure_count, generation_count;
-    uint64_t busy_ms;       /* for which the writer's present step has taken */
+    uint64_t busy_ms;       /* how long the writer's present step has taken */
     uint64_t damaged_files; /* found since the start */
 
     uint8_t stage;                    /* enum recovery_stage */
     uint64_t stage_ms;                /* when the recovery began; wall clock */
-    uint64_t read_bytes, total_bytes; /* while it reads or loads */
+    uint64_t read_bytes, total_bytes; /* RECOVERY_READING and RECOVERY_LOADING */
     unsigned waiting_slots;           /* RECOVERY_WAITING and RECOVERY_STUCK */
     struct node_id awaited;           /* RECOVERY_WAITING */
 };
 
-/* Of a recovery. The files are read twice, and the second time takes about four times as long. */
+/* The progress of a recovery. The files are read twice, and the second time takes about four times
+ * as long. */
 static inline unsigned persistence_loaded_percent(const struct persistence_status *status)
 {
     const uint64_t read =
@@ -65,35 +70,51 @@ static inline unsigned persistence_loaded_percent(const struct persistence_statu
     return status->stage == RECOVERY_LOADING ? 20 + percent * 4 / 5 : percent / 5;
 }
 
-/* TORC_ENOMEM. */
-int persistence_create(struct control_thread *thread,
-                       struct takeover_driver *takeover) TORC_MUST_USE;
-/* Once the node knows its id, before threads start. Errors are logged. */
+/* What persistence needs of the control thread. All pointers are borrowed until
+ * persistence_destroy. */
+struct persistence_host {
+    struct ev_loop *loop;
+    const struct copy_adapter *adapter;
+    void *context;
+    /* NULL until the node has joined a cluster. */
+    struct quorum *(*quorum)(void *context);
+    /* Sends a command to another node, and ignores the reply. */
+    void (*send)(void *context, struct peer *peer, size_t argc, const struct bytes *argv);
+    /* A recovery no longer keeps the node from taking slots over. */
+    void (*resume_takeover)(void *context);
+    /* The node cannot go on, and is to stop with this error. */
+    void (*fail)(void *context, int error);
+};
+
+/* Sets node->persistence. TORC_ENOMEM. */
+int persistence_create(struct node *node, const struct persistence_host *host) TORC_MUST_USE;
+/* Finds the files, once the node knows its id and before threads start. Errors are logged. */
 int persistence_open(struct persistence_driver *driver) TORC_MUST_USE;
-/* When workers and helpers have ended: writes what is left, and answers those who wait. False: the
- * files lack something that they should have. */
+/* When workers and helpers have ended: answers the clients that wait, and writes what is left.
+ * False: the files lack writes that they should have. */
 bool persistence_finish(struct persistence_driver *driver);
 void persistence_destroy(struct persistence_driver *driver);
 
-/* The node is about to install that view. */
+/* The node is about to install `view`. */
 void persistence_install(struct persistence_driver *driver, const struct view *view);
-/* All copies are as the view wants them. False: the node must not say so yet, because its files
- * are not. */
+/* For a node whose copies are all as the view wants them. False: the node must not tell the voters
+ * so yet, because its files are not ready. */
 bool persistence_may_complete(struct persistence_driver *driver);
-/* True if the node holds up writes because its disk fails, and others could do without it. */
+/* True if this node's failing disk holds up writes, and the other nodes could do without it. */
 bool persistence_steps_down(const struct persistence_driver *driver);
-/* True during a recovery from files, which says in the log what it waits for. */
+/* True during a recovery from files. The recovery logs what it waits for. */
 bool persistence_is_recovering(const struct persistence_driver *driver);
+/* True if no cut has become durable since slots last moved, so the node must not be removed. */
 bool persistence_files_are_needed(const struct persistence_driver *driver);
-/* True once the cluster's files have all that this node has seen up to the first call, or if it
- * has no persistence. *count is 0 for the first call. */
+/* True once the cluster's files have all that this node had seen at the first call, or if
+ * persistence is off. *count is 0 for the first call. */
 bool persistence_has_saved(struct persistence_driver *driver, uint64_t *count);
-/* The same for slots that were ready to move at the first call, and the disks of their new owners.
- */
+/* True once the slots that were ready to move at the first call are on their new owners' disks.
+ * *count is 0 for the first call. */
 bool persistence_lets_move(struct persistence_driver *driver, uint64_t *count);
-/* For a node that would give its cluster up. True unless its files surely have no key. */
+/* True unless this node's files surely have no key. It reads all of them. */
 bool persistence_has_keys(struct persistence_driver *driver);
-/* Deletes them. */
+/* Deletes this node's files, and blocks until that is done. */
 void persistence_discard(struct persistence_driver *driver);
 
 /* Any thread. */

@@ -1,4 +1,5 @@
-/* The commands that ask something of the disk. The control thread replies when it is done. */
+/* SAVE, BGSAVE, BGREWRITEAOF, WAITAOF, LASTSAVE, CONFIG SET persist and TORC.RECOVER. A worker
+ * posts the request, and the control thread replies when the disks have done what it asks for. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/persistence/persistence_state.h"
@@ -11,6 +12,7 @@
 #include <string.h>
 
 #define CONTACT_LIMIT_MS 10000 /* without a lease, or without a view that has the mode */
+#define LEASE_RETRY_MS 50      /* a lease that comes back is no event */
 #define LAST_CUT_LIMIT_MS 2000
 #define FILE_CHECK_LIMIT_MS 1000 /* then WAITAOF waits for a cut, which other disks can make */
 #define IS_OFF_ERROR                                                                               \
@@ -27,24 +29,26 @@ enum request_kind {
     REQUEST_ACCEPT_LOSS
 };
 
+/* Times are of the monotonic clock; 0 = not set yet. */
 struct persist_request {
     struct mail mail;
     struct persist_request *next;
     struct async_reply *reply; /* NULL = the handler has replied */
     enum request_kind kind;
-    uint64_t poll;                  /* see cuts_driver_has_polled */
-    uint64_t count;                 /* what came before it is not above this; 0 = not known yet */
-    uint64_t until_ms;              /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
+    enum persist_mode mode;  /* REQUEST_MODE */
+    int64_t local, replicas; /* REQUEST_WAIT */
+    uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
+
+    uint64_t poll;  /* see cuts_driver_has_polled */
+    uint64_t count; /* no write before the request has a higher count; 0 = not known yet */
+    bool has_asked_for_cut;
     uint64_t cut_until_ms;          /* see awaits_last_cut */
     uint64_t check, check_until_ms; /* see awaits_file_check */
-    bool has_begun;
-    enum persist_mode mode;
-    int64_t local, replicas;
 };
 
 /* ---- the handlers' worker ---- */
 
-/* False: it has not replied, and nothing else will. */
+/* False: the caller must reply, because a transaction or a script cannot wait. */
 static bool post(struct call *call, struct persist_request wanted)
 {
     struct node *node = worker_node(call->worker);
@@ -62,7 +66,7 @@ static bool post(struct call *call, struct persist_request wanted)
         return false;
     }
     mailbox_post(&driver->posted, &request->mail);
-    ev_async_send(node->control_loop, &driver->wake);
+    disk_wake_control(&node->disk);
     return replies;
 }
 
@@ -171,7 +175,7 @@ void persistence_set_mode(struct node *node, enum persist_mode mode, struct asyn
     }
     *request = (struct persist_request){.reply = reply, .kind = REQUEST_MODE, .mode = mode};
     mailbox_post(&node->persistence->posted, &request->mail);
-    ev_async_send(node->control_loop, &node->persistence->wake);
+    disk_wake_control(&node->disk);
 }
 
 /* ---- the control thread; each step returns true once it has replied ---- */
@@ -188,11 +192,24 @@ static bool say(struct reply_writer *writer, const char *status)
     return true;
 }
 
-static bool is_out_of_contact(const struct persistence_driver *driver,
-                              struct persist_request *request, uint64_t now_ms)
+/* True before the deadline. Then a step comes at the deadline, at the latest. */
+static bool waits_until(struct persistence_driver *driver, uint64_t until_ms, uint64_t now_ms)
 {
-    if (request->until_ms == 0 || (driver->leader >= 0 && node_has_lease(driver->node))) {
+    if (now_ms < until_ms) {
+        persistence_step_at(driver, until_ms);
+    }
+    return now_ms < until_ms;
+}
+
+static bool is_out_of_contact(struct persistence_driver *driver, struct persist_request *request,
+                              uint64_t now_ms)
+{
+    const bool has_contact = driver->cuts.leader >= 0 && node_has_lease(driver->node);
+    if (request->until_ms == 0 || has_contact) {
         request->until_ms = now_ms + CONTACT_LIMIT_MS;
+    }
+    if (!has_contact) {
+        persistence_step_at(driver, now_ms + LEASE_RETRY_MS);
     }
     return now_ms > request->until_ms;
 }
@@ -212,11 +229,11 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
     if (reached > request->count) {
         return say(writer, "OK");
     }
-    if (!request->has_begun || driver->news.wanted < driver->news.saved) {
-        request->has_begun = true;
+    if (!request->has_asked_for_cut || driver->cuts.progress.wanted < driver->cuts.progress.saved) {
+        request->has_asked_for_cut = true;
         cuts_driver_want(driver, cuts_now(&driver->node->cuts), false);
     }
-    if (driver->news.failed > request->count) {
+    if (driver->cuts.progress.failed > request->count) {
         return refuse(writer, "MISCONF some slots are only on nodes that cannot write to their "
                               "disks: see torc-ring status");
     }
@@ -226,10 +243,11 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
 static bool step_save(struct persistence_driver *driver, struct persist_request *request,
                       struct reply_writer *writer, uint64_t now_ms)
 {
-    if (driver->left_out_epoch == driver->view->epoch && driver->news.saved > request->count) {
+    if (leaves_slots_out(driver) && driver->cuts.progress.saved > request->count) {
         return refuse(writer, LEFT_OUT_ERROR "saved");
     }
-    return await_cut(driver, request, of_all_slots(driver, driver->news.saved), writer, now_ms);
+    return await_cut(driver, request, of_all_slots(driver, driver->cuts.progress.saved), writer,
+                     now_ms);
 }
 
 static bool step_background(struct persistence_driver *driver,
@@ -237,12 +255,12 @@ static bool step_background(struct persistence_driver *driver,
 {
     const bool rewrites = request->kind == REQUEST_REWRITE;
     const uint64_t count = cuts_now(&driver->node->cuts);
-    if (rewrites && driver->news.rewrite > driver->news.rewritten) {
+    if (rewrites && driver->cuts.progress.rewrite > driver->cuts.progress.rewritten) {
         return refuse(writer, "ERR Background append only file rewriting already in progress");
     }
     driver->bgsave_count = rewrites ? driver->bgsave_count : count;
     cuts_driver_want(driver, count, rewrites);
-    if (!rewrites && driver->left_out_epoch == driver->view->epoch) {
+    if (!rewrites && leaves_slots_out(driver)) {
         return refuse(writer, LEFT_OUT_ERROR "being saved");
     }
     return say(writer, rewrites ? "Background append only file rewriting started"
@@ -265,47 +283,49 @@ static bool awaits_file_check(struct persistence_driver *driver, struct persist_
                               uint64_t now_ms)
 {
     if (request->check == 0) {
-        writer_order(driver->node, &driver->orders);
-        request->check = driver->orders.number;
+        log_driver_order(driver);
+        request->check = driver->log.orders.number;
         request->check_until_ms = now_ms + FILE_CHECK_LIMIT_MS;
     }
-    return driver->report.followed < request->check && now_ms < request->check_until_ms &&
-           now_ms < request->until_ms;
+    return driver->log.report.followed < request->check && now_ms < request->until_ms &&
+           waits_until(driver, request->check_until_ms, now_ms);
 }
 
-/* "Local" is any owner of the slot. It waits for all earlier writes, not only for the client's. */
+/* "Local" is any owner of the slot. WAITAOF waits for all earlier writes, not only for the
+ * client's. */
 static bool step_wait(struct persistence_driver *driver, struct persist_request *request,
                       struct reply_writer *writer, uint64_t now_ms)
 {
-    const struct cut_news *news = &driver->news;
+    const struct cut_progress *progress = &driver->cuts.progress;
+    const bool has_time = waits_until(driver, request->until_ms, now_ms);
     /* With `always` each write was synced before its reply, but its file may be gone since. */
     const bool syncs_each_write =
         mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
-        news->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
+        progress->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
     if (syncs_each_write && awaits_file_check(driver, request, now_ms)) {
         return false;
     }
-    const bool was_synced = syncs_each_write && driver->report.followed >= request->check &&
-                            !driver->has_lost_files && news->failed <= news->covered;
+    const bool was_synced = syncs_each_write && driver->log.report.followed >= request->check &&
+                            !driver->log.has_lost_files && progress->failed <= progress->covered;
     const bool has_log = mode_of(driver) > PERSIST_SNAPSHOT;
     const bool is_known = !was_synced && has_log && knows_count(driver, request, now_ms);
     const bool everywhere =
-        was_synced || (is_known && of_all_slots(driver, news->everywhere) > request->count);
+        was_synced || (is_known && of_all_slots(driver, progress->everywhere) > request->count);
     const bool local =
-        everywhere || (is_known && of_all_slots(driver, news->covered) > request->count);
-    if (everywhere || now_ms >= request->until_ms || !has_log ||
+        everywhere || (is_known && of_all_slots(driver, progress->covered) > request->count);
+    if (everywhere || !has_time || !has_log ||
         (request->replicas == 0 && (local || request->local == 0))) {
         reply_counts(writer, local, everywhere ? count_replicas(driver->view) : 0);
         return true;
     }
-    if (is_known && !request->has_begun) {
-        request->has_begun = true;
+    if (is_known && !request->has_asked_for_cut) {
+        request->has_asked_for_cut = true;
         cuts_driver_want(driver, request->count, false);
     }
     return false;
 }
 
-/* Without `always`, files count only up to a cut. So one must first cover what was acknowledged.
+/* Without `always`, files count only up to a cut. So a cut must first cover what was acknowledged.
  * The wait is short, because a disk that hangs may be the reason for the change. */
 static bool awaits_last_cut(struct persistence_driver *driver, struct persist_request *request,
                             uint64_t now_ms)
@@ -320,8 +340,8 @@ static bool awaits_last_cut(struct persistence_driver *driver, struct persist_re
     if (request->count == 0 && knows_count(driver, request, now_ms)) {
         cuts_driver_want(driver, request->count, false);
     }
-    return (request->count == 0 || driver->news.covered <= request->count) &&
-           now_ms < request->cut_until_ms;
+    return (request->count == 0 || driver->cuts.progress.covered <= request->count) &&
+           waits_until(driver, request->cut_until_ms, now_ms);
 }
 
 static bool step_mode(struct persistence_driver *driver, struct persist_request *request,
@@ -329,7 +349,7 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
 {
     const struct persistence *now = &driver->view->persistence;
     if (now->mode != request->mode || !now->pinned) {
-        if (request->has_begun) {
+        if (request->has_asked_for_cut) {
             return refuse(writer, "ERR another client has changed the mode meanwhile");
         }
         if (!persistence_may_become(driver, request->mode)) {
@@ -339,7 +359,7 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
             return false;
         }
         request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
-        persistence_proposal(
+        persistence_propose(
             driver, (struct persistence_proposal){PROPOSE_PINNED_MODE, request->mode}, now_ms);
         return now_ms > request->until_ms &&
                refuse(writer,
@@ -355,15 +375,15 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
         return say(writer, "OK");
     }
     request->count = persistence_first_count(now->mode_epoch);
-    const uint64_t reached =
-        request->mode == PERSIST_ALWAYS ? driver->news.everywhere : driver->news.saved;
+    const uint64_t reached = request->mode == PERSIST_ALWAYS ? driver->cuts.progress.everywhere
+                                                             : driver->cuts.progress.saved;
     return await_cut(driver, request, now->has_cut ? reached : 0, writer, now_ms);
 }
 
 static bool step(struct persistence_driver *driver, struct persist_request *request,
                  struct reply_writer *writer, uint64_t now_ms)
 {
-    if (driver->view == NULL || driver->thread->quorum == NULL) {
+    if (!has_joined(driver)) {
         return refuse(writer, CALL_NOT_JOINED);
     }
     if (request->kind == REQUEST_MODE) {
@@ -382,7 +402,7 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
         return request->kind == REQUEST_SAVE ? step_save(driver, request, writer, now_ms)
                                              : step_background(driver, request, writer);
     }
-    if (driver->stage != RECOVERY_STUCK) {
+    if (driver->recovery.stage != RECOVERY_STUCK) {
         return refuse(
             writer, "ERR this node has no slots that wait for the operator: see torc-ring status");
     }
@@ -415,9 +435,8 @@ static void finish(struct persist_request **link, struct buf *bytes)
     free(request);
 }
 
-bool persist_requests_tick(struct persistence_driver *driver, uint64_t now_ms)
+void persist_requests_step(struct persistence_driver *driver, uint64_t now_ms)
 {
-    bool is_urgent = false;
     take_posted(driver);
     for (struct persist_request **link = &driver->requests; *link != NULL;) {
         struct buf bytes = {0};
@@ -425,11 +444,9 @@ bool persist_requests_tick(struct persistence_driver *driver, uint64_t now_ms)
             persistence_publish(driver); /* the client's next command may be INFO or LASTSAVE */
             finish(link, &bytes);
         } else {
-            is_urgent = is_urgent || (*link)->kind == REQUEST_WAIT;
             link = &(*link)->next;
         }
     }
-    return is_urgent;
 }
 
 void persist_requests_stop(struct persistence_driver *driver)

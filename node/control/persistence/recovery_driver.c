@@ -1,15 +1,7 @@
-/*
- * This node's part in replication/disk/recovery.h. Under each view in which it is syncing and some
- * slots have no owner up, it makes a plan and follows it. Until then it takes no slot over, and
- * answers nobody who does.
- *
- *      READING ─► ASKING ─► LOADING ─► NONE
- *                   ▲  └──► WAITING or STUCK: it asks again every second
- */
+#include "node/control/persistence/recovery_driver.h"
+
 #include "base/error.h"
 #include "node/control/persistence/persistence_state.h"
-#include "node/control/slots/takeover_driver.h"
-#include "node/core/node.h"
 #include "node/disk/slot_text.h"
 #include "node/os/clock.h"
 
@@ -23,33 +15,52 @@
 
 /* ---- what this node holds ---- */
 
+/* True if this node is syncing, and some slots have no owner up. */
+static bool is_needed(const struct persistence_driver *driver)
+{
+    return leaves_slots_out(driver) && driver->view->nodes[driver->self].status == NODE_SYNCING;
+}
+
+static bool uses_loader(enum recovery_stage stage)
+{
+    return stage == RECOVERY_READING || stage == RECOVERY_LOADING;
+}
+
+static bool knows_files(const struct recovery_driver *recovery)
+{
+    return recovery->stage != RECOVERY_READING && recovery->loader.index != NULL;
+}
+
+/* True if files of an earlier run count. They no longer do once the node serves. */
 static bool has_files(const struct persistence_driver *driver)
 {
-    const struct manifest *found = &driver->loader.manifest;
+    const struct manifest *found = &driver->recovery.loader.manifest;
     return !driver->serves && found->on_epoch == driver->view->persistence.on_epoch &&
            found->first <= found->last;
 }
 
-/* False: a slot is busy, so it is not known now. */
+/* Fills in what this node holds. False: a slot is busy, and the asker has to ask again. */
 static bool find_own(struct persistence_driver *driver)
 {
     const struct persistence *persistence = &driver->view->persistence;
-    const uint64_t whole = driver->loader.manifest.whole;
-    struct holdings *own = &driver->own;
-    *own = driver->stage == RECOVERY_READING ? (struct holdings){0} : driver->loader.files;
+    const uint64_t whole = driver->recovery.loader.manifest.whole;
+    struct holdings *own = &driver->recovery.own;
+    *own = driver->recovery.stage == RECOVERY_READING ? (struct holdings){0}
+                                                      : driver->recovery.loader.files;
     if (!has_files(driver)) {
         holdings_withdraw_files(own, persistence->recovery.cut);
     }
-    own->accepts_loss = driver->accepts_loss;
-    own->running_claim = driver->serves ? driver->claimed.cut : 0;
+    own->accepts_loss = driver->recovery.accepts_loss;
+    own->running_claim = driver->serves ? driver->cuts.synced.cut : 0;
     own->is_whole = has_files(driver) &&
                     (whole == WHOLE_BY_STOP ||
                      (persistence->mode == PERSIST_ALWAYS && whole == persistence->mode_epoch));
     for (uint32_t index = 0; index < SLOT_COUNT; index++) {
         struct slot *slot = &driver->node->slots[index];
-        bool is_restored =
-            driver->stage == RECOVERY_LOADING && driver->loader.plan.loads[index] != LOAD_NOTHING;
-        bool is_kept = driver->serves && !is_restored; /* a long command may have it */
+        bool is_restored = driver->recovery.stage == RECOVERY_LOADING &&
+                           driver->recovery.loader.plan.loads[index] != LOAD_NOTHING;
+        bool is_kept =
+            driver->serves && !is_restored; /* assumed if a long command holds the slot */
         if (slot_try_lock(slot)) {
             is_restored = slot->copy.restored_epoch != 0;
             is_kept = slot->copy.complete && !is_restored;
@@ -65,32 +76,33 @@ static bool find_own(struct persistence_driver *driver)
 
 /* ---- asking ---- */
 
-static void forget_answers(struct persistence_driver *driver)
+static void forget_answers(struct recovery_driver *recovery)
 {
-    for (size_t i = 0; i < driver->answer_count; i++) {
-        free(driver->answers[i]);
+    for (size_t i = 0; i < recovery->answer_count; i++) {
+        free(recovery->answers[i]);
     }
-    free(driver->answers);
-    driver->answers = NULL;
-    driver->answer_count = 0;
+    free(recovery->answers);
+    recovery->answers = NULL;
+    recovery->answer_count = 0;
 }
 
 static void plan_anew(struct persistence_driver *driver)
 {
-    forget_answers(driver);
-    driver->is_planned = false;
-    driver->ask_at_ms = 0;
+    forget_answers(&driver->recovery);
+    driver->recovery.has_plan = false;
+    driver->recovery.ask_at_ms = 0;
     atomic_store(&driver->node->disk.is_recovering,
-                 driver->has_orphans || loader_is_busy(&driver->loader));
+                 is_needed(driver) || loader_is_busy(&driver->recovery.loader));
 }
 
 void recovery_driver_accept_loss(struct persistence_driver *driver)
 {
-    if (!driver->accepts_loss && driver->has_orphans) {
+    if (!driver->recovery.accepts_loss && is_needed(driver)) {
         log_warning(&driver->node->log,
                     "the operator accepts a loss: slots get what the files still have");
-        driver->accepts_loss = true;
+        driver->recovery.accepts_loss = true;
         plan_anew(driver);
+        disk_wake_control(&driver->node->disk);
     }
 }
 
@@ -100,16 +112,16 @@ static void send_message(struct persistence_driver *driver, size_t node,
     struct buf message = {0};
     write_u8(&message, (uint8_t)kind);
     write_u64(&message, driver->view->epoch);
-    write_u8(&message, driver->accepts_loss);
+    write_u8(&message, driver->recovery.accepts_loss);
     if (kind == MESSAGE_HOLDINGS) {
-        holdings_encode(&driver->own, &message);
+        holdings_encode(&driver->recovery.own, &message);
     }
     persistence_send(driver, node, &message);
     buf_deinit(&message);
 }
 
-void recovery_driver_receive(struct persistence_driver *driver, size_t sender,
-                             enum disk_message_kind kind, struct bytes content)
+void recovery_driver_receive(struct persistence_driver *driver, size_t sender, uint8_t kind,
+                             struct bytes content)
 {
     struct reader reader;
     reader_init(&reader, content);
@@ -119,26 +131,28 @@ void recovery_driver_receive(struct persistence_driver *driver, size_t sender,
     if (read_u8(&reader) != 0) {
         recovery_driver_accept_loss(driver);
     }
-    if (kind == MESSAGE_ASK && (driver->is_scanned || !has_files(driver)) && find_own(driver)) {
+    if (kind == MESSAGE_ASK && (knows_files(&driver->recovery) || !has_files(driver)) &&
+        find_own(driver)) {
         send_message(driver, sender, MESSAGE_HOLDINGS);
-    } else if (kind == MESSAGE_HOLDINGS && sender < driver->answer_count &&
-               driver->answers[sender] == NULL) {
+    } else if (kind == MESSAGE_HOLDINGS && sender < driver->recovery.answer_count &&
+               driver->recovery.answers[sender] == NULL) {
         struct holdings *holdings = malloc(sizeof(*holdings));
         if (holdings != NULL &&
             holdings_decode((struct bytes){(const char *)reader.at, reader_left(&reader)},
                             holdings) == TORC_OK) {
-            driver->answers[sender] = holdings;
+            driver->recovery.answers[sender] = holdings;
         } else {
             free(holdings);
         }
     }
 }
 
-/* An answer looks at every slot. So a node that is slow is asked less often, and falls no further
- * behind. */
+/* To answer, a node looks at every slot. So the period grows while a recovery lasts, or a slow node
+ * would fall further behind. */
 static uint64_t ask_period_ms(const struct persistence_driver *driver, uint64_t now_ms)
 {
-    const uint64_t ms = driver->stage == RECOVERY_NONE ? 0 : (now_ms - driver->began_ms) / 8;
+    const uint64_t ms =
+        driver->recovery.stage == RECOVERY_NONE ? 0 : (now_ms - driver->recovery.began_ms) / 8;
     return ms < ASK_AGAIN_MS ? ASK_AGAIN_MS : ms < PLAN_AGAIN_MS ? ms : PLAN_AGAIN_MS;
 }
 
@@ -146,21 +160,22 @@ static uint64_t ask_period_ms(const struct persistence_driver *driver, uint64_t 
 static bool ask_all(struct persistence_driver *driver, uint64_t now_ms)
 {
     const struct view *view = driver->view;
-    if (driver->answers == NULL) {
-        driver->answers = calloc(view->node_count, sizeof(struct holdings *));
-        driver->answer_count = driver->answers == NULL ? 0 : view->node_count;
+    if (driver->recovery.answers == NULL) {
+        driver->recovery.answers = calloc(view->node_count, sizeof(struct holdings *));
+        driver->recovery.answer_count = driver->recovery.answers == NULL ? 0 : view->node_count;
     }
-    const bool is_due = now_ms >= driver->ask_at_ms;
-    bool all = driver->answers != NULL;
-    for (size_t i = 0; i < driver->answer_count; i++) {
-        if (view->nodes[i].status != NODE_DOWN && driver->answers[i] == NULL) {
+    const bool is_due = now_ms >= driver->recovery.ask_at_ms;
+    bool all = driver->recovery.answers != NULL;
+    for (size_t i = 0; i < driver->recovery.answer_count; i++) {
+        if (view->nodes[i].status != NODE_DOWN && driver->recovery.answers[i] == NULL) {
             all = false;
             if (is_due) {
                 send_message(driver, i, MESSAGE_ASK);
             }
         }
     }
-    driver->ask_at_ms = is_due ? now_ms + ask_period_ms(driver, now_ms) : driver->ask_at_ms;
+    driver->recovery.ask_at_ms =
+        is_due ? now_ms + ask_period_ms(driver, now_ms) : driver->recovery.ask_at_ms;
     return all;
 }
 
@@ -182,8 +197,8 @@ static void say_slots(struct persistence_driver *driver, enum log_level level,
 static void say_damage(struct persistence_driver *driver)
 {
     size_t count;
-    const struct disk_damage *damages = disk_index_damages(driver->loader.index, &count);
-    struct disk_orders *orders = &driver->orders;
+    const struct disk_damage *damages = disk_index_damages(driver->recovery.loader.index, &count);
+    struct writer_orders *orders = &driver->log.orders;
     for (size_t i = 0; i < count; i++) {
         char path[SEGMENT_PATH_SIZE];
         const uint32_t segment = disk_place_segment(damages[i].place);
@@ -197,12 +212,12 @@ static void say_damage(struct persistence_driver *driver)
             i == 0 || segment < orders->damaged_first ? segment : orders->damaged_first;
         orders->damaged_last = segment > orders->damaged_last ? segment : orders->damaged_last;
     }
-    driver->damaged_files += count;
+    driver->recovery.damaged_files += count;
 }
 
 static void say_waiting(struct persistence_driver *driver)
 {
-    const struct recovery_plan *plan = &driver->loader.plan;
+    const struct recovery_plan *plan = &driver->recovery.loader.plan;
     if (plan->awaited >= 0) {
         const struct view_node *node = &driver->view->nodes[plan->awaited];
         char id[NODE_ID_TEXT_SIZE];
@@ -223,80 +238,78 @@ static void say_waiting(struct persistence_driver *driver)
 
 /* ---- the stages ---- */
 
-static void enter(struct persistence_driver *driver, enum recovery_stage stage, uint64_t now_ms)
+static void enter(struct persistence_driver *driver, enum recovery_stage next, uint64_t now_ms)
 {
-    if (driver->stage == RECOVERY_NONE) {
-        driver->began_ms = now_ms;
-        driver->began_wall_ms = clock_wall_ms();
+    struct recovery_driver *recovery = &driver->recovery;
+    assert(is_control_thread(driver));
+    assert(!loader_is_busy(&recovery->loader));
+    assert(!uses_loader(recovery->stage) || next == RECOVERY_ASKING);
+    assert(next != RECOVERY_READING || recovery->loader.index == NULL);
+    assert(next != RECOVERY_LOADING || recovery->has_plan);
+    if (recovery->stage == RECOVERY_NONE && next != RECOVERY_NONE) {
+        recovery->began_ms = now_ms;
+        recovery->began_wall_ms = clock_wall_ms();
     }
-    if (stage != driver->stage) {
-        driver->say_at_ms = stage >= RECOVERY_WAITING ? now_ms : now_ms + SAY_PROGRESS_MS;
+    if (next != recovery->stage) {
+        recovery->say_at_ms = next >= RECOVERY_WAITING ? now_ms : now_ms + SAY_PROGRESS_MS;
     }
-    driver->stage = (uint8_t)stage;
+    recovery->stage = next;
 }
 
 static void let_takeover_go_on(struct persistence_driver *driver)
 {
     if (atomic_exchange(&driver->node->disk.is_recovering, false)) {
-        takeover_driver_ask_again(driver->takeover);
-        node_wake_control(driver->node);
-    }
-}
-
-static void end_scan(struct persistence_driver *driver)
-{
-    driver->is_scanned = driver->loader.result == TORC_OK;
-    if (driver->is_scanned) {
-        say_damage(driver);
+        driver->host.resume_takeover(driver->host.context);
     }
 }
 
 static void end_load(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct node *node = driver->node;
-    const struct loader *loader = &driver->loader;
+    const struct loader *loader = &driver->recovery.loader;
     if (loader->result == TORC_ETOOBIG) {
         log_error(&node->log,
                   "the keys in %s do not fit --memory, and --eviction lets none go: stopping. "
                   "Start with more memory",
                   node->config.data_dir);
-        driver->thread->exit_code = TORC_ETOOBIG;
-        node_stop(node);
+        driver->host.fail(driver->host.context, TORC_ETOOBIG);
         return;
     }
     if (slot_set_count(&loader->loaded) > 0) {
         log_info(&node->log, "loaded %u slots in %.1f s; the node has %zu keys",
-                 slot_set_count(&loader->loaded), (double)(now_ms - driver->began_ms) / 1000,
-                 node_key_count(node));
+                 slot_set_count(&loader->loaded),
+                 (double)(now_ms - driver->recovery.began_ms) / 1000, node_key_count(node));
     }
     say_slots(driver, LOG_WARNING, &loader->emptied, "begin empty: no files have them");
     say_slots(driver, LOG_ERROR, &loader->unfit,
               "cannot be loaded from this node's files: see torc-node --check-data");
     if (slot_set_count(&loader->unfit) > 0 ||
-        driver->accepts_loss) { /* they may have more than was loaded */
-        driver->orders.damaged_first = loader->manifest.first;
-        driver->orders.damaged_last = loader->manifest.last;
+        driver->recovery
+            .accepts_loss) { /* the files may have more than was loaded, so they are kept */
+        driver->log.orders.damaged_first = loader->manifest.first;
+        driver->log.orders.damaged_last = loader->manifest.last;
     }
-    holdings_drop_files(&driver->loader.files, &loader->unfit);
-    plan_anew(driver); /* it shows what is left */
+    holdings_drop_files(&driver->recovery.loader.files, &loader->unfit);
+    plan_anew(driver); /* the next plan shows what is left to do */
 }
 
 static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
 {
-    struct loader *loader = &driver->loader;
+    struct loader *loader = &driver->recovery.loader;
     const struct recovery_plan *plan = &loader->plan;
     unsigned load_count = 0;
-    recovery_plan(driver->view, driver->self, (const struct holdings *const *)driver->answers,
-                  &loader->plan);
-    forget_answers(driver);
+    recovery_plan(driver->view, driver->self,
+                  (const struct holdings *const *)driver->recovery.answers, &loader->plan);
+    forget_answers(&driver->recovery);
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         load_count += plan->loads[slot] != LOAD_NOTHING;
     }
-    driver->waiting_slots = slot_set_count(plan->awaited >= 0 ? &plan->waiting : &plan->stuck);
-    driver->awaited =
+    driver->recovery.waiting_slots =
+        slot_set_count(plan->awaited >= 0 ? &plan->waiting : &plan->stuck);
+    driver->recovery.awaited =
         plan->awaited >= 0 ? driver->view->nodes[plan->awaited].id : (struct node_id){0};
-    driver->is_planned = true;
-    driver->ask_at_ms = now_ms + PLAN_AGAIN_MS;
+    driver->recovery.has_plan = true;
+    driver->recovery.ask_at_ms = now_ms + PLAN_AGAIN_MS;
     if (load_count > 0) {
         log_info(&driver->node->log, "loading %u slots from %s", load_count,
                  driver->node->config.data_dir);
@@ -309,91 +322,97 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
         enter(driver, RECOVERY_ASKING, now_ms);
     } else {
         enter(driver,
-              driver->waiting_slots == 0 ? RECOVERY_NONE
-              : plan->awaited >= 0       ? RECOVERY_WAITING
-                                         : RECOVERY_STUCK,
+              driver->recovery.waiting_slots == 0 ? RECOVERY_NONE
+              : plan->awaited >= 0                ? RECOVERY_WAITING
+                                                  : RECOVERY_STUCK,
               now_ms);
-        if (!plan->must_not_serve) { /* once it is up, its files are of no use to the others */
+        if (!plan->must_not_serve) { /* once this node is up, its files are of no use to the others
+                                      */
             let_takeover_go_on(driver);
         }
     }
-    if (driver->stage >= RECOVERY_WAITING && now_ms >= driver->say_at_ms) {
-        driver->say_at_ms = now_ms + SAY_WAITING_MS;
+    if (driver->recovery.stage >= RECOVERY_WAITING && now_ms >= driver->recovery.say_at_ms) {
+        driver->recovery.say_at_ms = now_ms + SAY_WAITING_MS;
         say_waiting(driver);
     }
 }
 
-/* True while the helper is at work. */
+/* True if there is nothing more to do until the loader is done, or because the node stops. */
 static bool follow_loader(struct persistence_driver *driver, uint64_t now_ms)
 {
-    if (driver->stage != RECOVERY_READING && driver->stage != RECOVERY_LOADING) {
-        return false;
-    }
-    if (!loader_is_busy(&driver->loader)) {
-        driver->stage == RECOVERY_READING ? end_scan(driver) : end_load(driver, now_ms);
+    struct recovery_driver *recovery = &driver->recovery;
+    if (!loader_is_busy(&recovery->loader)) {
+        if (recovery->stage == RECOVERY_LOADING) {
+            end_load(driver, now_ms);
+        } else if (recovery->loader.index != NULL) {
+            say_damage(driver);
+        }
         enter(driver, RECOVERY_ASKING, now_ms);
         return atomic_load(&driver->node->stopping);
     }
-    if (now_ms >= driver->say_at_ms) {
-        driver->say_at_ms = now_ms + SAY_PROGRESS_MS;
+    if (now_ms >= recovery->say_at_ms) {
+        recovery->say_at_ms = now_ms + SAY_PROGRESS_MS;
         log_info(&driver->node->log, "%s: %llu of %llu MB",
-                 driver->stage == RECOVERY_READING ? "reading the data files" : "loading",
-                 (unsigned long long)atomic_load(&driver->loader.read_bytes) >> 20,
-                 (unsigned long long)driver->total_bytes >> 20);
+                 recovery->stage == RECOVERY_READING ? "reading the data files" : "loading",
+                 (unsigned long long)atomic_load(&recovery->loader.read_bytes) >> 20,
+                 (unsigned long long)recovery->total_bytes >> 20);
     }
+    persistence_step_at(driver, recovery->say_at_ms);
     return true;
 }
 
-bool recovery_driver_tick(struct persistence_driver *driver, uint64_t now_ms)
+static void end_recovery(struct persistence_driver *driver, uint64_t now_ms)
 {
-    if (follow_loader(driver, now_ms)) {
-        return true;
+    struct recovery_driver *recovery = &driver->recovery;
+    enter(driver, RECOVERY_NONE, now_ms);
+    recovery->waiting_slots = 0;
+    let_takeover_go_on(driver);
+    if (driver->serves) {
+        disk_index_destroy(recovery->loader.index);
+        recovery->loader.index = NULL;
     }
-    if (!driver->has_orphans) {
-        driver->stage = RECOVERY_NONE;
-        driver->waiting_slots = 0;
-        let_takeover_go_on(driver);
-        if (driver->serves) {
-            disk_index_destroy(driver->loader.index);
-            driver->loader.index = NULL;
-            driver->is_scanned = false;
-        }
-        return false;
+}
+
+void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms)
+{
+    struct recovery_driver *recovery = &driver->recovery;
+    if (uses_loader(recovery->stage) && follow_loader(driver, now_ms)) {
+        return;
     }
-    if (has_files(driver) && !driver->is_scanned) {
+    if (!is_needed(driver)) {
+        end_recovery(driver, now_ms);
+        return;
+    }
+    if (has_files(driver) && !knows_files(recovery)) {
         log_info(&driver->node->log, "reading the data files in %s: %llu MB",
-                 driver->node->config.data_dir, (unsigned long long)driver->total_bytes >> 20);
+                 driver->node->config.data_dir, (unsigned long long)recovery->total_bytes >> 20);
         enter(driver, RECOVERY_READING, now_ms);
-        loader_begin_scan(&driver->loader);
-        return true;
+        loader_begin_scan(&recovery->loader);
+        persistence_step_at(driver, recovery->say_at_ms);
+        return;
     }
-    if (driver->is_planned && driver->loader.plan.proposal.kind != PROPOSE_NOTHING) {
-        persistence_proposal(driver, driver->loader.plan.proposal, now_ms);
-    }
-    if (driver->is_planned && driver->answers == NULL && now_ms < driver->ask_at_ms) {
-        return false;
-    }
-    if (!driver->is_planned && driver->stage == RECOVERY_NONE) {
+    if (!recovery->has_plan && recovery->stage == RECOVERY_NONE) {
         enter(driver, RECOVERY_ASKING, now_ms);
     }
-    if (ask_all(driver, now_ms)) {
+    const bool asks =
+        !recovery->has_plan || recovery->answers != NULL || now_ms >= recovery->ask_at_ms;
+    if (asks && ask_all(driver, now_ms)) {
         follow_plan(driver, now_ms);
-        return true;
     }
-    return false;
+    if (recovery->has_plan && recovery->loader.plan.proposal.kind != PROPOSE_NOTHING) {
+        persistence_propose(driver, recovery->loader.plan.proposal, now_ms);
+    }
+    persistence_step_at(driver, recovery->ask_at_ms);
 }
 
 void recovery_driver_follow_view(struct persistence_driver *driver)
 {
-    driver->has_orphans = mode_of(driver) != PERSIST_OFF &&
-                          driver->view->nodes[driver->self].status == NODE_SYNCING &&
-                          slot_set_count(&driver->left_out) > 0;
-    driver->accepts_loss = driver->accepts_loss && driver->has_orphans;
+    driver->recovery.accepts_loss = driver->recovery.accepts_loss && is_needed(driver);
     plan_anew(driver);
 }
 
-void recovery_driver_deinit(struct persistence_driver *driver)
+void recovery_driver_deinit(struct recovery_driver *recovery)
 {
-    forget_answers(driver);
-    disk_index_destroy(driver->loader.index);
+    forget_answers(recovery);
+    disk_index_destroy(recovery->loader.index);
 }

@@ -8,8 +8,8 @@
 #define SAVE_SAMPLES 8
 
 struct stopwatch {
-    uint64_t began_ms; /* 0 = it stands */
-    uint64_t last_ms;  /* that the last run took */
+    uint64_t began_ms; /* 0 = the watch is not running */
+    uint64_t last_ms;  /* how long the last run took */
     uint64_t runs;
 };
 
@@ -23,7 +23,8 @@ struct save_history {
 };
 
 void stopwatch_follow(struct stopwatch *watch, bool runs, uint64_t now_ms);
-/* The node has made so many writes at counts up to `counter`, and all below `saved` is saved. */
+/* The node has made `changes` writes at counts up to `counter`. All writes below the count `saved`
+ * are on disk. */
 void save_history_count(struct save_history *history, uint64_t changes, uint64_t counter,
                         uint64_t saved);
 

@@ -45,7 +45,7 @@ static void setup(void)
     control->thread.loop = ev_loop_new(EVFLAG_AUTO);
     control->takeover = takeover_driver_create(&control->thread);
     ck_assert_ptr_nonnull(control->takeover);
-    ck_assert_int_eq(persistence_create(&control->thread, control->takeover), TORC_OK);
+    ck_assert_int_eq(control_create_persistence(control), TORC_OK);
     control->readiness.thread = &control->thread;
     control->report = (struct voter_report){.thread = &control->thread,
                                             .takeover = control->takeover,

@@ -6,7 +6,7 @@
 static struct rig rig;
 static struct cut_leader leader;
 static struct cut_clock now;
-static struct cut_news news;
+static struct cut_progress progress;
 static struct cut_message sent;
 
 static void set_up(void)
@@ -18,7 +18,7 @@ static void set_up(void)
             ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});
     });
     leader = (struct cut_leader){0};
-    news = (struct cut_news){0};
+    progress = (struct cut_progress){0};
     now = (struct cut_clock){.now_ms = 10000, .counter = persistence_first_count(rig.view->epoch)};
 }
 
@@ -32,7 +32,7 @@ static int step(uint64_t ms)
 {
     now.now_ms += ms;
     now.wall_ms += ms;
-    if (!cut_leader_step(&leader, rig.view, &now, &news, &sent)) {
+    if (!cut_leader_step(&leader, rig.view, &now, &progress, &sent)) {
         return 0;
     }
     now.counter = sent.cut;
@@ -53,7 +53,7 @@ static void answer(enum cut_state first, enum cut_state second, enum cut_state t
 
 static void pass(void)
 {
-    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_DRAIN);
     answer(CUT_READY, CUT_READY, CUT_READY);
 }
 
@@ -61,10 +61,10 @@ static void make_durable(void)
 {
     pass();
     ck_assert_int_eq(step(1), CUT_CLAIM);
-    ck_assert_uint_lt(news.durable, sent.cut);
+    ck_assert_uint_lt(progress.durable, sent.cut);
     answer(CUT_READY, CUT_READY, CUT_READY);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.durable, sent.cut);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.durable, sent.cut);
 }
 
 START_TEST(the_first_node_that_is_up_leads)
@@ -80,19 +80,19 @@ END_TEST
 START_TEST(a_cut_is_durable_when_all_have_claimed_it)
 {
     make_durable();
-    ck_assert_uint_eq(news.saved, sent.cut);
-    ck_assert_uint_eq(news.everywhere, sent.cut);
-    ck_assert_uint_eq(news.covered_ms, sent.wall_ms);
+    ck_assert_uint_eq(progress.saved, sent.cut);
+    ck_assert_uint_eq(progress.everywhere, sent.cut);
+    ck_assert_uint_eq(progress.covered_ms, sent.wall_ms);
     ck_assert_int_eq(step(1), 0);
 }
 END_TEST
 
 START_TEST(nobody_claims_before_every_node_has_passed)
 {
-    ck_assert_int_eq(step(0), CUT_PASS);
+    ck_assert_int_eq(step(0), CUT_DRAIN);
     const uint64_t cut = sent.cut;
     answer(CUT_READY, CUT_READY, CUT_SILENT);
-    ck_assert_int_eq(step(60000), CUT_PASS);
+    ck_assert_int_eq(step(60000), CUT_DRAIN);
     ck_assert_uint_eq(sent.cut, cut);
     sent.cut--; /* answers to another round */
     answer(CUT_READY, CUT_READY, CUT_READY);
@@ -107,35 +107,35 @@ START_TEST(a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots)
     answer(CUT_READY, CUT_SILENT, CUT_SILENT);
     ck_assert_int_eq(step(60000), CUT_CLAIM);
     answer(CUT_READY, CUT_READY, CUT_SILENT);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.durable, sent.cut);
-    ck_assert_uint_eq(news.everywhere, 0);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.durable, sent.cut);
+    ck_assert_uint_eq(progress.everywhere, 0);
 }
 END_TEST
 
 START_TEST(disks_that_fail_in_all_owners_of_a_slot_fail_the_cut)
 {
-    ck_assert_int_eq(step(0), CUT_PASS);
+    ck_assert_int_eq(step(0), CUT_DRAIN);
     answer(CUT_READY, CUT_FAILING, CUT_PREPARING);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.failed, 0);
-    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.failed, 0);
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_DRAIN);
     answer(CUT_READY, CUT_FAILING, CUT_FAILING);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.failed, sent.cut);
-    ck_assert_uint_eq(news.durable, 0);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.failed, sent.cut);
+    ck_assert_uint_eq(progress.durable, 0);
 }
 END_TEST
 
 START_TEST(an_idle_cluster_writes_no_claims)
 {
     make_durable();
-    const uint64_t durable = news.durable;
-    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    const uint64_t durable = progress.durable;
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_DRAIN);
     answer(CUT_UNCHANGED, CUT_UNCHANGED, CUT_UNCHANGED);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.durable, durable);
-    ck_assert_uint_eq(news.covered, sent.cut);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.durable, durable);
+    ck_assert_uint_eq(progress.covered, sent.cut);
 }
 END_TEST
 
@@ -145,8 +145,8 @@ START_TEST(a_new_view_ends_the_round)
     ck_assert_int_eq(step(1), CUT_CLAIM);
     CHANGE_VIEW(&rig, view->epoch++);
     answer(CUT_READY, CUT_READY, CUT_READY);
-    ck_assert_int_eq(step(1), CUT_PASS);
-    ck_assert_uint_eq(news.durable, 0);
+    ck_assert_int_eq(step(1), CUT_DRAIN);
+    ck_assert_uint_eq(progress.durable, 0);
 }
 END_TEST
 
@@ -157,10 +157,10 @@ START_TEST(between_snapshots_nothing_is_logged)
     make_durable();
     pass();
     ck_assert(!sent.logs);
-    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
     now.now_ms += now.snapshot_every_ms;
     make_durable();
-    news.wanted = now.counter; /* as by SAVE */
+    progress.wanted = now.counter; /* as by SAVE */
     make_durable();
 }
 END_TEST
@@ -182,18 +182,18 @@ static void move_all_to_the_last_node(void)
         view->changing = true;
         view->nodes[0].weight_target = view->nodes[1].weight_target = 0;
     });
-    news.wanted = now.counter;
-    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    progress.wanted = now.counter;
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_DRAIN);
 }
 
 START_TEST(slots_do_not_move_from_good_disks_to_one_that_fails)
 {
     move_all_to_the_last_node();
     answer(CUT_READY, CUT_READY, CUT_FAILING);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.movable, 0);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.movable, 0);
     make_durable();
-    ck_assert_uint_eq(news.movable, sent.cut);
+    ck_assert_uint_eq(progress.movable, sent.cut);
 }
 END_TEST
 
@@ -203,28 +203,28 @@ START_TEST(slots_move_away_from_disks_that_fail)
     answer(CUT_FAILING, CUT_FAILING, CUT_READY);
     ck_assert_int_eq(step(1), CUT_CLAIM);
     answer(CUT_FAILING, CUT_FAILING, CUT_READY);
-    ck_assert_int_eq(step(1), CUT_NEWS);
-    ck_assert_uint_eq(news.movable, sent.cut);
-    ck_assert_uint_eq(news.durable, 0);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    ck_assert_uint_eq(progress.movable, sent.cut);
+    ck_assert_uint_eq(progress.durable, 0);
 }
 END_TEST
 
 START_TEST(a_message_comes_back_and_no_part_of_it_passes)
 {
-    const struct cut_message message = {.kind = CUT_PASSED,
+    const struct cut_message message = {.kind = CUT_DRAINED,
                                         .state = CUT_FAILING,
                                         .logs = true,
                                         .epoch = 1,
                                         .cut = 2,
                                         .counter = 3,
-                                        .news = {.durable = 4, .saved_ms = 5}};
+                                        .progress = {.durable = 4, .saved_ms = 5}};
     struct cut_message read;
     struct buf bytes = {0};
     cut_message_encode(&message, &bytes);
     ck_assert_int_eq(cut_message_decode(buf_bytes(&bytes), &read), 0);
-    ck_assert(read.kind == CUT_PASSED && read.state == CUT_FAILING && read.logs);
+    ck_assert(read.kind == CUT_DRAINED && read.state == CUT_FAILING && read.logs);
     ck_assert(read.epoch == 1 && read.cut == 2 && read.counter == 3);
-    ck_assert_mem_eq(&read.news, &message.news, sizeof(read.news));
+    ck_assert_mem_eq(&read.progress, &message.progress, sizeof(read.progress));
     for (size_t size = 0; size < buf_size(&bytes); size++) {
         ck_assert_int_ne(cut_message_decode((struct bytes){buf_head(&bytes), size}, &read), 0);
     }

@@ -60,7 +60,7 @@ START_TEST(effects_are_taken_only_after_a_whole_copy)
 }
 END_TEST
 
-START_TEST(chains_end_with_their_era)
+START_TEST(chains_end_when_the_log_closes)
 {
     add_whole(1, DISK_CHECKPOINT);
     disk_log_close(disk);
@@ -114,7 +114,7 @@ START_TEST(a_queue_over_its_limit_breaks_the_log)
     disk->queued_max = disk->queued;
     ck_assert(add(OP_EFFECT, 1, DISK_CHANGE));
     ck_assert(!add(OP_EFFECT, 1, DISK_CHANGE));
-    ck_assert(disk->is_broken && disk->queued == 0);
+    ck_assert(disk->state == DISK_LOG_BROKEN && disk->queued == 0);
     ck_assert(!disk_log_can_claim(disk, &slot_0, 5));
     ck_assert_uint_eq(disk_log_needs(disk, 5), 0);
 }
@@ -170,7 +170,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, effects_are_taken_only_after_a_whole_copy);
-    tcase_add_test(tests, chains_end_with_their_era);
+    tcase_add_test(tests, chains_end_when_the_log_closes);
     tcase_add_test(tests, a_checkpoint_keeps_earlier_cuts_and_a_refill_does_not);
     tcase_add_test(tests, an_effect_that_comes_late_ends_earlier_cuts);
     tcase_add_test(tests, old_segments_stay_until_the_cut_has_passed_what_replaces_them);

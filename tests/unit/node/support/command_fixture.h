@@ -97,7 +97,7 @@ static inline void make_threads(struct fixture *fixture)
     fixture->control.readiness = (struct readiness){.thread = &fixture->control.thread,
                                                     .watchdog = &fixture->control.watchdog};
     node->control = &fixture->control;
-    ck_assert_int_eq(persistence_create(&fixture->control.thread, NULL), 0);
+    ck_assert_int_eq(control_create_persistence(&fixture->control), 0);
 }
 
 static inline struct fixture *fixture_create(void)

@@ -1,0 +1,86 @@
+/*
+ * Keeps this node's files in step with its keys: opens and closes the log as the mode asks, tries
+ * again after a failure, updates the manifest, and has new generations written. A *generation* is a
+ * checkpoint and the log after it. Control thread.
+ *
+ *                the mode         the view is         the checkpoint
+ *                wants a log      installed           is written
+ *      CLOSED ─────────► OPENED ─────────► FILLING ─────────► CURRENT
+ *        ▲                                                       ▲
+ *        │ persist off                                           │ synced
+ *        │                                                       │
+ *      FAILED ─────────────────► REPAIRING ─────────────────► CONFIRMING
+ *                after a pause              the checkpoint is written
+ *
+ * An error of the writer, or a queue that is too long, leads to FAILED from every state. When the
+ * mode wants no log any more, as between two snapshots, each row returns to its first state.
+ */
+#ifndef TORC_NODE_CONTROL_PERSISTENCE_LOG_DRIVER_H
+#define TORC_NODE_CONTROL_PERSISTENCE_LOG_DRIVER_H
+
+#include "node/disk/writer.h"
+#include "ring/view.h"
+
+struct persistence_driver;
+
+enum log_state {
+    LOG_CLOSED,     /* nothing is logged: persistence is off, or no snapshot is under way */
+    LOG_OPENED,     /* the log is open, but the slots may not have heard of the mode yet */
+    LOG_FILLING,    /* the workers write the first checkpoint */
+    LOG_CURRENT,    /* the log has a full copy of every slot, and every effect since */
+    LOG_FAILED,     /* the log is closed, and the files fall behind */
+    LOG_REPAIRING,  /* as LOG_FILLING, but the disk still counts as failing */
+    LOG_CONFIRMING, /* as LOG_CURRENT, but the disk counts as failing until a sync has succeeded */
+};
+
+struct generations {
+    uint64_t count;          /* that were begun since the node started */
+    uint64_t base_bytes;     /* of the last generation without its effects; 0 = not known */
+    uint64_t effects_before; /* disk_effect_bytes when the last generation began */
+    uint64_t rewrite;        /* the count of the last BGREWRITEAOF that this node has begun */
+    uint64_t rewritten;      /* the count of the last BGREWRITEAOF that this node has finished */
+};
+
+struct log_driver {
+    enum log_state state;
+    uint32_t opening; /* of the log: see disk_log.h */
+    struct writer_orders orders;
+    struct writer_report report; /* as of the last event */
+    uint64_t sync_at_ms;         /* monotonic clock, as all times here */
+    struct generations generations;
+
+    /* failures */
+    int error;           /* the errno that was last logged; 0 = the disk is too slow */
+    bool has_lost_files; /* segments were removed, and no cut has been claimed since */
+    uint64_t failure_count;
+    uint64_t errors_seen, losses_seen; /* of the counts in `report` */
+    uint64_t retry_ms, retry_at_ms;
+};
+
+static inline bool log_driver_is_open(const struct log_driver *log)
+{
+    return log->state != LOG_CLOSED && log->state != LOG_FAILED;
+}
+static inline bool log_driver_is_failing(const struct log_driver *log)
+{
+    return log->state == LOG_FAILED || log->state == LOG_REPAIRING || log->state == LOG_CONFIRMING;
+}
+
+/* The node is about to install `view`; driver->view is still the previous view. */
+void log_driver_follow_mode(struct persistence_driver *driver, const struct view *view);
+void log_driver_step(struct persistence_driver *driver, uint64_t now_ms);
+/* Passes the orders to the writer, which also syncs. Its report wakes the control thread. */
+void log_driver_order(struct persistence_driver *driver);
+/* A claim of this node has been synced, so the disk works. */
+void log_driver_note_claim(struct log_driver *log);
+/* True if the files have all that the mode promises of this node, apart from syncs under way. */
+bool log_driver_is_established(const struct persistence_driver *driver);
+/* True if the files are fit for the node to be up, given that they need the log up to `position`.
+ */
+bool log_driver_is_ready(const struct persistence_driver *driver, uint64_t position);
+/* True while the workers write a checkpoint. */
+bool log_driver_writes_checkpoint(const struct persistence_driver *driver);
+/* See persistence_finish. */
+bool log_driver_finish(struct persistence_driver *driver);
+
+#endif

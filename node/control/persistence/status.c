@@ -1,0 +1,89 @@
+/* What INFO, LASTSAVE, the metrics and /readyz learn about persistence. */
+#include "node/control/persistence/persistence_state.h"
+#include "node/os/clock.h"
+
+void persistence_count_changes(struct persistence_driver *driver)
+{
+    const uint64_t changes = NODE_STAT(driver->node, changes); /* before the counter is read */
+    save_history_count(&driver->history, changes, cuts_now(&driver->node->cuts),
+                       driver->cuts.progress.saved);
+}
+
+static void follow_history(struct persistence_driver *driver, struct persistence_status *status)
+{
+    struct save_history *history = &driver->history;
+    const uint64_t wall_ms = clock_wall_ms();
+    persistence_count_changes(driver);
+    history->saved_changes = status->saved_ms != 0 ? history->saved_changes : 0;
+    stopwatch_follow(&history->saves, status->is_saving, wall_ms);
+    stopwatch_follow(
+        &history->rewrites,
+        status->is_rewriting || (status->is_writing && status->mode > PERSIST_SNAPSHOT), wall_ms);
+    status->history = *history;
+}
+
+/* LASTSAVE speaks of all slots. So it stands still while cuts leave some slots out. */
+static uint64_t last_save_ms(const struct persistence_driver *driver)
+{
+    const struct cut_progress *progress = &driver->cuts.progress;
+    const bool stands = driver->status.saved_ms != 0 && of_all_slots(driver, progress->saved) == 0;
+    return stands ? driver->status.saved_ms : progress->saved_ms;
+}
+
+void persistence_publish(struct persistence_driver *driver)
+{
+    const struct log_driver *log = &driver->log;
+    const struct recovery_driver *recovery = &driver->recovery;
+    const struct cut_progress *progress = &driver->cuts.progress;
+    const enum persist_mode mode = mode_of(driver);
+    const bool is_on = mode != PERSIST_OFF;
+    const bool has_cut =
+        is_on && progress->covered >= persistence_first_count(driver->view->persistence.on_epoch);
+    const uint64_t awaited = mode == PERSIST_SNAPSHOT ? progress->wanted : driver->bgsave_count;
+    struct persistence_status status = {
+        .mode = (uint8_t)mode,
+        .is_pinned = driver->view != NULL && driver->view->persistence.pinned,
+        .is_failing = log_driver_is_failing(log),
+        .error = log_driver_is_failing(log) ? log->error : 0,
+        .is_whole = mode == PERSIST_ALWAYS && log_driver_is_established(driver),
+        .is_writing = log_driver_writes_checkpoint(driver),
+        .is_saving =
+            is_on && awaited != 0 && awaited >= progress->saved && awaited >= progress->failed,
+        .is_rewriting = is_on && progress->rewrite > progress->rewritten,
+        .save_has_failed = is_on && progress->failed > progress->covered,
+        .files_are_needed = persistence_files_are_needed(driver),
+        .covered_ms = has_cut ? progress->covered_ms : 0,
+        .saved_ms = has_cut ? last_save_ms(driver) : 0,
+        .failure_count = log->failure_count,
+        .generation_count = log->generations.count,
+        .damaged_files = recovery->damaged_files,
+        .stage = (uint8_t)recovery->stage,
+        .stage_ms = recovery->began_wall_ms,
+        .total_bytes = recovery->total_bytes,
+        .waiting_slots = recovery->waiting_slots,
+        .awaited = recovery->awaited};
+    follow_history(driver, &status);
+    pthread_mutex_lock(&driver->status_lock);
+    driver->status = status;
+    pthread_mutex_unlock(&driver->status_lock);
+}
+
+/* The figures of the writer and the loader change without an event, so they are read here. */
+void persistence_status(struct node *node, struct persistence_status *out)
+{
+    struct persistence_driver *driver = node->persistence;
+    pthread_mutex_lock(&driver->status_lock);
+    *out = driver->status;
+    pthread_mutex_unlock(&driver->status_lock);
+    if (!atomic_load(&node->disk.is_used)) {
+        return;
+    }
+    const struct writer_report report = writer_report(node);
+    out->file_bytes = report.file_bytes;
+    out->written_bytes = report.written_bytes;
+    out->sync_count = report.sync_count;
+    out->sync_us = report.sync_us;
+    out->busy_ms = report.busy_since_ms == 0 ? 0 : clock_monotonic_ms() - report.busy_since_ms;
+    out->queued_bytes = atomic_load(&node->disk.stream->backlog_size);
+    out->read_bytes = atomic_load(&driver->recovery.loader.read_bytes);
+}
