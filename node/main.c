@@ -1,7 +1,7 @@
 /* torc-node. */
 #include "node/core/node.h"
-#include "node/disk/check_data.h"
 #include "node/os/thread.h"
+#include "node/persistence/files/check_data.h"
 #include "node/process.h"
 
 #include <stdio.h>

@@ -11,10 +11,11 @@ import sys
 from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/config node/security "
-        "node/commands node/core node/bus node/replicas node/disk "
+        "node/commands node/core node/bus node/replicas "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
-        "+node/observe+node/groups node/export node/control node/sentinel node/admin node/table node")
+        "+node/observe+node/groups node/export node/persistence node/control "
+        "node/sentinel node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
 # joined by + may not use each other.
@@ -38,7 +39,8 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 ROOMS = {
     "replication": ". disk",
     "node/store": ". algorithms table keys eviction+rdb types " + VALUE_TYPES,
-    "node/control": "thread slots persistence health views membership . commands",
+    "node/control": "thread slots health views membership . commands",
+    "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",
 }
 

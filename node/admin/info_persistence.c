@@ -2,9 +2,9 @@
  * then Torc's own. Saves are the cluster's; bytes, changes and errors are this node's. */
 #include "node/admin/info_commands.h"
 #include "node/commands/call.h"
-#include "node/control/persistence/persistence.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/persistence/persistence.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "node/control/membership/join.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"
@@ -13,6 +12,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
+#include "node/persistence/persistence.h"
 #include "node/security/datagrams.h"
 #include "node/store/keys/databases.h"
 #include "node/tracking/tracking.h"

@@ -97,7 +97,7 @@ struct node {
     _Atomic bool uses_uring; /* all workers use io_uring; cleared if a ring fails */
     unsigned helper_count;   /* helpers follow the workers in `workers`: see helpers.h */
     struct control *control;
-    struct persistence_driver *persistence; /* see control/persistence/persistence.h */
+    struct persistence_driver *persistence; /* see persistence/persistence.h */
     struct ev_loop *control_loop;
     const struct key_listener *const *listeners; /* ends with NULL: see listener.h */
     const struct session_filter *const *filters; /* ends with NULL: see filter.h */

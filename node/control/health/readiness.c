@@ -2,11 +2,11 @@
 
 #include "node/control/health/stop_check.h"
 #include "node/control/health/watchdog.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
+#include "node/persistence/persistence.h"
 
 #include <assert.h>
 

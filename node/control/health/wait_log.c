@@ -1,11 +1,11 @@
 #include "node/control/health/wait_log.h"
 
-#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/memory/memory.h"
+#include "node/persistence/persistence.h"
 #include "ring/quorum.h"
 #include "ring/waits.h"
 

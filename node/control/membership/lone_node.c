@@ -12,10 +12,10 @@
 #include "base/error.h"
 #include "base/whole_file.h"
 #include "node/commands/call.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/thread/control_thread.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
+#include "node/persistence/persistence.h"
 #include "ring/quorum.h"
 
 #include <assert.h>

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/disk/checked_file.h"
+#include "node/persistence/files/checked_file.h"
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 

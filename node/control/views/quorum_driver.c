@@ -1,7 +1,6 @@
 #include "node/control/views/quorum_driver.h"
 
 #include "base/error.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"
@@ -13,6 +12,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence.h"
 #include "node/security/datagrams.h"
 #include "node/tracking/tracking.h"
 #include "ring/feature_level.h"

@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
-#include "node/disk/checked_file.h"
+#include "node/persistence/files/checked_file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "node/control/health/readiness.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_thread.h"
@@ -12,6 +11,7 @@
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence.h"
 #include "node/replicas/refills.h"
 #include "ring/quorum.h"
 

@@ -4,8 +4,8 @@
 #include "node/control/views/voter_report.h"
 
 #include "base/error.h"
-#include "node/control/persistence/persistence.h"
 #include "node/control/slots/takeover_driver.h"
+#include "node/persistence/persistence.h"
 #include "replication/copy_sink.h"
 #include "ring/quorum.h"
 #include "ring/quorum_message.h"

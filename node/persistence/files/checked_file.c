@@ -1,4 +1,4 @@
-#include "node/disk/checked_file.h"
+#include "node/persistence/files/checked_file.h"
 
 #include "base/codec.h"
 #include "base/error.h"

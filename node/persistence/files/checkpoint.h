@@ -4,8 +4,8 @@
  * It skips a slot whose chain needs no segment before disk.checkpoint_from. While a worker has
  * clients it keeps to a rate, which rises with their writes, so that the files stay bounded.
  */
-#ifndef TORC_NODE_DISK_CHECKPOINT_H
-#define TORC_NODE_DISK_CHECKPOINT_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_CHECKPOINT_H
+#define TORC_NODE_PERSISTENCE_FILES_CHECKPOINT_H
 
 #include "node/core/worker.h"
 

@@ -1,4 +1,4 @@
-#include "node/disk/loader.h"
+#include "node/persistence/files/loader.h"
 
 #include "base/error.h"
 #include "node/core/worker.h"

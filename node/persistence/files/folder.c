@@ -1,9 +1,9 @@
-#include "node/disk/folder.h"
+#include "node/persistence/files/folder.h"
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/disk/checked_file.h"
 #include "node/os/data_file.h"
+#include "node/persistence/files/checked_file.h"
 
 #include <errno.h>
 #include <stdio.h>

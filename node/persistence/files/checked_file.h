@@ -6,8 +6,8 @@
  *
  * Any thread, one at a time for each file.
  */
-#ifndef TORC_NODE_DISK_CHECKED_FILE_H
-#define TORC_NODE_DISK_CHECKED_FILE_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_CHECKED_FILE_H
+#define TORC_NODE_PERSISTENCE_FILES_CHECKED_FILE_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

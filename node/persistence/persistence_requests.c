@@ -2,9 +2,9 @@
  * posts the request, and the control thread replies when the disks have done what it asks for. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/control/persistence/persistence_state.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence_state.h"
 #include "node/requests/client/late_commands.h"
 #include "node/requests/replies/async_reply.h"
 

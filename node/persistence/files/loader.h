@@ -4,11 +4,11 @@
  * control thread is woken at the end. The control thread owns the loader, and changes nothing in it
  * while loader_is_busy.
  */
-#ifndef TORC_NODE_DISK_LOADER_H
-#define TORC_NODE_DISK_LOADER_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_LOADER_H
+#define TORC_NODE_PERSISTENCE_FILES_LOADER_H
 
 #include "node/core/helpers.h"
-#include "node/disk/folder.h"
+#include "node/persistence/files/folder.h"
 #include "replication/disk/recovery.h"
 
 struct loader {

@@ -1,4 +1,4 @@
-#include "node/disk/checkpoint.h"
+#include "node/persistence/files/checkpoint.h"
 
 #include "node/core/slot_turns.h"
 #include "node/os/clock.h"
@@ -15,11 +15,12 @@
 #define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn */
 #define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* when writes outrun the checkpoint */
 #define ROUND_SLOTS 256
-#define BYTES_PER_US 48      /* the rate of the whole node while it has clients */
-#define EFFECT_FACTOR 6      /* further bytes of the checkpoint for each byte of effects */
-#define HAS_CLIENTS_US 50000 /* for so long after a command, the worker counts as having clients   \
-                              */
-#define RETRY_US 10000       /* for slots that were busy */
+#define BYTES_PER_US 48 /* the rate of the whole node while it has clients */
+#define EFFECT_FACTOR 6 /* further bytes of the checkpoint for each byte of effects */
+#define HAS_CLIENTS_US                                                                             \
+    50000              /* for so long after a command, the worker counts as having clients         \
+                        */
+#define RETRY_US 10000 /* for slots that were busy */
 #define QUEUE_LOOK_NS 200000
 
 /* ---- one slot ---- */

@@ -11,8 +11,8 @@
  * A later message of the leader begins DRAINING or CLAIMING from any state. A new view leads to
  * IDLE, and so does an effect that a replica has skipped.
  */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_CUTS_DRIVER_H
-#define TORC_NODE_CONTROL_PERSISTENCE_CUTS_DRIVER_H
+#ifndef TORC_NODE_PERSISTENCE_CUTS_DRIVER_H
+#define TORC_NODE_PERSISTENCE_CUTS_DRIVER_H
 
 #include "node/core/streams.h"
 #include "replication/disk/cut_rounds.h"

@@ -15,10 +15,10 @@
  * An error of the writer, or a queue that is too long, leads to FAILED from every state. When the
  * mode wants no log any more, as between two snapshots, each row returns to its first state.
  */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_LOG_DRIVER_H
-#define TORC_NODE_CONTROL_PERSISTENCE_LOG_DRIVER_H
+#ifndef TORC_NODE_PERSISTENCE_LOG_DRIVER_H
+#define TORC_NODE_PERSISTENCE_LOG_DRIVER_H
 
-#include "node/disk/writer.h"
+#include "node/persistence/files/writer.h"
 #include "ring/view.h"
 
 struct persistence_driver;

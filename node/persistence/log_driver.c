@@ -1,7 +1,7 @@
-#include "node/control/persistence/log_driver.h"
+#include "node/persistence/log_driver.h"
 
-#include "node/control/persistence/persistence_state.h"
-#include "node/disk/checkpoint.h"
+#include "node/persistence/files/checkpoint.h"
+#include "node/persistence/persistence_state.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "node/disk/slot_text.h"
+#include "node/persistence/files/slot_text.h"
 
 #define RANGES_SHOWN 6
 

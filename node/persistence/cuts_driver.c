@@ -1,9 +1,9 @@
-#include "node/control/persistence/cuts_driver.h"
+#include "node/persistence/cuts_driver.h"
 
 #include "base/error.h"
-#include "node/control/persistence/persistence_state.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence_state.h"
 #include "node/replicas/publish.h"
 
 #include <string.h>

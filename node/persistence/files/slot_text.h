@@ -1,6 +1,6 @@
 /* Describes a set of slots for a log line or a report. Pure. */
-#ifndef TORC_NODE_DISK_SLOT_TEXT_H
-#define TORC_NODE_DISK_SLOT_TEXT_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_SLOT_TEXT_H
+#define TORC_NODE_PERSISTENCE_FILES_SLOT_TEXT_H
 
 #include "base/buf.h"
 #include "ring/slot_set.h"

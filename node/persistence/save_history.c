@@ -1,4 +1,4 @@
-#include "node/control/persistence/save_history.h"
+#include "node/persistence/save_history.h"
 
 #include <string.h>
 

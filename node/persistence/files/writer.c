@@ -1,11 +1,11 @@
-#include "node/disk/writer.h"
+#include "node/persistence/files/writer.h"
 
 #include "base/error.h"
 #include "node/core/worker.h"
-#include "node/disk/checkpoint.h"
 #include "node/os/clock.h"
 #include "node/os/data_file.h"
 #include "node/os/thread.h"
+#include "node/persistence/files/checkpoint.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* torc-node --check-data: reads the files of a node that does not run, and changes nothing. */
-#ifndef TORC_NODE_DISK_CHECK_DATA_H
-#define TORC_NODE_DISK_CHECK_DATA_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
+#define TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
 
 #define CHECK_DATA_OPTION "--check-data"
 

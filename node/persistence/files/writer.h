@@ -22,10 +22,10 @@
  * Closing a segment leads back to NO_SEGMENT, or from TRYING to FAILED. Deleting all files leads to
  * NO_SEGMENT from any state.
  */
-#ifndef TORC_NODE_DISK_WRITER_H
-#define TORC_NODE_DISK_WRITER_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_WRITER_H
+#define TORC_NODE_PERSISTENCE_FILES_WRITER_H
 
-#include "node/disk/folder.h"
+#include "node/persistence/files/folder.h"
 
 struct node;
 

@@ -1,6 +1,6 @@
 /* What INFO, LASTSAVE, the metrics and /readyz learn about persistence. */
-#include "node/control/persistence/persistence_state.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence_state.h"
 
 void persistence_count_changes(struct persistence_driver *driver)
 {

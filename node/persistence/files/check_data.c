@@ -1,8 +1,8 @@
-#include "node/disk/check_data.h"
+#include "node/persistence/files/check_data.h"
 
 #include "base/error.h"
-#include "node/disk/folder.h"
-#include "node/disk/slot_text.h"
+#include "node/persistence/files/folder.h"
+#include "node/persistence/files/slot_text.h"
 #include "replication/disk/disk_index.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
-#include "node/control/persistence/recovery_driver.h"
+#include "node/persistence/recovery_driver.h"
 
 #include "base/error.h"
-#include "node/control/persistence/persistence_state.h"
-#include "node/disk/slot_text.h"
 #include "node/os/clock.h"
+#include "node/persistence/files/slot_text.h"
+#include "node/persistence/persistence_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,11 +4,11 @@
  * and answers SAVE and the like. docs/internals/architecture.md walks through all that. Control
  * thread, unless said.
  */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_H
-#define TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_H
+#ifndef TORC_NODE_PERSISTENCE_PERSISTENCE_H
+#define TORC_NODE_PERSISTENCE_PERSISTENCE_H
 
 #include "base/attributes.h"
-#include "node/control/persistence/save_history.h"
+#include "node/persistence/save_history.h"
 #include "ring/view.h"
 
 #include <stdbool.h>

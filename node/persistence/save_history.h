@@ -1,6 +1,6 @@
 /* What INFO says of past saves: how long they took, and how many writes came since. Pure. */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_SAVE_HISTORY_H
-#define TORC_NODE_CONTROL_PERSISTENCE_SAVE_HISTORY_H
+#ifndef TORC_NODE_PERSISTENCE_SAVE_HISTORY_H
+#define TORC_NODE_PERSISTENCE_SAVE_HISTORY_H
 
 #include <stdbool.h>
 #include <stdint.h>

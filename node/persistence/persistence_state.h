@@ -9,14 +9,14 @@
  *
  * Every event runs all of them. A machine that waits for a time says so with persistence_step_at.
  */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_STATE_H
-#define TORC_NODE_CONTROL_PERSISTENCE_PERSISTENCE_STATE_H
+#ifndef TORC_NODE_PERSISTENCE_PERSISTENCE_STATE_H
+#define TORC_NODE_PERSISTENCE_PERSISTENCE_STATE_H
 
-#include "node/control/persistence/cuts_driver.h"
-#include "node/control/persistence/log_driver.h"
-#include "node/control/persistence/persistence.h"
-#include "node/control/persistence/recovery_driver.h"
 #include "node/core/node.h"
+#include "node/persistence/cuts_driver.h"
+#include "node/persistence/log_driver.h"
+#include "node/persistence/persistence.h"
+#include "node/persistence/recovery_driver.h"
 
 #include <assert.h>
 

@@ -14,11 +14,11 @@
  * last plan was. So NONE, WAITING and STUCK can lead wherever ASKING can. READING and LOADING end
  * only when the loader is done. The stages are `enum recovery_stage`, which INFO shows.
  */
-#ifndef TORC_NODE_CONTROL_PERSISTENCE_RECOVERY_DRIVER_H
-#define TORC_NODE_CONTROL_PERSISTENCE_RECOVERY_DRIVER_H
+#ifndef TORC_NODE_PERSISTENCE_RECOVERY_DRIVER_H
+#define TORC_NODE_PERSISTENCE_RECOVERY_DRIVER_H
 
-#include "node/control/persistence/persistence.h"
-#include "node/disk/loader.h"
+#include "node/persistence/files/loader.h"
+#include "node/persistence/persistence.h"
 
 struct recovery_driver {
     enum recovery_stage stage;

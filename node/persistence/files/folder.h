@@ -3,8 +3,8 @@
  * state directory. So a file that is missing, and an older copy of the folder, are noticed. Any
  * thread that may wait for the disk.
  */
-#ifndef TORC_NODE_DISK_FOLDER_H
-#define TORC_NODE_DISK_FOLDER_H
+#ifndef TORC_NODE_PERSISTENCE_FILES_FOLDER_H
+#define TORC_NODE_PERSISTENCE_FILES_FOLDER_H
 
 #include "base/log.h"
 #include "node/config/config.h"

@@ -1,12 +1,12 @@
-#include "node/control/persistence/persistence.h"
+#include "node/persistence/persistence.h"
 
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/control/persistence/persistence_state.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence_state.h"
 #include "ring/quorum.h"
 
 #include <stdlib.h>
