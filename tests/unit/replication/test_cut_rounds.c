@@ -51,7 +51,7 @@ static void answer(enum cut_state first, enum cut_state second, enum cut_state t
     }
 }
 
-static void pass(void)
+static void drain(void)
 {
     ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_DRAIN);
     answer(CUT_READY, CUT_READY, CUT_READY);
@@ -59,7 +59,7 @@ static void pass(void)
 
 static void make_durable(void)
 {
-    pass();
+    drain();
     ck_assert_int_eq(step(1), CUT_CLAIM);
     ck_assert_uint_lt(progress.durable, sent.cut);
     answer(CUT_READY, CUT_READY, CUT_READY);
@@ -87,7 +87,7 @@ START_TEST(a_cut_is_durable_when_all_have_claimed_it)
 }
 END_TEST
 
-START_TEST(nobody_claims_before_every_node_has_passed)
+START_TEST(nobody_claims_before_every_node_has_drained)
 {
     ck_assert_int_eq(step(0), CUT_DRAIN);
     const uint64_t cut = sent.cut;
@@ -102,7 +102,7 @@ END_TEST
 
 START_TEST(a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots)
 {
-    pass();
+    drain();
     ck_assert_int_eq(step(1), CUT_CLAIM);
     answer(CUT_READY, CUT_SILENT, CUT_SILENT);
     ck_assert_int_eq(step(60000), CUT_CLAIM);
@@ -110,6 +110,32 @@ START_TEST(a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots)
     ck_assert_int_eq(step(1), CUT_PROGRESS);
     ck_assert_uint_eq(progress.durable, sent.cut);
     ck_assert_uint_eq(progress.everywhere, 0);
+}
+END_TEST
+
+/* Nothing happens before the time that the leader names, and then it sends `kind`. */
+static void expect_when_due(int kind)
+{
+    const uint64_t due_ms = cut_leader_due_ms(&leader, &progress, now.now_ms);
+    ck_assert_uint_gt(due_ms, now.now_ms);
+    ck_assert_int_eq(step(due_ms - 1 - now.now_ms), 0);
+    ck_assert_int_eq(step(1), kind);
+}
+
+START_TEST(the_leader_names_the_time_of_its_next_step)
+{
+    ck_assert_int_eq(step(0), CUT_DRAIN);
+    expect_when_due(CUT_DRAIN);
+    answer(CUT_READY, CUT_READY, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    answer(CUT_READY, CUT_READY, CUT_SILENT);
+    ck_assert_int_eq(step(900), CUT_CLAIM);
+    expect_when_due(CUT_PROGRESS); /* without the slow disk, and before the next repetition */
+    drain();
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    answer(CUT_READY, CUT_READY, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_PROGRESS);
+    expect_when_due(CUT_DRAIN);
 }
 END_TEST
 
@@ -141,7 +167,7 @@ END_TEST
 
 START_TEST(a_new_view_ends_the_round)
 {
-    pass();
+    drain();
     ck_assert_int_eq(step(1), CUT_CLAIM);
     CHANGE_VIEW(&rig, view->epoch++);
     answer(CUT_READY, CUT_READY, CUT_READY);
@@ -155,7 +181,7 @@ START_TEST(between_snapshots_nothing_is_logged)
     CHANGE_VIEW(&rig, view->persistence.mode = PERSIST_SNAPSHOT);
     now.snapshot_every_ms = 60000;
     make_durable();
-    pass();
+    drain();
     ck_assert(!sent.logs);
     ck_assert_int_eq(step(1), CUT_PROGRESS);
     now.now_ms += now.snapshot_every_ms;
@@ -288,8 +314,9 @@ int main(void)
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, the_first_node_that_is_up_leads);
     tcase_add_test(tests, a_cut_is_durable_when_all_have_claimed_it);
-    tcase_add_test(tests, nobody_claims_before_every_node_has_passed);
+    tcase_add_test(tests, nobody_claims_before_every_node_has_drained);
     tcase_add_test(tests, a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots);
+    tcase_add_test(tests, the_leader_names_the_time_of_its_next_step);
     tcase_add_test(tests, disks_that_fail_in_all_owners_of_a_slot_fail_the_cut);
     tcase_add_test(tests, an_idle_cluster_writes_no_claims);
     tcase_add_test(tests, a_new_view_ends_the_round);
