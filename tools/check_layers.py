@@ -44,7 +44,7 @@ ROOMS = {
     "node/requests": "execute machine replies fanout peer client commands",
 }
 
-WITHOUT_CYCLES = ["node/requests"]
+WITHOUT_CYCLES = ["node/control", "node/requests"]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 

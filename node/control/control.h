@@ -6,12 +6,11 @@
  *      membership/    joining, gossip, leaving
  *      views/         the quorum that decides views; settings and key groups
  *      health/        readiness, the watchdog, warnings for the operator
- *      persistence/   the log, checkpoints and recovery
  *      slots/         installing a view in the slots, and taking slots over
  *      thread/        what all share: the event loop, links, the state file
  *
  * Each room uses only the rooms below it. The handlers of commands/ run on workers, and call only
- * functions that are marked "any thread".
+ * functions that are marked "any thread". The control thread also drives node/persistence/.
  */
 #ifndef TORC_NODE_CONTROL_CONTROL_H
 #define TORC_NODE_CONTROL_CONTROL_H
