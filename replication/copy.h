@@ -128,8 +128,8 @@ struct copy {
     bool needed;    /* follower: the node is not ready for the view until this copy is confirmed */
     bool owner;     /* follower: the node is an owner by the view */
     bool may_serve; /* the node is up by the view */
-    bool holds;  /* primary: the view lists this node as a holder; otherwise our data is obsolete */
-    bool counts; /* a view may rely on this copy, now or soon: see is_relied_on */
+    bool holds;     /* primary: this node is among view_holders; otherwise its data is obsolete */
+    bool counts;    /* a view may rely on this copy, now or soon: see is_relied_on */
     bool movable;   /* primary: the slot is to move, and its new owners can be reached; changes only
                        in copy_install */
     bool acting;    /* primary: the view has a new primary; we serve until it tells us to stop */
@@ -449,8 +449,9 @@ enum copy_verdict {
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
 
-/* True if keys must be evicted to make room for a refill that does not fit. Not for an owner that
- * is up: a view takes it out instead, and it can then drop its old copy. */
+/* True if a refill that does not fit into memory must evict keys to make room. False for an owner
+ * that is up, which refuses the refill instead: a view then takes the owner out, and it can drop
+ * its old copy. */
 static inline bool copy_needs_room(const struct copy *copy)
 {
     return !(copy->holds && copy->may_serve) && (!copy->complete || copy->counts);

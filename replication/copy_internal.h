@@ -115,15 +115,15 @@ bool copy_send_missed(const struct copy_host *host, const struct copy *copy,
 enum copy_verdict copy_receive_offer(struct copy *copy, const struct copy_host *host,
                                      const struct op *op, uint16_t sender, uint64_t generation);
 
-/* The node's counter (cut.h). While that is 0, the epoch: older releases expect it there. */
+/* The node's cut counter (cut.h), but at least the epoch: older releases expect the epoch in an
+ * effect's `view_epoch`. */
 static inline uint64_t copy_count(const struct copy *copy, const struct copy_host *host)
 {
     const uint64_t count = host->cuts == NULL ? 0 : cuts_now(host->cuts);
     return count > copy->epoch ? count : copy->epoch;
 }
 
-/* The node's cut counter (cut.h), but at least the epoch: older releases expect the epoch in this
- * field of an operation. */
+/* Makes *op the next effect of this primary. */
 static inline void copy_number(const struct copy *copy, const struct copy_host *host, struct op *op)
 {
     op->view_epoch = copy_count(copy, host);

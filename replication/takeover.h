@@ -50,13 +50,14 @@ void takeover_destroy(struct takeover *takeover);
 /* Starts over, after a view was installed in every copy. Retains the view and copies `peers`. 0, or
  * TORC_ENOMEM (nothing is taken over until a later call succeeds). */
 int takeover_begin(struct takeover *takeover, const struct copy_view *installed) TORC_MUST_USE;
-/* Appends the next request to that peer, if there is one. There is no next request until
- * takeover_answered has been called for the last one. */
 enum takeover_request {
     TAKEOVER_NOTHING,
     TAKEOVER_QUESTION,
     TAKEOVER_STOP, /* the peer stops serving slots, which are unserved until taken over */
 };
+
+/* Appends the next request to that peer, if there is one. There is no next request until
+ * takeover_answered has been called for the last one. */
 enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer, uint64_t now_ms,
                                        struct buf *out);
 /* Hands over the answer to the last request to that peer. `epoch` is what takeover_epoch returned

@@ -1,6 +1,7 @@
 /*
  * This node's part in the rounds that make a cut durable (replication/disk/cut_rounds.h): it
- * answers the leader, and leads if it is the first node that is up. Control thread.
+ * answers the leader of the rounds, and is that leader if cut_rounds_leader names this node.
+ * Control thread.
  *
  *             DRAIN                all is acknowledged
  *      IDLE ────────► DRAINING ─────────────────────────────────────► ANSWERED

@@ -75,8 +75,8 @@ void log_driver_order(struct persistence_driver *driver);
 void log_driver_note_claim(struct log_driver *log);
 /* True if the files have all that the mode promises of this node, apart from syncs under way. */
 bool log_driver_is_established(const struct persistence_driver *driver);
-/* True if the files are fit for the node to be up, given that they need the log up to `position`.
- */
+/* True if the files no longer keep the node from reporting that it has applied its view. That view
+ * needs the log synced up to `position`. */
 bool log_driver_is_ready(const struct persistence_driver *driver, uint64_t position);
 /* True while the workers write a checkpoint. */
 bool log_driver_writes_checkpoint(const struct persistence_driver *driver);

@@ -1,8 +1,8 @@
 /*
  * Persistence, as the rest of the node sees it. It follows the mode that the view names, keeps this
- * node's files, saves one moment together with the other nodes, loads the files after a restart,
- * and answers SAVE and the like. docs/internals/architecture.md walks through all that. Control
- * thread, unless said.
+ * node's files, agrees with the other nodes on a consistent point in time that is on all disks (a
+ * *cut*), loads the files after a restart, and answers SAVE and the like.
+ * docs/internals/architecture.md walks through all that. Control thread, unless said.
  */
 #ifndef TORC_NODE_PERSISTENCE_PERSISTENCE_H
 #define TORC_NODE_PERSISTENCE_PERSISTENCE_H
@@ -97,8 +97,8 @@ void persistence_destroy(struct persistence_driver *driver);
 
 /* The node is about to install `view`. */
 void persistence_install(struct persistence_driver *driver, const struct view *view);
-/* For a node whose copies are all as the view wants them. False: the node must not tell the voters
- * so yet, because its files are not ready. */
+/* Call it when all copies have the roles that the view gives them. False: the node must not yet
+ * report the view as applied, because its files are not ready. */
 bool persistence_may_complete(struct persistence_driver *driver);
 /* True if this node's failing disk holds up writes, and the other nodes could do without it. */
 bool persistence_steps_down(const struct persistence_driver *driver);

@@ -91,7 +91,8 @@ static inline uint64_t of_all_slots(const struct persistence_driver *driver, uin
 {
     return cut >= persistence_first_count(driver->left_out_epoch + 1) ? cut : 0;
 }
-/* Only within a step: has the next step come at that time of the monotonic clock, at the latest. */
+/* Schedules the next step for `at_ms` at the latest, by the monotonic clock. Call it only during a
+ * step. */
 static inline void persistence_step_at(struct persistence_driver *driver, uint64_t at_ms)
 {
     driver->step_at_ms = at_ms < driver->step_at_ms ? at_ms : driver->step_at_ms;
@@ -104,7 +105,8 @@ void persistence_send(struct persistence_driver *driver, size_t node, const stru
  * repeats it in each step until a view has granted it. */
 void persistence_propose(struct persistence_driver *driver, struct persistence_proposal proposal,
                          uint64_t now_ms);
-/* False if slots wait for files that count as whole only under the present mode. */
+/* False if the change to `mode` must wait: slots have no owner up, and their files would no longer
+ * count as whole once the mode is not `always`. */
 bool persistence_may_become(const struct persistence_driver *driver, enum persist_mode mode);
 
 /* status.c */

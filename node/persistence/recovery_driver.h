@@ -1,7 +1,7 @@
 /*
  * Brings slots back from the files. A recovery runs under each view in which this node is syncing
  * and some slots have no owner up. The node makes a plan (replication/disk/recovery.h) and follows
- * it. Until then it takes no slot over, and answers no node that does. Control thread.
+ * it. Until it has done so, it takes no slot over, and answers no takeover request. Control thread.
  *
  *                the node has files
  *      NONE ───► READING ───► ASKING ───► LOADING

@@ -34,7 +34,7 @@ struct pubsub {
     struct interest_receiver *receiver; /* receiver_lock, except where any thread may call */
     struct spinlock receiver_lock;
     struct interest_sender *sender; /* sender_lock */
-    /* Sender_lock; subscriptions that some node has not confirmed yet. */
+    /* Under sender_lock: subscriptions that some node has not confirmed yet. */
     struct subscribing *waiting;
     struct spinlock sender_lock;
     _Atomic bool is_due;                  /* worker 0 has something to tell other nodes */
@@ -53,7 +53,7 @@ struct pubsub_worker {
     struct buf withheld;        /* messages for its clients that wait for the lease */
     struct event_batch *events; /* waiting keyspace events, oldest first: see events.h */
     uint64_t epoch;             /* of the last view that it has followed */
-    uint64_t term;              /* in which its clients have subscribed */
+    uint64_t term;              /* the node's term in which this worker's clients subscribed */
 };
 
 int pubsub_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */

@@ -1,6 +1,6 @@
 /*
- * The bytes of a sealed datagram: AES-256-GCM under a key of the sender's run. Pure; any thread.
- * Source: docs/internals/protocol.md, "Sealed datagrams".
+ * The bytes of a sealed datagram: AES-256-GCM, under a key for the sending process (struct
+ * seal_run). Pure; any thread. Source: docs/internals/protocol.md, "Sealed datagrams".
  *
  *      "TORS" | u8 kind | sender's run | u64 counter | ciphertext | tag
  *

@@ -61,7 +61,7 @@ void remote_reads_overtaken(struct worker *worker, uint16_t slot);
 void remote_reads_lost(struct worker *worker, uint16_t peer);
 /* Call after a newer view came. */
 void remote_reads_follow_view(struct worker *worker);
-/* Sends a PING to the peers that note something for this worker. */
+/* Sends a PING to the peers that track keys for this worker. */
 void remote_reads_tick(struct worker *worker, uint64_t now_ms);
 /* Drops one noted key, and tells its clients that it has changed. False if none is noted. */
 bool remote_reads_forget_any(struct worker *worker);

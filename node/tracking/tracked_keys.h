@@ -6,10 +6,10 @@
  *
  *      tracked ─► key ─► watchers: for each place only the newest
  *
- * A watcher is recorded once for each key. When the key changes, it is removed with all its
- * watchers: a client that wants to hear of the next change must read the key again. Watchers that
- * no longer exist stay in the table. Since places are reused, a key never has more watchers than
- * there are places.
+ * A watcher is recorded once for each key. A key that changes is removed, with all its watchers: a
+ * client that wants to hear of the next change must read the key again. Watchers that no longer
+ * exist stay in the table. Since places are reused, a key never has more watchers than there are
+ * places.
  */
 #ifndef TORC_NODE_TRACKING_TRACKED_KEYS_H
 #define TORC_NODE_TRACKING_TRACKED_KEYS_H

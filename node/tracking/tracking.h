@@ -120,6 +120,8 @@ void tracking_key_gone(struct worker *worker, struct slot *slot, const struct ke
 void tracking_slot_flushed(struct node *node, struct slot *slot, const struct worker *self);
 /* This node has stopped serving the slot, and will not see later changes of its keys. */
 void tracking_slot_lost(struct node *node, struct slot *slot);
+/* Keys are about to move to or from a key group: invalidates those that are tracked in the slot.
+ * BCAST clients are told once that any key may have changed. */
 void tracking_keys_frozen(struct node *node, struct slot *slot, const struct key_groups *groups);
 
 /* ---- any thread, no lock held ---- */

@@ -47,7 +47,7 @@ struct plan;
  * after each wrong guess. */
 enum script_caution {
     CAUTION_NONE,
-    CAUTION_SOME, /* does not split moves, and guesses nothing in loops */
+    CAUTION_SOME, /* no `splits_moves` (core/cross_script.h), and no guesses in loops */
     CAUTION_AWAITS_ALL,
 };
 

@@ -5,8 +5,8 @@
  * at EXEC, the key counts as changed.
  *
  * Rarely this aborts a transaction needlessly: when two other keys with the same entry have
- * changed, or one other key with the same entry and hash tag bits. A change of the slot's primary
- * aborts it too, unless nothing in the slot has changed at all.
+ * changed, or one other key that also shares eight further bits of the hash. A change of the slot's
+ * primary aborts it too, unless nothing in the slot has changed at all.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
 #define TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H

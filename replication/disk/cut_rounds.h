@@ -1,7 +1,8 @@
 /*
  * How the cluster saves one moment on all disks. A *cut* k is the state after all effects with a
- * count below k (cut.h). The first node that is up leads a round twice a second. A round belongs to
- * one view, and has three messages from the leader:
+ * count below k (cut.h). The *leader* of the rounds is the first node in the view's list that is
+ * up; it is not a slot's primary. It begins a round twice a second. A round belongs to one view,
+ * and has three messages from the leader:
  *
  *      DRAIN k ──► each node raises its counter to k, and waits until its replicas have
  *                  acknowledged all earlier effects ──► DRAINED

@@ -63,17 +63,17 @@ void disk_index_assume_cut(struct disk_index *index, uint64_t cut);
 /* Borrowed. */
 const struct disk_damage *disk_index_damages(const struct disk_index *index, size_t *count);
 
-/* All that was written of a slot. */
+/* The target that has everything in the files. */
 struct disk_target disk_index_all(const struct disk_index *index);
-/* All before the first damage. */
+/* The target that has everything before the first damage. */
 struct disk_target disk_index_before_damage(const struct disk_index *index);
-/* The slot at a cut; none if no claim has it. A claim before damage does not count, because a
- * later cut may have been durable. */
+/* The target for the slot at a cut; none if no claim has it. A claim that is followed by damage
+ * does not count, because the damage may hide a later durable cut. */
 struct disk_target disk_index_cut(const struct disk_index *index, uint16_t slot, uint64_t cut);
 /* The oldest segment that is needed to give that state. 0: the files cannot give it. */
 uint32_t disk_index_needs(const struct disk_index *index, uint16_t slot, struct disk_target target);
 
-/* The payload is borrowed until it returns, and may be written to. */
+/* The visitor may use and overwrite the payload until it returns. */
 typedef void disk_op_visitor(void *context, const struct op *op);
 /* Visits the operations for targets[slot], of all slots in one reading. Each target is none, or a
  * state that the files can give. Errors are those of segment_reader_next. */

@@ -1,4 +1,5 @@
-/* Reads the batches of one segment, and tells its end from damage. Pure; one owner. */
+/* Reads the batches of one segment, and distinguishes a torn end from damage (disk_format.h). Pure;
+ * one owner. */
 #ifndef TORC_REPLICATION_DISK_DISK_READER_H
 #define TORC_REPLICATION_DISK_DISK_READER_H
 

@@ -4,8 +4,8 @@
  * loaded copies as it finds any others: see takeover.h. Pure.
  *
  * A slot's *holders* are the owners that were up last (view_last_holders). Files count only for a
- * slot that has no owner up, and whose holders have all lost their memory. Files are *whole* if
- * they have every write that their node has acknowledged, and else *short*.
+ * slot that has no owner up, and of which no holder still has a copy in memory. Files are *whole*
+ * if they have every write that their node has acknowledged, and else *short*.
  *
  *      other slots are still in memory   the slot comes from whole files; failing that, all holders
  *                                        load it, and the copy that goes furthest counts
@@ -13,8 +13,8 @@
  *                                        has them; else the highest cut claimed for every slot
  *
  * A former owner that has claimed a later cut than the holders offers its copy too: from its files,
- * or from its memory if it was only cut off. If no rule gives a slot, the slot waits for a holder
- * to start, or for the operator to accept a loss.
+ * or from its memory if it was only cut off. If no rule restores a slot, the slot waits for a
+ * holder to start, or for the operator to accept a loss.
  *
  * A cut leaves out the slots that have no owner up. When a node brings such slots back, they
  * *return*: the node claims them before it is up, under the last count of its view. So a recovery

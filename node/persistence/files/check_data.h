@@ -1,4 +1,5 @@
-/* torc-node --check-data: reads the files of a node that does not run, and changes nothing. */
+/* torc-node --check-data: checks the data files of a stopped node for damage, and changes
+ * nothing. */
 #ifndef TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
 #define TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
 

@@ -1,6 +1,6 @@
 /*
- * A small file of the state directory. It is written whole and durably, and begins and ends with
- * what tells a damaged file from a good one:
+ * Reads and writes a small file of the state directory. The file is replaced atomically and
+ * durably, and a checksum reveals damage:
  *
  *      magic u32 | version u16 | content | XXH3 of all before it u64
  *
@@ -22,8 +22,8 @@ struct checked_format {
     size_t size_max; /* of the whole file */
 };
 
-/* Writes to a temporary name beside it, syncs, renames, and syncs the folder: durable when it
- * returns 0. On an error the old file is as it was: TORC_EIO (with errno), TORC_ENOMEM. */
+/* Writes a temporary file beside `path`, syncs and renames it, and syncs the folder. 0: the file is
+ * durable. TORC_EIO (with errno), TORC_ENOMEM: the old file is unchanged. */
 int checked_file_write(const char *path, const struct checked_format *format,
                        struct bytes content) TORC_MUST_USE;
 /* Appends the content to *out. TORC_ENOTFOUND: there is no such file; TORC_EIO (with errno);

@@ -1,7 +1,7 @@
 /*
- * The folder of --data-dir, and the *manifest*, which lists its segments. The manifest lies in the
- * state directory. So a file that is missing, and an older copy of the folder, are noticed. Any
- * thread that may wait for the disk.
+ * The folder of --data-dir, and the *manifest*, which lists its segments. The manifest is kept in
+ * the state directory, so that it reveals a missing segment, or a folder that was replaced by an
+ * older copy. Any thread that may wait for the disk.
  */
 #ifndef TORC_NODE_PERSISTENCE_FILES_FOLDER_H
 #define TORC_NODE_PERSISTENCE_FILES_FOLDER_H
@@ -50,7 +50,7 @@ int segment_retire(const char *folder, uint32_t segment, bool keeps) TORC_MUST_U
 /* What is wrong with a file, for an error of segment_reader_next: "is missing", "is damaged" ... */
 const char *segment_error_text(int error);
 
-/* Durably. TORC_EIO, with errno; TORC_ENOMEM. */
+/* Replaces the manifest, durably. TORC_EIO, with errno; TORC_ENOMEM. */
 int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
 /* Errors are those of checked_file_read. */
 int manifest_read(const char *state_dir, struct manifest *manifest) TORC_MUST_USE;

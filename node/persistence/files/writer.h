@@ -78,8 +78,8 @@ void disk_destroy(struct node *node);
 
 /* Any thread. */
 struct writer_report writer_report(struct node *node);
-/* Control thread, as the next two. Starts the writer if need be, and has it take a step with a
- * sync. */
+/* Starts the writer if need be, and has it take a step with a sync. This function and the next two
+ * are for the control thread. */
 void writer_order(struct node *node, struct writer_orders *orders);
 /* Blocks until the writer is idle. */
 void writer_await(struct node *node);
