@@ -72,8 +72,7 @@ static void set_due(struct work *work, bool after)
     due_shares(work->weights, view->node_count, view->copies, work->due_copies[after]);
 }
 
-/* To come from what each node has to what it will have, whichever slots these are. plan.h has a
- * bound by weight alone, which nodes that are off their share can fall below. */
+/* The fewest moves that take each node from its present number of slots to its future number. */
 static void count_least(struct forecast *out)
 {
     for (size_t i = 0; i < out->plan->node_count; i++) {

@@ -30,32 +30,17 @@ static struct view *sealed(struct view *view)
     return view;
 }
 
-static uint32_t count_bits(const struct plan *plan, bool (*test)(const struct plan *, uint16_t))
-{
-    uint32_t count = 0;
-    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-        count += test(plan, slot) ? 1 : 0;
-    }
-    return count;
-}
-
 /* What must hold in every plan between full views of two copies. */
 static void expect_consistent(const struct plan *plan)
 {
     uint32_t from[2] = {0, 0};
     uint32_t to[2] = {0, 0};
-    uint32_t gained = 0;
-    uint32_t lost = 0;
     for (size_t i = 0; i < plan->node_count; i++) {
         const struct plan_node *node = &plan->nodes[i];
         for (size_t rank = 0; rank < 2; rank++) {
             from[rank] += node->slots_from[rank];
             to[rank] += node->slots_to[rank];
         }
-        gained += node->copies_gained;
-        lost += node->copies_lost;
-        ck_assert_uint_eq(node->slots_from[0] + node->slots_from[1] + node->copies_gained,
-                          node->slots_to[0] + node->slots_to[1] + node->copies_lost);
         if (i > 0) {
             ck_assert_int_lt(node_id_compare(&plan->nodes[i - 1].id, &node->id), 0);
         }
@@ -64,11 +49,6 @@ static void expect_consistent(const struct plan *plan)
         ck_assert_uint_eq(from[rank], SLOT_COUNT);
         ck_assert_uint_eq(to[rank], SLOT_COUNT);
     }
-    ck_assert_uint_eq(gained, lost);
-    ck_assert_uint_eq(gained, plan->copies_moved);
-    ck_assert_uint_eq(count_bits(plan, plan_primary_changes), plan->primaries_moved);
-    ck_assert_uint_le(count_bits(plan, plan_owner_gains), plan->copies_moved);
-    ck_assert_uint_ge(2 * count_bits(plan, plan_owner_gains), plan->copies_moved);
 }
 
 START_TEST(nothing_changes_between_a_view_and_itself)
@@ -77,15 +57,15 @@ START_TEST(nothing_changes_between_a_view_and_itself)
     struct plan *plan = plan_create(view, view);
     expect_consistent(plan);
     ck_assert_uint_eq(plan->primaries_moved, 0);
-    ck_assert_uint_eq(plan->primaries_least, 0);
     ck_assert_uint_eq(plan->copies_moved, 0);
     ck_assert_uint_eq(plan->node_count, 5);
-    for (size_t rank = 0; rank < 2; rank++) {
-        ck_assert_double_ge(plan->largest_from[rank], 1.0);
-        ck_assert_double_le(plan->largest_from[rank], 1.051);
-        ck_assert_double_eq(plan->largest_from[rank], plan->largest_to[rank]);
+    for (size_t i = 0; i < plan->node_count; i++) {
+        for (size_t rank = 0; rank < 2; rank++) {
+            ck_assert_double_le(plan->nodes[i].slots_from[rank], 1.051 * SLOT_COUNT / 5);
+            ck_assert_uint_eq(plan->nodes[i].slots_to[rank], plan->nodes[i].slots_from[rank]);
+        }
+        ck_assert_uint_eq(plan->nodes[i].slots_to[2], 0);
     }
-    ck_assert_double_eq(plan->largest_to[2], 0);
     plan_destroy(plan);
     plan_destroy(NULL);
     view_release(view);
@@ -96,24 +76,18 @@ START_TEST(adding_a_node_moves_its_share_to_it)
 {
     struct view *from = sealed(make_view(9));
     struct view *to = sealed(make_view(10));
-    to->epoch = 2;
     struct plan *plan = plan_create(from, to);
     expect_consistent(plan);
-    ck_assert_uint_eq(plan->epoch_from, 1);
-    ck_assert_uint_eq(plan->epoch_to, 2);
     ck_assert_uint_eq(plan->node_count, 10);
-    ck_assert_uint_eq(plan->primaries_least, SLOT_COUNT / 10);
-    ck_assert_double_le(plan->primaries_moved, 1.25 * plan->primaries_least);
+    ck_assert_double_le(plan->primaries_moved, 1.25 * SLOT_COUNT / 10);
     size_t joined = 0;
+    uint32_t led = 0;
     for (size_t i = 0; i < 10; i++) {
         if (view_find(from, &plan->nodes[i].id) < 0) {
             joined++;
-            ck_assert_double_eq(plan->nodes[i].share_from, 0);
             ck_assert_uint_eq(plan->nodes[i].slots_from[0], 0);
-            ck_assert_uint_gt(plan->nodes[i].slots_to[0], 0);
-            ck_assert_uint_eq(plan->nodes[i].copies_lost, 0);
-            ck_assert_uint_eq(plan->nodes[i].copies_gained,
-                              plan->nodes[i].slots_to[0] + plan->nodes[i].slots_to[1]);
+            led = plan->nodes[i].slots_to[0];
+            ck_assert_uint_gt(led, 0);
         }
     }
     ck_assert_uint_eq(joined, 1);
@@ -122,20 +96,21 @@ START_TEST(adding_a_node_moves_its_share_to_it)
     /* And the way back: at least what it led. */
     plan = plan_create(to, from);
     expect_consistent(plan);
-    ck_assert_uint_ge(plan->primaries_moved, plan->primaries_least);
-    ck_assert_double_le(plan->primaries_moved, 1.25 * plan->primaries_least);
+    ck_assert_uint_ge(plan->primaries_moved, led);
+    ck_assert_double_le(plan->primaries_moved, 1.25 * led);
     plan_destroy(plan);
     view_release(from);
     view_release(to);
 }
 END_TEST
 
-START_TEST(the_bits_say_which_slots)
+START_TEST(the_moves_are_counted_slot_by_slot)
 {
     struct view *from = sealed(make_view(3));
     struct view *to = sealed(make_view(4));
     struct plan *plan = plan_create(from, to);
-    size_t wrong = 0;
+    uint32_t primaries = 0;
+    uint32_t copies = 0;
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t a[COPIES_MAX];
         uint16_t b[COPIES_MAX];
@@ -143,16 +118,13 @@ START_TEST(the_bits_say_which_slots)
         view_owners_placed(to, slot, b);
         const struct node_id *before[2] = {&from->nodes[a[0]].id, &from->nodes[a[1]].id};
         const struct node_id *after[2] = {&to->nodes[b[0]].id, &to->nodes[b[1]].id};
-        bool changes = !node_id_equal(before[0], after[0]);
-        bool gains = false;
+        primaries += !node_id_equal(before[0], after[0]);
         for (size_t i = 0; i < 2; i++) {
-            gains = gains ||
-                    (!node_id_equal(after[i], before[0]) && !node_id_equal(after[i], before[1]));
+            copies += !node_id_equal(after[i], before[0]) && !node_id_equal(after[i], before[1]);
         }
-        wrong += plan_primary_changes(plan, slot) == changes ? 0 : 1;
-        wrong += plan_owner_gains(plan, slot) == gains ? 0 : 1;
     }
-    ck_assert_uint_eq(wrong, 0);
+    ck_assert_uint_eq(plan->primaries_moved, primaries);
+    ck_assert_uint_eq(plan->copies_moved, copies);
     plan_destroy(plan);
     view_release(from);
     view_release(to);
@@ -170,11 +142,8 @@ START_TEST(a_changing_view_is_planned_to_its_target)
     struct plan *plan = plan_create(from, to);
     expect_consistent(plan);
     ck_assert_uint_eq(plan->nodes[2].slots_to[0], 0);
-    ck_assert_double_eq(plan->nodes[2].share_to, 0);
-    ck_assert_uint_eq(plan->nodes[2].copies_gained, 0);
     ck_assert_uint_gt(plan->nodes[4].slots_to[0], plan->nodes[4].slots_from[0] * 3 / 2);
-    ck_assert_uint_ge(plan->primaries_least, SLOT_COUNT / 6 * 9 / 10);
-    ck_assert_uint_ge(plan->primaries_moved, plan->primaries_least);
+    ck_assert_uint_ge(plan->primaries_moved, SLOT_COUNT / 6 * 9 / 10);
     uint32_t whole = plan->primaries_moved;
     plan_destroy(plan);
 
@@ -188,7 +157,6 @@ START_TEST(a_changing_view_is_planned_to_its_target)
     expect_consistent(plan);
     ck_assert_uint_gt(plan->primaries_moved, 0);
     ck_assert_uint_lt(plan->primaries_moved, whole);
-    ck_assert(!plan_primary_changes(plan, 0));
     plan_destroy(plan);
 
     struct view *done = view_clone(half);
@@ -197,7 +165,6 @@ START_TEST(a_changing_view_is_planned_to_its_target)
     plan = plan_create(done, done);
     expect_consistent(plan);
     ck_assert_uint_eq(plan->primaries_moved, 0);
-    ck_assert_uint_eq(plan->primaries_least, 0);
     plan_destroy(plan);
     view_release(done);
     view_release(half);
@@ -223,7 +190,6 @@ START_TEST(status_does_not_matter_and_copies_do)
     plan = plan_create(from, to);
     ck_assert_uint_eq(plan->primaries_moved, 0);
     ck_assert_uint_ge(plan->copies_moved, SLOT_COUNT);
-    ck_assert_uint_eq(count_bits(plan, plan_owner_gains), SLOT_COUNT);
     plan_destroy(plan);
     view_release(to);
     view_release(from);
@@ -236,7 +202,6 @@ START_TEST(from_nothing_every_slot_gets_its_owners)
     struct view *to = sealed(make_view(3));
     struct plan *plan = plan_create(from, to);
     ck_assert_uint_eq(plan->primaries_moved, SLOT_COUNT);
-    ck_assert_uint_eq(plan->primaries_least, SLOT_COUNT);
     ck_assert_uint_eq(plan->copies_moved, 2 * SLOT_COUNT);
     plan_destroy(plan);
     view_release(to);
@@ -250,7 +215,7 @@ int main(void)
     TCase *tcase = tcase_create("plan");
     tcase_add_test(tcase, nothing_changes_between_a_view_and_itself);
     tcase_add_test(tcase, adding_a_node_moves_its_share_to_it);
-    tcase_add_test(tcase, the_bits_say_which_slots);
+    tcase_add_test(tcase, the_moves_are_counted_slot_by_slot);
     tcase_add_test(tcase, a_changing_view_is_planned_to_its_target);
     tcase_add_test(tcase, status_does_not_matter_and_copies_do);
     tcase_add_test(tcase, from_nothing_every_slot_gets_its_owners);
