@@ -2,7 +2,6 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,21 +14,6 @@ void log_init(struct log *log, int fd, enum log_level level, const char *name)
     log->fd = fd;
     atomic_init(&log->level, (int)level);
     log->name = name;
-}
-
-const char *log_level_name(enum log_level level)
-{
-    return level_names[level];
-}
-
-int log_level_parse(const char *name)
-{
-    for (int i = 0; i < LOG_LEVEL_COUNT; i++) {
-        if (strcmp(name, level_names[i]) == 0) {
-            return i;
-        }
-    }
-    return -1;
 }
 
 static size_t clamp_written(int written, size_t room)

@@ -22,11 +22,6 @@ void log_init(struct log *log, int fd, enum log_level level, const char *name);
 void log_write(const struct log *log, enum log_level level, const char *format, ...)
     TORC_PRINTF(3, 4);
 
-/* "debug", "info", "warning", "error". */
-const char *log_level_name(enum log_level level);
-/* Level of that name, or -1. */
-int log_level_parse(const char *name);
-
 #define log_debug(log, ...) log_write((log), LOG_DEBUG, __VA_ARGS__)
 #define log_info(log, ...) log_write((log), LOG_INFO, __VA_ARGS__)
 #define log_warning(log, ...) log_write((log), LOG_WARNING, __VA_ARGS__)

@@ -24,7 +24,8 @@ static void flush_dirty(struct worker *worker)
     worker->dirty_count = 0;
 }
 
-void worker_end_phase_when_done(struct worker *worker)
+/* Leaves the loop when the phase has nothing left to send and nothing to wait for. */
+static void end_phase_when_done(struct worker *worker)
 {
     if (atomic_load_explicit(&worker->run->failed, memory_order_relaxed) ||
         (worker->outstanding == 0 && worker->phase != PHASE_CONNECT && issue_exhausted(worker))) {
@@ -36,7 +37,7 @@ void worker_proceed(struct worker *worker, struct client *client)
 {
     issue(worker, client);
     flush_dirty(worker);
-    worker_end_phase_when_done(worker);
+    end_phase_when_done(worker);
 }
 
 struct connection *worker_connection(struct client *client, const struct address *address,
@@ -110,7 +111,7 @@ static void begin_stop(struct worker *worker)
     ev_timer_stop(worker->loop, &worker->deadline);
     ev_timer_set(&worker->deadline, DRAIN_S, 0.0);
     ev_timer_start(worker->loop, &worker->deadline);
-    worker_end_phase_when_done(worker);
+    end_phase_when_done(worker);
 }
 
 static void on_deadline(struct ev_loop *loop, ev_timer *watcher, int revents)

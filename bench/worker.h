@@ -80,8 +80,6 @@ void worker_wake(struct worker *worker);
 /* For bench/answer.c and bench/issue.c. */
 /* Sends what may be sent now that `client` has room (NULL: any), and flushes. */
 void worker_proceed(struct worker *worker, struct client *client);
-/* Leaves the loop when the phase has nothing left to send and nothing to wait for. */
-void worker_end_phase_when_done(struct worker *worker);
 /* The client's connection to a server, made and opened if new; NULL without
  * memory, which has been noted with run_fail. */
 struct connection *worker_connection(struct client *client, const struct address *address,

@@ -197,14 +197,6 @@ static void ask(struct agreement *agreement, bool may_accept, uint64_t now_ms)
     }
 }
 
-static void begin_phase(struct agreement *agreement, enum agreement_phase phase, bool may_accept,
-                        uint64_t now_ms)
-{
-    agreement->phase = phase;
-    agreement->answered = 0;
-    ask(agreement, may_accept, now_ms);
-}
-
 static void back_off(struct agreement *agreement, uint64_t now_ms)
 {
     stop_proposing(agreement);
@@ -288,7 +280,9 @@ void agreement_propose(struct agreement *agreement, const struct view *next, uin
     agreement->wanted_ms = now_ms;
     set_view(&agreement->value, NULL);
     agreement->give_up_at_ms = now_ms + GIVE_UP_MS;
-    begin_phase(agreement, AGREEMENT_PREPARING, false, now_ms);
+    agreement->phase = AGREEMENT_PREPARING;
+    agreement->answered = 0;
+    ask(agreement, false, now_ms);
 }
 
 bool agreement_is_stale(const struct agreement *agreement, uint64_t now_ms)

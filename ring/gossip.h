@@ -95,8 +95,7 @@ struct gossip_counters {
     uint64_t received, sent, bytes_received, bytes_sent;
     uint64_t refused_corrupt, refused_version, refused_cluster;
     uint64_t refused_forgotten; /* from members that gossip_forget removed */
-    uint64_t probes, probes_failed, suspicions, refutations, deaths;
-    uint64_t events_dropped, datagrams_dropped, members_refused; /* over a limit, or no memory */
+    uint64_t suspicions, refutations, deaths;
 };
 
 struct gossip;

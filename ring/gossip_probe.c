@@ -75,7 +75,6 @@ static void probe_start(struct gossip *gossip, uint64_t now_ms)
     if (target == NULL) {
         return;
     }
-    gossip->counters.probes++;
     gossip->probe = (struct gossip_probe){
         .active = true,
         .told = !target->introduced,
@@ -147,7 +146,6 @@ static void ask_helpers(struct gossip *gossip, struct gossip_peer *target, uint6
 static void probe_fail(struct gossip *gossip, struct gossip_peer *target, uint64_t now_ms)
 {
     const struct gossip_probe *probe = &gossip->probe;
-    gossip->counters.probes_failed++;
     /* Helpers that said they are well but the target is not speak for us; silence of a helper too
      * may be our own fault (Lifeguard, section IV-A). One step for a probe, however many helpers
      * are silent: with half the cluster down, most of them are. */

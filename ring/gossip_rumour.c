@@ -109,12 +109,10 @@ static void apply_first_alive(struct gossip *gossip, const struct gossip_update 
         return;
     }
     if (gossip_members_add(&gossip->members, &update->id, &gossip->prng, &peer) != TORC_OK) {
-        gossip->counters.members_refused++;
         return;
     }
     if (gossip_peer_set_meta(peer, update->meta) != TORC_OK) {
         gossip_members_remove(&gossip->members, peer);
-        gossip->counters.members_refused++;
         return;
     }
     peer->member.address = update->address;

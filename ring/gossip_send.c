@@ -42,7 +42,6 @@ void gossip_emit(struct gossip *gossip, enum gossip_event_kind kind, const struc
                               gossip->event_capacity, EVENTS_CAPACITY_MIN);
         }
         if (grown == NULL) {
-            gossip->counters.events_dropped++;
             return;
         }
         gossip->events = grown;
@@ -247,7 +246,6 @@ void gossip_send(struct gossip *gossip, const struct gossip_outgoing *outgoing, 
     message.update_count = 0;
     struct gossip_datagram *datagram = outbox_put(gossip);
     if (datagram == NULL) {
-        gossip->counters.datagrams_dropped++;
         return;
     }
     select_updates(gossip, outgoing, &message);
@@ -257,7 +255,6 @@ void gossip_send(struct gossip *gossip, const struct gossip_outgoing *outgoing, 
     assert(size <= GOSSIP_PLAIN_SIZE_MAX);
     if (gossip->scratch.failed) {
         gossip->outbox_count--;
-        gossip->counters.datagrams_dropped++;
         return;
     }
     datagram->to = outgoing->to;

@@ -95,10 +95,8 @@ void quorum_send(struct quorum *quorum, const struct node_id *to, const struct q
 
 bool quorum_take(struct quorum *quorum, struct quorum_message *out)
 {
-    bool taken = queue_take(&quorum->plain, out) ||
-                 (!quorum_must_write(quorum) && queue_take(&quorum->sealed, out));
-    quorum->counters.sent += taken;
-    return taken;
+    return queue_take(&quorum->plain, out) ||
+           (!quorum_must_write(quorum) && queue_take(&quorum->sealed, out));
 }
 
 /* ---- views ---- */
@@ -274,7 +272,6 @@ static void adopt_decided(struct quorum *quorum)
     if (decided == NULL) {
         return;
     }
-    quorum->counters.decisions++;
     const struct view *before = view_retain(quorum->view);
     install(quorum, decided);
     tell_view(quorum, before, decided);
@@ -282,7 +279,8 @@ static void adopt_decided(struct quorum *quorum)
     view_release(decided);
 }
 
-void quorum_note_ahead(struct quorum *quorum, const struct node_id *who, uint64_t epoch)
+/* Notes that a node knows a view of that epoch, which may be newer than this node's. */
+static void note_ahead(struct quorum *quorum, const struct node_id *who, uint64_t epoch)
 {
     bool stale = quorum->now_ms >= quorum->ahead_until_ms; /* it may have been mistaken */
     if (epoch > quorum->view->epoch && (stale || epoch >= quorum->ahead_epoch)) {
@@ -538,7 +536,7 @@ static int handle(struct quorum *quorum, const struct quorum_wire *wire)
     if (!is_readable(wire->view, level) || !is_readable(wire->agreement.view, level)) {
         return TORC_EVERSION;
     }
-    quorum_note_ahead(quorum, &wire->sender, wire->epoch);
+    note_ahead(quorum, &wire->sender, wire->epoch);
     note_run(quorum, wire);
     switch ((enum quorum_kind)wire->kind) {
     case QUORUM_LEASE_REQUEST: return quorum_handle_request(quorum, wire);
@@ -563,7 +561,6 @@ int quorum_receive(struct quorum *quorum, struct bytes message, uint64_t now_ms)
             wire.cluster_tag == cluster_tag(quorum->view) ? handle(quorum, &wire) : TORC_EINVAL;
         quorum_wire_deinit(&wire);
     }
-    quorum->counters.received++;
     quorum->counters.refused += result != TORC_OK && result != TORC_ENOMEM;
     adopt_decided(quorum);
     return result;

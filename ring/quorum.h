@@ -141,9 +141,8 @@ struct shortage quorum_shortage(const struct quorum *quorum);
 uint64_t quorum_lease_until_ms(const struct quorum *quorum);
 
 struct quorum_counters {
-    uint64_t received, sent, refused;
-    uint64_t lease_requests, lease_grants, lease_refusals;
-    uint64_t proposals, decisions;
+    uint64_t refused; /* messages */
+    uint64_t lease_grants;
 };
 const struct quorum_counters *quorum_counters(const struct quorum *quorum);
 

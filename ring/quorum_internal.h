@@ -94,8 +94,6 @@ struct quorum {
 struct quorum_wire quorum_wire_begin(const struct quorum *quorum, enum quorum_kind kind);
 /* Encodes and queues a message; drops it without memory or room. */
 void quorum_send(struct quorum *quorum, const struct node_id *to, const struct quorum_wire *wire);
-/* Notes that a node knows a view of that epoch, which may be newer than this node's. */
-void quorum_note_ahead(struct quorum *quorum, const struct node_id *who, uint64_t epoch);
 /* Remembers a sealed view as `proposal`, if it is newer than the present one. NULL is allowed. */
 void quorum_note_proposal(struct quorum *quorum, const struct view *view);
 /* True if this node is a voter of its view. */

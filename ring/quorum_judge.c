@@ -291,7 +291,6 @@ void quorum_consider(struct quorum *quorum, const struct member_fact *facts, siz
     }
     bool turn = now_ms >= quorum->pending_since_ms + RANK_DELAY_MS * quorum_rank(quorum);
     if (turn && seal_proposal(quorum, next)) {
-        quorum->counters.proposals++;
         agreement_propose(&quorum->agreement, next, now_ms);
     }
     view_release(next);

@@ -60,7 +60,6 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     for (size_t i = 0; i < quorum->view->voter_count; i++) {
         const struct node_id *voter = &quorum->view->voters[i];
         wire.answered = has_answered(quorum, i);
-        quorum->counters.lease_requests++;
         if (node_id_equal(voter, &quorum->options.self)) {
             (void)quorum_handle_request(quorum, &wire); /* without memory it has no lease */
         } else {
@@ -126,7 +125,6 @@ int quorum_handle_request(struct quorum *quorum, const struct quorum_wire *wire)
         note_peer(quorum, wire);
     }
     quorum->counters.lease_grants += grant;
-    quorum->counters.lease_refusals += !grant;
     struct quorum_wire answer = quorum_wire_begin(quorum, QUORUM_LEASE_ANSWER);
     answer.asked_ms = wire->asked_ms;
     answer.asker = wire->incarnation;

@@ -20,7 +20,8 @@ struct torc_future {
     bool fallen_back;
 };
 
-void submit_ask_fallback(struct torc *handle, struct call *call)
+/* For a completed call with an error: asks the program's `fallback` for a reply instead. */
+static void ask_fallback(struct torc *handle, struct call *call)
 {
     struct arguments arguments = {0};
     const bool of_node = call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
@@ -63,7 +64,7 @@ int submit_and_wait(struct torc *handle, struct call *call)
         (void)waiter_wait(handle, &waiter, UINT64_MAX);
     }
     if (call->error != TORC_OK) {
-        submit_ask_fallback(handle, call);
+        ask_fallback(handle, call);
     }
     return last_error_of_call(handle, call);
 }
@@ -113,7 +114,7 @@ int submit_all_and_wait(struct torc *handle, struct call *const *calls, size_t c
     size_t failed = count;
     for (size_t i = count; i-- > 0;) {
         if (calls[i]->error != TORC_OK) {
-            submit_ask_fallback(handle, calls[i]);
+            ask_fallback(handle, calls[i]);
             failed = calls[i]->error != TORC_OK ? i : failed;
         }
     }
@@ -268,7 +269,7 @@ int torc_wait(struct torc_future *future, int timeout_ms, redisReply **reply)
     struct call *call = future->call;
     if (call->error != TORC_OK && !future->fallen_back) {
         future->fallen_back = true;
-        submit_ask_fallback(handle, call);
+        ask_fallback(handle, call);
     }
     const int result = last_error_of_call(handle, call);
     if (result == TORC_OK && reply != NULL) {
@@ -316,7 +317,7 @@ static void call_back(struct torc *handle, struct delivery *delivery)
 {
     struct call *call = (struct call *)(void *)((char *)delivery - offsetof(struct call, delivery));
     if (call->error != TORC_OK) {
-        submit_ask_fallback(handle, call);
+        ask_fallback(handle, call);
     }
     (void)last_error_of_call(handle, call);
     call->callback(handle, call->error, call->reply, call->context);

@@ -15,8 +15,6 @@ int submit_all_and_wait(struct torc *handle, struct call *const *calls, size_t c
 int submit_bytes(struct torc *handle, const struct bytes *argv, size_t argc, redisReply **reply);
 /* Lock held. Submits a long-lived call, which has an on_complete, and sends it. */
 void submit_long_lived(struct torc *handle, struct call *call);
-/* For a completed call with an error: asks the program's `fallback` for a reply instead. */
-void submit_ask_fallback(struct torc *handle, struct call *call);
 /* The key groups that the handle knows, or NULL; the caller releases them. Takes the lock. */
 const struct key_groups *submit_key_groups(struct torc *handle);
 

@@ -134,7 +134,6 @@ static void end_round(struct torc *handle)
     struct discovery *discovery = &handle->discovery;
     if (discovery->forming && handle->unrouted.count > 0) {
         discovery->state = DISCOVERY_PAUSING;
-        discovery->pauses++;
         discovery->due_ms = clock_now_ms() + 1 + prng_below(&handle->prng, RETRY_DELAY_MS_MAX);
         engine_schedule(handle, discovery->due_ms);
         return;

@@ -33,7 +33,6 @@ struct discovery {
     uint64_t deadline_ms;       /* JOINING: for all seeds together */
     uint64_t due_ms;            /* PAUSING */
     uint64_t check_ms;          /* see discovery_check */
-    unsigned pauses;            /* so far */
     bool forming;               /* a seed said that its cluster has no view yet */
     bool answered;              /* a node of this cluster answered the last refresh */
     uint64_t refreshes;         /* that have ended */

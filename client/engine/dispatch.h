@@ -14,7 +14,7 @@ void dispatch(struct torc *handle, struct call *call);
 void dispatch_in_order(struct torc *handle, struct call *call);
 /* The node that owns the slot. NULL: *error is TORC_ECONNECT (no owner) or TORC_ENOMEM. */
 struct node *dispatch_owner(struct torc *handle, uint16_t slot, int *error);
-/* Makes the next engine_flush write to the connection. */
+/* Makes the next engine_flush_now write to the connection. */
 void dispatch_schedule_flush(struct torc *handle, struct connection *connection);
 /* Takes the topology over, and replaces the old one. 0, or TORC_ENOMEM with nothing changed. */
 int dispatch_use_topology(struct torc *handle, struct topology *topology) TORC_MUST_USE;

@@ -139,7 +139,8 @@ static void flush_one(struct torc *handle, struct connection *connection)
     outcome_connection_failed(handle, connection);
 }
 
-void engine_flush(struct torc *handle)
+/* Sends what has been submitted, unless a batch of blocking calls is being gathered. */
+static void flush_unless_gathering(struct torc *handle)
 {
     group_order_release(handle);
     read_order_release(handle);
@@ -154,7 +155,7 @@ void engine_flush(struct torc *handle)
 void engine_flush_now(struct torc *handle)
 {
     handle->gather.active = false;
-    engine_flush(handle);
+    flush_unless_gathering(handle);
 }
 
 void engine_flush_gathered(struct torc *handle)
@@ -177,7 +178,7 @@ void engine_flush_gathered(struct torc *handle)
         }
     }
     gather->answered = 0;
-    engine_flush(handle);
+    flush_unless_gathering(handle);
 }
 
 void engine_flush_corked(struct torc *handle, struct call *call)
@@ -427,7 +428,7 @@ void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t unti
     if (handle->trim_nodes) {
         trim_nodes(handle);
     }
-    engine_flush(handle);
+    flush_unless_gathering(handle);
     if (waiter != NULL && waiter->remaining == 0) {
         return;
     }
@@ -444,7 +445,7 @@ void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t unti
     for (int i = 0; i < count; i++) {
         take_event(handle, &events[i]);
     }
-    engine_flush(handle);
+    flush_unless_gathering(handle);
 }
 
 /* -------------------------------------------------------------------------------------- the end */

@@ -76,8 +76,8 @@ struct node *nodes_find(const struct nodes *nodes, const struct endpoint *endpoi
     return find(nodes, endpoint, NODE_SHARED);
 }
 
-static struct node *get(struct nodes *nodes, const struct endpoint *endpoint, enum node_use use,
-                        size_t connections)
+struct node *nodes_get_for(struct nodes *nodes, const struct endpoint *endpoint, enum node_use use,
+                           size_t connections)
 {
     struct node *node = find(nodes, endpoint, use);
     if (node != NULL) {
@@ -105,13 +105,7 @@ static struct node *get(struct nodes *nodes, const struct endpoint *endpoint, en
 
 struct node *nodes_get(struct nodes *nodes, const struct endpoint *endpoint, size_t connections)
 {
-    return get(nodes, endpoint, NODE_SHARED, connections);
-}
-
-struct node *nodes_get_for(struct nodes *nodes, const struct endpoint *endpoint, enum node_use use,
-                           size_t connections)
-{
-    return get(nodes, endpoint, use, connections);
+    return nodes_get_for(nodes, endpoint, NODE_SHARED, connections);
 }
 
 void nodes_trim(struct nodes *nodes, nodes_keep *keep, const void *context)

@@ -131,7 +131,11 @@ static void begin_sleep(struct waiter *waiter, uint32_t bit)
     atomic_store_explicit(&waiter->state, WAITER_SLEEPING, memory_order_relaxed);
 }
 
-enum waiter_state waiter_sleep(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
+/* Lock held; releases it, and sleeps until until_ms at most. WAITER_DONE: returns without the lock.
+ * WAITER_LEADING: returns with the lock, as the leader. Anything else: returns with the lock, after
+ * until_ms. */
+static enum waiter_state sleep_among_waiters(struct torc *handle, struct waiter *waiter,
+                                             uint64_t until_ms)
 {
     begin_sleep(waiter, UINT32_C(1) << (handle->sleep_count++ % 31));
     waiter->asleep = true;
@@ -189,7 +193,7 @@ bool waiter_wait(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
             engine_step(handle, waiter, until_ms);
             continue;
         }
-        const enum waiter_state state = waiter_sleep(handle, waiter, until_ms);
+        const enum waiter_state state = sleep_among_waiters(handle, waiter, until_ms);
         if (state == WAITER_DONE) {
             return true;
         }

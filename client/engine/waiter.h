@@ -40,10 +40,6 @@ void handle_unlock(struct torc *handle);
 
 /* Lock held. One of the waiter's calls is answered. */
 void waiter_call_done(struct torc *handle, struct waiter *waiter);
-/* Lock held; releases it, and sleeps until until_ms at most. WAITER_DONE: returns without the lock.
- * WAITER_LEADING: returns with the lock, as the leader. Anything else: returns with the lock, after
- * until_ms. */
-enum waiter_state waiter_sleep(struct torc *handle, struct waiter *waiter, uint64_t until_ms);
 /* For the callback thread, which is not among the sleepers: sleeps until it is woken. Lock held
  * before and after. */
 enum waiter_state waiter_sleep_idle(struct torc *handle, struct waiter *waiter);

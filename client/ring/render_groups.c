@@ -9,7 +9,8 @@
 #define COPIED_KEYS_PER_SECOND 2e5
 #define COPIED_BYTES_PER_SECOND 1e8
 
-double group_plan_wait_seconds(const struct group_plan *plan)
+/* How long requests for the moving keys wait; negative = unknown. */
+static double wait_seconds(const struct group_plan *plan)
 {
     if (plan->next == NULL || key_groups_moving(plan->next) == NULL) {
         return 0;
@@ -160,7 +161,7 @@ static void render_wait(struct buf *out, const struct group_plan *plan)
     char duration[CELL_SIZE];
     cells_number(keys, (double)plan->moved.keys, 1000);
     cells_number(bytes, (double)plan->moved.bytes, 1024);
-    cells_duration(duration, group_plan_wait_seconds(plan));
+    cells_duration(duration, wait_seconds(plan));
     buf_append_format(out,
                       "These are %s keys, with %s bytes. Requests for them wait for about %s.\n"
                       "Commands on all keys, such as DBSIZE, wait about twice as long.\n",
@@ -235,7 +236,7 @@ json_t *render_groups_json(const struct view *view)
 
 json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome)
 {
-    const double seconds = group_plan_wait_seconds(plan);
+    const double seconds = wait_seconds(plan);
     json_t *out = json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
                             plan->proposal->prefix_count == 0 ? "group remove" : "group add",
                             "outcome", outcome, "keys", (json_int_t)plan->moved.keys, "bytes",

@@ -17,9 +17,6 @@ struct group_plan {
     bool is_measured;                      /* all nodes that are up have added to `moved` */
 };
 
-/* How long requests for the moving keys wait; negative = unknown. */
-double group_plan_wait_seconds(const struct group_plan *plan);
-
 /* These append to `out`, and set out->failed if memory runs out. */
 void render_groups(struct buf *out, const struct view *view, struct look look);
 /* For `status`: only the names and the change under way; nothing if there is neither. */

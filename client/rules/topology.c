@@ -36,7 +36,7 @@ void topology_destroy(struct topology *topology)
 }
 
 /* Finds an equal set, or adds this one. A ring makes a few sets for each pair of neighbours. */
-static size_t find_set(struct topology *topology, const struct topology_set *wanted, size_t limit)
+static size_t find_set(struct topology *topology, const struct topology_set *wanted)
 {
     /* Neighbouring slots have different sets, so compare all, newest first; there are few. */
     for (size_t i = topology->set_count; i-- > 0;) {
@@ -44,7 +44,7 @@ static size_t find_set(struct topology *topology, const struct topology_set *wan
             return i;
         }
     }
-    assert(topology->set_count < limit);
+    assert(topology->set_count < SLOT_COUNT);
     topology->sets[topology->set_count] = *wanted;
     return topology->set_count++;
 }
@@ -75,7 +75,7 @@ int topology_of_view(struct topology **out, const struct view *view, bool tls)
             set.nodes[i] = 0;
         }
         if (set.count > 0 && searched) {
-            topology->set_of[slot] = (uint16_t)find_set(topology, &set, SLOT_COUNT);
+            topology->set_of[slot] = (uint16_t)find_set(topology, &set);
         } else if (set.count > 0) {
             topology->set_of[slot] = (uint16_t)topology->set_count;
             topology->sets[topology->set_count++] = set;

@@ -150,18 +150,6 @@ START_TEST(no_log_is_silent)
 }
 END_TEST
 
-START_TEST(level_names)
-{
-    for (int level = 0; level < LOG_LEVEL_COUNT; level++) {
-        ck_assert_int_eq(log_level_parse(log_level_name((enum log_level)level)), level);
-    }
-    ck_assert_str_eq(log_level_name(LOG_WARNING), "warning");
-    ck_assert_int_eq(log_level_parse("loud"), -1);
-    ck_assert_int_eq(log_level_parse(""), -1);
-    ck_assert_int_eq(log_level_parse("INFO"), -1);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("log");
@@ -172,7 +160,6 @@ int main(void)
     tcase_add_test(tcase, long_names_are_cut);
     tcase_add_test(tcase, control_characters_are_blanked);
     tcase_add_test(tcase, no_log_is_silent);
-    tcase_add_test(tcase, level_names);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
