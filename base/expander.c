@@ -19,7 +19,7 @@ const struct compression *compression_of(struct bytes beginning)
 {
     for (size_t i = 0; i < sizeof(compressions) / sizeof(compressions[0]); i++) {
         const struct bytes magic = bytes_of(compressions[i].magic);
-        if (beginning.size >= magic.size && memcmp(beginning.data, magic.data, magic.size) == 0) {
+        if (bytes_begin_with(beginning, magic)) {
             return &compressions[i];
         }
     }

@@ -154,17 +154,22 @@ void text_erase(struct buf *text)
 
 /* ---- lines ---- */
 
-struct bytes text_take_line(struct bytes *rest)
+struct bytes text_take_until(struct bytes *rest, char separator)
 {
-    const char *newline = rest->size == 0 ? NULL : memchr(rest->data, '\n', rest->size);
-    if (newline == NULL) {
+    const char *end = rest->size == 0 ? NULL : memchr(rest->data, separator, rest->size);
+    if (end == NULL) {
         const struct bytes last = *rest;
         rest->size = 0;
         return last;
     }
-    const struct bytes line = {rest->data, (size_t)(newline - rest->data)};
-    *rest = (struct bytes){newline + 1, rest->size - line.size - 1};
-    return line;
+    const struct bytes taken = {rest->data, (size_t)(end - rest->data)};
+    *rest = (struct bytes){end + 1, rest->size - taken.size - 1};
+    return taken;
+}
+
+struct bytes text_take_line(struct bytes *rest)
+{
+    return text_take_until(rest, '\n');
 }
 
 struct bytes text_trim(struct bytes text)

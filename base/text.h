@@ -21,6 +21,9 @@ int text_decode(struct buf *text) TORC_MUST_USE;
 /* Like buf_deinit, but first overwrites the memory: for files with passwords. */
 void text_erase(struct buf *text);
 
+/* Takes the text up to the next separator, and the separator, from the front of *rest. Returns the
+ * text before the separator; all of *rest if there is no separator. */
+struct bytes text_take_until(struct bytes *rest, char separator);
 /* Takes the next line from the front of *rest, and returns it without its '\n'. */
 struct bytes text_take_line(struct bytes *rest);
 /* Space, tab, line end, vertical tab or form feed, in every locale. */
@@ -29,6 +32,12 @@ static inline bool text_is_space(char c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 struct bytes text_trim(struct bytes text);
+/* The value of a hexadecimal digit in either case; -1 for any other character. */
+static inline int text_hex_value(char c)
+{
+    const int lower = c | 0x20;
+    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
+}
 
 /* Looks for a likely mistake in a password, which is never trimmed. Returns NULL, or words for a
  * warning that follow "the password", such as "ends with a blank". Static storage. */

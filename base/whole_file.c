@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -25,10 +26,9 @@ static int write_all(int fd, struct bytes data)
     return TORC_OK;
 }
 
-/* The rename is only durable once the folder is synced. */
-static int sync_folder(const char *path)
+int whole_file_sync_folder(const char *path)
 {
-    char folder[1200];
+    char folder[PATH_MAX];
     snprintf(folder, sizeof(folder), "%s", path);
     int fd = open(dirname(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int result = fd >= 0 && fsync(fd) == 0 ? TORC_OK : TORC_EIO;
@@ -48,7 +48,7 @@ int whole_file_replace(const char *path, struct bytes data)
         return TORC_EIO;
     }
     int result = write_all(fd, data) == TORC_OK && fsync(fd) == 0 && rename(temporary, path) == 0
-                     ? sync_folder(path)
+                     ? whole_file_sync_folder(path)
                      : TORC_EIO;
     int error = errno;
     close(fd);

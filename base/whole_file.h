@@ -16,5 +16,7 @@ int whole_file_read_fd(int fd, size_t size_max, struct buf *out) TORC_MUST_USE;
 /* Writes a temporary file beside `path`, syncs and renames it, and syncs the folder. Only the owner
  * may read the new file. 0, or TORC_EIO with errno. */
 int whole_file_replace(const char *path, struct bytes data) TORC_MUST_USE;
+/* Syncs the folder that contains `path`; only then is a rename durable. 0 or TORC_EIO. */
+int whole_file_sync_folder(const char *path);
 
 #endif

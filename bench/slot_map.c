@@ -1,6 +1,7 @@
 #include "bench/slot_map.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -141,25 +142,11 @@ size_t slot_map_owner_count(const struct slot_map *map)
     return count;
 }
 
-/* Cuts the text at its first space: returns what is before it, leaves in *rest what is after. */
-static struct bytes take_word(struct bytes *rest)
-{
-    const char *space = rest->size > 0 ? memchr(rest->data, ' ', rest->size) : NULL;
-    struct bytes word = *rest;
-    if (space == NULL) {
-        *rest = (struct bytes){NULL, 0};
-        return word;
-    }
-    word.size = (size_t)(space - rest->data);
-    *rest = (struct bytes){space + 1, rest->size - word.size - 1};
-    return word;
-}
-
 struct redirect redirect_parse(struct bytes error_text)
 {
     struct redirect redirect = {.kind = REDIRECT_NONE};
     struct bytes rest = error_text;
-    struct bytes word = take_word(&rest);
+    struct bytes word = text_take_until(&rest, ' ');
     enum redirect_kind kind = REDIRECT_NONE;
     if (bytes_equal(word, BYTES_LITERAL("MOVED"))) {
         kind = REDIRECT_MOVED;
@@ -168,7 +155,7 @@ struct redirect redirect_parse(struct bytes error_text)
     } else {
         return redirect;
     }
-    struct bytes slot_text = take_word(&rest);
+    struct bytes slot_text = text_take_until(&rest, ' ');
     unsigned slot = 0;
     for (size_t i = 0; i < slot_text.size; i++) {
         char c = slot_text.data[i];
@@ -180,7 +167,7 @@ struct redirect redirect_parse(struct bytes error_text)
     if (slot_text.size == 0 || slot >= SLOT_COUNT) {
         return redirect;
     }
-    struct bytes address_text = take_word(&rest);
+    struct bytes address_text = text_take_until(&rest, ' ');
     char with_host[ADDRESS_TEXT_SIZE];
     bool hostless = address_text.size > 0 && address_text.data[0] == ':';
     if (hostless && address_text.size < sizeof(with_host) - 1) {

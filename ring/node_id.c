@@ -1,6 +1,7 @@
 #include "ring/node_id.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -46,20 +47,6 @@ void node_id_format(const struct node_id *id, char out[NODE_ID_TEXT_SIZE])
     out[NODE_ID_TEXT_SIZE - 1] = '\0';
 }
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    if (c >= 'A' && c <= 'F') {
-        return c - 'A' + 10;
-    }
-    return -1;
-}
-
 int node_id_parse(struct node_id *out, struct bytes text)
 {
     struct node_id id;
@@ -67,8 +54,8 @@ int node_id_parse(struct node_id *out, struct bytes text)
         return TORC_EINVAL;
     }
     for (size_t i = 0; i < NODE_ID_SIZE; i++) {
-        int high = hex_value(text.data[2 * i]);
-        int low = hex_value(text.data[2 * i + 1]);
+        int high = text_hex_value(text.data[2 * i]);
+        int low = text_hex_value(text.data[2 * i + 1]);
         if (high < 0 || low < 0) {
             return TORC_EINVAL;
         }

@@ -7,6 +7,7 @@
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
+#include "client/rules/reply.h"
 #include "ring/slot.h"
 
 #include <inttypes.h>
@@ -80,11 +81,6 @@ static const char script[] =
     "if ARGV[3] == '0' then return redis.call('SET', KEYS[1], ARGV[2]) end "
     "return redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])";
 
-static bool is_error(const redisReply *reply, const char *begin)
-{
-    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, begin, strlen(begin)) == 0;
-}
-
 int torc_compare_and_set(struct torc *handle, struct torc_bytes key, struct torc_bytes expected,
                          struct torc_bytes value, uint64_t ttl_ms)
 {
@@ -106,7 +102,7 @@ int torc_compare_and_set(struct torc *handle, struct torc_bytes key, struct torc
         BYTES_LITERAL("EVAL"), bytes_of(script), BYTES_LITERAL("1"), name, old,
         helper_bytes(value),   bytes_of(ttl)};
     result = submit_bytes(handle, set, ttl_ms > 0 ? 7 : 5, &reply);
-    if (result == TORC_OK && is_error(reply, "ERR syntax error")) {
+    if (result == TORC_OK && reply_is_error(reply, "ERR syntax error")) {
         torc_reply_free(reply);
         result = run_until(handle, until_ms, name, eval, 7, &reply);
     }
@@ -115,7 +111,7 @@ int torc_compare_and_set(struct torc *handle, struct torc_bytes key, struct torc
     }
     if (reply->type == REDIS_REPLY_NIL) {
         result = last_error_set(handle, TORC_EAGAIN, "SET: the key does not hold that value");
-    } else if (is_error(reply, "ERR unknown command")) {
+    } else if (reply_is_error(reply, "ERR unknown command")) {
         result = helper_fail(handle, TORC_EUNSUPPORTED, "SET IFEQ");
     } else if (reply->type != REDIS_REPLY_STATUS) {
         result = helper_fail_with_reply(handle, "SET", reply);

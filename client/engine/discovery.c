@@ -17,13 +17,6 @@
 static void ask_seed(struct torc *handle);
 static void ask_candidate(struct torc *handle);
 
-static bool begins(const redisReply *reply, const char *word)
-{
-    const size_t size = strlen(word);
-    return reply->type == REDIS_REPLY_ERROR && reply->len >= size &&
-           memcmp(reply->str, word, size) == 0;
-}
-
 /* Sends a command to one node; on_complete gets the answer. 0 or TORC_ENOMEM. */
 static int ask(struct torc *handle, const struct endpoint *endpoint, const struct bytes *argv,
                size_t argc, uint64_t deadline_ms, call_on_complete *on_complete)
@@ -83,8 +76,8 @@ static int read_topology(const struct torc *handle, struct call *call, struct to
         return result;
     }
     reply_action_read(&answer, reply, endpoint->host);
-    if (begins(reply, "ERR unknown command") ||
-        begins(reply, "ERR This instance has cluster support disabled")) {
+    if (reply_is_error(reply, "ERR unknown command") ||
+        reply_is_error(reply, "ERR This instance has cluster support disabled")) {
         return TORC_EVERSION;
     }
     if (answer.kind == REPLY_RETRY) {

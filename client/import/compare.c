@@ -238,7 +238,7 @@ static int ask_for_field_expiries(struct link *link, bool *has)
     redisReply *reply = NULL;
     link_put_words(link, "HPEXPIRETIME", BYTES_LITERAL(""));
     const int result = link_next(link, &reply);
-    *has = result == TORC_OK && !link_is_error(reply, "ERR unknown command");
+    *has = result == TORC_OK && !reply_is_error(reply, "ERR unknown command");
     torc_reply_free(reply);
     return result;
 }

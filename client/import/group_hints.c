@@ -20,11 +20,6 @@ static const struct program programs[] = {
     {"sidekiq", "stat:processed", {"queue", "schedule", "retry", "dead", "processes", "stat:"}},
 };
 
-static bool begins(struct bytes text, struct bytes beginning)
-{
-    return text.size >= beginning.size && memcmp(text.data, beginning.data, beginning.size) == 0;
-}
-
 /* Shortens the prefix to what a key group accepts and a terminal can show. */
 static struct bytes usable_part(struct bytes prefix)
 {
@@ -46,13 +41,13 @@ static void add_prefix(struct group_hints *hints, const char *program, struct by
     }
     for (size_t i = 0; i < hints->count; i++) {
         struct group_hint *hint = &hints->items[i];
-        if (begins(prefix, bytes_of(hint->prefix))) {
+        if (bytes_begin_with(prefix, bytes_of(hint->prefix))) {
             hint->program = hint->program != NULL ? hint->program : program;
             return;
         }
     }
     for (size_t i = 0; i < hints->count; i++) {
-        if (begins(bytes_of(hints->items[i].prefix), prefix)) {
+        if (bytes_begin_with(bytes_of(hints->items[i].prefix), prefix)) {
             program = program != NULL ? program : hints->items[i].program;
         } else {
             hints->items[kept++] = hints->items[i];
@@ -73,7 +68,7 @@ static void add_program(struct group_hints *hints, const struct program *program
         add_prefix(hints, program->name, bytes_of(program->prefixes[i]));
     }
     const size_t skipped = strlen(CELERY_BINDING);
-    if (begins(key, BYTES_LITERAL(CELERY_BINDING)) &&
+    if (bytes_begin_with(key, BYTES_LITERAL(CELERY_BINDING)) &&
         memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* a pidbox has no jobs */
         add_prefix(hints, program->name, (struct bytes){key.data + skipped, key.size - skipped});
     }
@@ -86,7 +81,8 @@ void group_hints_add(struct group_hints *hints, const struct rdb_record *key)
         return;
     }
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++) {
-        if (name.data[0] == programs[i].mark[0] && begins(name, bytes_of(programs[i].mark))) {
+        if (name.data[0] == programs[i].mark[0] &&
+            bytes_begin_with(name, bytes_of(programs[i].mark))) {
             add_program(hints, &programs[i], name);
             return;
         }

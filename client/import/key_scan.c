@@ -61,7 +61,7 @@ int key_scan_select(struct link *link, uint64_t database, bool *exists)
     redisReply *reply = NULL;
     link_put_words(link, "SELECT ?", link_decimal(database, text));
     int result = link_next(link, &reply);
-    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR && !link_is_error(reply, "ERR")) {
+    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR && !reply_is_error(reply, "ERR")) {
         result = link_fail_reply(link, "SELECT", reply); /* such as NOPERM: it may exist */
     }
     /* A server without SELECT still has database 0. */

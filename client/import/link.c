@@ -358,9 +358,3 @@ struct bytes link_info_field(const redisReply *info, const char *name)
     }
     return BYTES_LITERAL("");
 }
-
-bool link_is_error(const redisReply *reply, const char *beginning)
-{
-    return reply->type == REDIS_REPLY_ERROR &&
-           strncmp(reply->str, beginning, strlen(beginning)) == 0;
-}

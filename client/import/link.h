@@ -72,7 +72,5 @@ int link_take(struct link *link, redisReply **reply) TORC_MUST_USE;
 struct bytes link_decimal(uint64_t number, char out[DECIMAL_SIZE]);
 /* The value of a line "name:value" in a reply to INFO; empty if there is none. */
 struct bytes link_info_field(const redisReply *info, const char *name);
-/* True for an error reply that starts with `beginning`. */
-bool link_is_error(const redisReply *reply, const char *beginning);
 
 #endif

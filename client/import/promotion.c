@@ -5,22 +5,12 @@
 
 #include <stdio.h>
 
-/* Removes the text up to the next separator, and the separator. Returns that text. */
-static struct bytes take_until(struct bytes *rest, char separator)
-{
-    const char *end = rest->size == 0 ? NULL : memchr(rest->data, separator, rest->size);
-    const struct bytes taken = {rest->data, end == NULL ? rest->size : (size_t)(end - rest->data)};
-    const size_t skipped = taken.size + (end != NULL);
-    *rest = (struct bytes){rest->data + skipped, rest->size - skipped};
-    return taken;
-}
-
 /* ---- Redis Cluster ---- */
 
 static bool has_flag(struct bytes flags, const char *flag)
 {
     while (flags.size > 0) {
-        if (bytes_equal_nocase(take_until(&flags, ','), flag)) {
+        if (bytes_equal_nocase(text_take_until(&flags, ','), flag)) {
             return true;
         }
     }
@@ -35,10 +25,10 @@ static int check_cluster(struct link *link)
     struct bytes rest = result == TORC_OK ? reply_bytes(nodes) : BYTES_LITERAL("");
     while (rest.size > 0 && result == TORC_OK) {
         struct bytes line = text_take_line(&rest);
-        (void)take_until(&line, ' ');
-        struct bytes addresses = take_until(&line, ' ');
-        const struct bytes address = take_until(&addresses, '@');
-        const struct bytes flags = take_until(&line, ' ');
+        (void)text_take_until(&line, ' ');
+        struct bytes addresses = text_take_until(&line, ' ');
+        const struct bytes address = text_take_until(&addresses, '@');
+        const struct bytes flags = text_take_until(&line, ' ');
         if (has_flag(flags, "slave") && !has_flag(flags, "nofailover")) {
             result = job_fail(link->job, TORC_ESTALE,
                               "no switch: the source cluster could promote the replica %.*s, which "
@@ -60,10 +50,11 @@ static bool next_replica(struct bytes *info, struct endpoint *out)
 {
     while (info->size > 0) {
         struct bytes line = text_trim(text_take_line(info));
-        const bool is_replica = bytes_begin_with(take_until(&line, '='), BYTES_LITERAL("slave"));
-        const struct bytes host = take_until(&line, ',');
-        (void)take_until(&line, '=');
-        const struct bytes port = take_until(&line, ',');
+        const bool is_replica =
+            bytes_begin_with(text_take_until(&line, '='), BYTES_LITERAL("slave"));
+        const struct bytes host = text_take_until(&line, ',');
+        (void)text_take_until(&line, '=');
+        const struct bytes port = text_take_until(&line, ',');
         char text[ENDPOINT_TEXT_SIZE];
         (void)snprintf(text, sizeof(text), "%.*s:%.*s", (int)host.size, host.data, (int)port.size,
                        port.data);

@@ -148,8 +148,8 @@ static int ask_for_keys(struct refetch *refetch, redisReply **reply)
     if (result != TORC_OK || (*reply)->type == REDIS_REPLY_ARRAY) {
         return result;
     }
-    return link_is_error(*reply, "ERR ") ? TORC_ENOTFOUND
-                                         : link_fail_reply(link, "COMMAND GETKEYS", *reply);
+    return reply_is_error(*reply, "ERR ") ? TORC_ENOTFOUND
+                                          : link_fail_reply(link, "COMMAND GETKEYS", *reply);
 }
 
 /* `key` is an element of the reply to ask_for_keys: a name, or an array of a name and its flags. */

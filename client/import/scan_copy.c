@@ -60,7 +60,7 @@ static int copy_libraries(struct pass *pass, struct link *link)
     redisReply *reply = NULL;
     link_put_words(link, "FUNCTION DUMP", BYTES_LITERAL(""));
     int result = link_next(link, &reply);
-    if (result == TORC_OK && !link_is_error(reply, "ERR unknown command") &&
+    if (result == TORC_OK && !reply_is_error(reply, "ERR unknown command") &&
         rdb_open(reply_bytes(reply), &in) != TORC_OK) {
         tally_add_reason(pass->tally, "the source refuses FUNCTION DUMP, and may have libraries",
                          (struct tally_place){0});

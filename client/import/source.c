@@ -101,7 +101,7 @@ static int discover(struct source *source, const struct endpoint *seed, bool mus
         result = link_next(&link, &expiry);
     }
     if (result == TORC_OK) {
-        source->has_expiry_times = !link_is_error(expiry, "ERR unknown command");
+        source->has_expiry_times = !reply_is_error(expiry, "ERR unknown command");
         if (info_says(info, "cluster_enabled", "1")) {
             result = read_slots(&link, seed, &source->topology);
         } else if (topology_of_single(&source->topology, seed) != TORC_OK) {

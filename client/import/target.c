@@ -350,8 +350,8 @@ int target_empty(struct target *target)
 /* True if the error is about the cluster's state, not about the request. */
 static bool is_transient(const redisReply *reply)
 {
-    return link_is_error(reply, "UNCERTAIN") || link_is_error(reply, "CLUSTERDOWN") ||
-           link_is_error(reply, "TRYAGAIN");
+    return reply_is_error(reply, "UNCERTAIN") || reply_is_error(reply, "CLUSTERDOWN") ||
+           reply_is_error(reply, "TRYAGAIN");
 }
 
 static void handle_value_reply(struct target *target, const struct lane *lane,
@@ -363,9 +363,9 @@ static void handle_value_reply(struct target *target, const struct lane *lane,
     char quoted[QUOTE_SIZE];
     if (reply->type != REDIS_REPLY_ERROR) {
         tally->rows[note->value_kind].taken++;
-    } else if (link_is_error(reply, "BUSYKEY")) {
+    } else if (reply_is_error(reply, "BUSYKEY")) {
         tally_leave_out(tally, note->value_kind, "the key exists; --replace overwrites it", place);
-    } else if (link_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
+    } else if (reply_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
         tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
     } else {
         note_refusal(target, is_transient(reply));

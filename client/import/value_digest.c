@@ -371,8 +371,8 @@ void value_reading_begin(struct value_reading *reading)
 
 static bool shows_change(const redisReply *error)
 {
-    return link_is_error(error, "WRONGTYPE") || link_is_error(error, "ERR no such key") ||
-           link_is_error(error, "NOGROUP");
+    return reply_is_error(error, "WRONGTYPE") || reply_is_error(error, "ERR no such key") ||
+           reply_is_error(error, "NOGROUP");
 }
 
 int value_reading_continue(struct value_reading *reading)

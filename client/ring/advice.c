@@ -1,5 +1,6 @@
 #include "client/ring/advice.h"
 
+#include "base/text.h"
 #include "client/ring/info.h"
 
 #include <string.h>
@@ -17,11 +18,7 @@ static bool next_word(struct bytes *text, struct bytes *word)
     while (text->size > 0 && *text->data == ' ') {
         *text = (struct bytes){text->data + 1, text->size - 1};
     }
-    const char *blank = text->size == 0 ? NULL : memchr(text->data, ' ', text->size);
-    *word = (struct bytes){text->data, blank == NULL ? text->size : (size_t)(blank - text->data)};
-    if (word->size > 0) {
-        *text = (struct bytes){text->data + word->size, text->size - word->size};
-    }
+    *word = text_take_until(text, ' ');
     return word->size > 0;
 }
 

@@ -100,7 +100,7 @@ bool audit_read_start(struct audit *audit, size_t index, const redisReply *reply
         return true;
     }
     const struct bytes text = reply_bytes(reply);
-    if (reply->type == REDIS_REPLY_ERROR && text.size >= 4 && memcmp(text.data, "BUSY", 4) == 0) {
+    if (reply_is_error(reply, "BUSY")) {
         return false;
     }
     char trouble[AUDIT_TROUBLE_SIZE];

@@ -112,3 +112,16 @@ void cells_bar(struct buf *out, double fraction, size_t width, bool ground, stru
         buf_append_text(out, !ground ? " " : look.unicode ? "░" : ".");
     }
 }
+
+void cells_titled_lines(struct buf *out, const struct buf *lines, const char *title,
+                        const char *colour, struct look look)
+{
+    struct bytes rest = buf_bytes(lines);
+    while (rest.size > 0) {
+        const char *newline = memchr(rest.data, '\n', rest.size);
+        const size_t size = newline == NULL ? rest.size : (size_t)(newline - rest.data) + 1;
+        buf_append_format(out, "%s%s:%s %.*s", cells_colour(look, colour), title,
+                          cells_colour(look, COLOUR_NONE), (int)size, rest.data);
+        rest = (struct bytes){rest.data + size, rest.size - size};
+    }
+}

@@ -1,6 +1,7 @@
 #include "client/ring/info.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -10,14 +11,10 @@ static bool next_line(struct bytes *text, struct bytes *line)
     if (text->size == 0) {
         return false;
     }
-    const char *newline = memchr(text->data, '\n', text->size);
-    const size_t size = newline == NULL ? text->size : (size_t)(newline - text->data);
-    const size_t taken = newline == NULL ? size : size + 1;
-    *line = (struct bytes){text->data, size};
-    if (size > 0 && line->data[size - 1] == '\r') {
+    *line = text_take_line(text);
+    if (line->size > 0 && line->data[line->size - 1] == '\r') {
         line->size--;
     }
-    *text = (struct bytes){text->data + taken, text->size - taken};
     return true;
 }
 
@@ -101,10 +98,8 @@ void info_read(struct node_info *out, struct bytes text)
             }
         }
         if (take_prefix(&line, "db")) { /* db0:keys=5,expires=0 */
-            const char *keys = memchr(line.data, '=', line.size);
-            const size_t before = keys == NULL ? line.size : (size_t)(keys - line.data) + 1;
-            const uint64_t count =
-                number_of((struct bytes){line.data + before, line.size - before});
+            (void)text_take_until(&line, '=');
+            const uint64_t count = number_of(line);
             out->keys = out->keys == INFO_UNKNOWN ? count : out->keys + count;
         } else if (take_prefix(&line, "torc_version:")) {
             read_text(out->version, sizeof(out->version), line);
@@ -150,17 +145,6 @@ bool info_next_replica(struct bytes *text, struct replica_lag *out)
     return false;
 }
 
-/* Removes the text up to the next comma, and the comma. Returns that text. */
-static struct bytes take_item(struct bytes *text)
-{
-    const char *comma = memchr(text->data, ',', text->size);
-    const size_t size = comma == NULL ? text->size : (size_t)(comma - text->data);
-    const struct bytes item = {text->data, size};
-    *text = (struct bytes){text->data + size, text->size - size};
-    (void)take_prefix(text, ",");
-    return item;
-}
-
 static bool is_printable(struct bytes text)
 {
     size_t at = 0;
@@ -179,9 +163,9 @@ bool info_next_advice(struct bytes *text, struct info_advice *out)
         while (line.size > 0 && line.data[0] >= '0' && line.data[0] <= '9') {
             line = (struct bytes){line.data + 1, line.size - 1};
         }
-        out->name = take_item(&line);
-        struct bytes rate = take_item(&line);
-        out->prefixes = take_item(&line);
+        out->name = text_take_until(&line, ',');
+        struct bytes rate = text_take_until(&line, ',');
+        out->prefixes = text_take_until(&line, ',');
         if (take_prefix(&out->name, ":name=") && take_prefix(&rate, "per_minute=") &&
             take_prefix(&out->prefixes, "prefixes=")) {
             out->per_minute = number_of(rate);

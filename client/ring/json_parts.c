@@ -1,5 +1,6 @@
 #include "client/ring/json_parts.h"
 
+#include "base/text.h"
 #include "client/ring/cells.h"
 #include "client/ring/info.h"
 
@@ -43,11 +44,8 @@ json_t *json_parts_lines(struct bytes lines)
 {
     json_t *out = json_array();
     while (lines.size > 0) {
-        const char *newline = memchr(lines.data, '\n', lines.size);
-        size_t size = newline == NULL ? lines.size : (size_t)(newline - lines.data);
-        out = json_parts_append(out, json_stringn_nocheck(lines.data, size));
-        size += newline == NULL ? 0 : 1;
-        lines = (struct bytes){lines.data + size, lines.size - size};
+        const struct bytes line = text_take_line(&lines);
+        out = json_parts_append(out, json_stringn_nocheck(line.data, line.size));
     }
     return out;
 }

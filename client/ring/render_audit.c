@@ -6,19 +6,6 @@
 
 #define BAR_WIDTH 20
 
-static void render_lines(struct buf *out, const struct buf *lines, const char *title,
-                         const char *colour, struct look look)
-{
-    struct bytes rest = buf_bytes(lines);
-    while (rest.size > 0) {
-        const char *newline = memchr(rest.data, '\n', rest.size);
-        const size_t size = newline == NULL ? rest.size : (size_t)(newline - rest.data) + 1;
-        buf_append_format(out, "%s%s:%s %.*s", cells_colour(look, colour), title,
-                          cells_colour(look, COLOUR_NONE), (int)size, rest.data);
-        rest = (struct bytes){rest.data + size, rest.size - size};
-    }
-}
-
 void render_audit(struct buf *out, const struct audit *audit, double seconds, struct look look)
 {
     const struct audit_totals totals = audit_totals(audit);
@@ -30,8 +17,8 @@ void render_audit(struct buf *out, const struct audit *audit, double seconds, st
     buf_append_format(out, "%llu slots, %llu ranges of their copies compared in %s\n",
                       (unsigned long long)totals.slots_checked,
                       (unsigned long long)totals.ranges_compared, duration);
-    render_lines(out, &audit->notes, "note", COLOUR_BOLD, look);
-    render_lines(out, &audit->problems, "problem", COLOUR_RED, look);
+    cells_titled_lines(out, &audit->notes, "note", COLOUR_BOLD, look);
+    cells_titled_lines(out, &audit->problems, "problem", COLOUR_RED, look);
     if (audit->problem_count == 0) {
         buf_append_format(out, "%sAll is well.%s\n", cells_colour(look, COLOUR_GREEN),
                           cells_colour(look, COLOUR_NONE));

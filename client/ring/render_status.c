@@ -186,18 +186,6 @@ static void render_totals(struct buf *out, const struct summary *summary,
     buf_append_text(out, "\n");
 }
 
-static void render_warnings(struct buf *out, const struct summary *summary, struct look look)
-{
-    struct bytes rest = buf_bytes(&summary->warnings);
-    while (rest.size > 0) {
-        const char *newline = memchr(rest.data, '\n', rest.size);
-        size_t size = newline == NULL ? rest.size : (size_t)(newline - rest.data) + 1;
-        buf_append_format(out, "%swarning:%s %.*s", cells_colour(look, COLOUR_YELLOW),
-                          cells_colour(look, COLOUR_NONE), (int)size, rest.data);
-        rest = (struct bytes){rest.data + size, rest.size - size};
-    }
-}
-
 /* The command is not wrapped, so that it can be copied. */
 static void render_advice(struct buf *out, const struct summary *summary, struct look look)
 {
@@ -283,7 +271,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
     render_totals(out, summary, &columns, look);
     if (buf_size(&summary->warnings) > 0) {
         buf_append_text(out, "\n");
-        render_warnings(out, summary, look);
+        cells_titled_lines(out, &summary->warnings, "warning", COLOUR_YELLOW, look);
     }
     render_advice(out, summary, look);
 }

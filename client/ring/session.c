@@ -147,8 +147,7 @@ static int report_denial(const struct answers *answers)
 {
     for (size_t i = 0; i < answers->count; i++) {
         const redisReply *reply = answers->replies[i];
-        if (reply != NULL && reply->type == REDIS_REPLY_ERROR &&
-            strncmp(reply->str, "NOPERM", strlen("NOPERM")) == 0) {
+        if (reply != NULL && reply_is_error(reply, "NOPERM")) {
             (void)fprintf(stderr, "torc-ring: %.200s\n", reply->str);
             return TORC_EREPLY;
         }

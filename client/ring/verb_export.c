@@ -1,15 +1,16 @@
 /* The verb export: asks one node for the whole cluster as redis-cli --rdb does. Writes to a
  * temporary file, and renames it when it is complete. */
 #include "base/codec.h"
+#include "base/whole_file.h"
 #include "client/engine/clock.h"
 #include "client/ring/transfer.h"
 #include "client/ring/verb.h"
+#include "client/rules/reply.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_sync.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -87,18 +88,6 @@ static int write_some(struct download *download, size_t size)
     return TORC_OK;
 }
 
-/* Makes the rename survive a power failure, on file systems that support this. */
-static void sync_folder(const char *path)
-{
-    char copy[PATH_MAX];
-    (void)snprintf(copy, sizeof(copy), "%s", path);
-    const int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
-}
-
 static int name_file(struct download *download)
 {
     const char *path = download->request->path;
@@ -115,7 +104,7 @@ static int name_file(struct download *download)
     if (result != 0) {
         return errno == EEXIST ? fail_exists(download) : fail_file(download, "create");
     }
-    sync_folder(path);
+    (void)whole_file_sync_folder(path); /* not every file system supports it */
     return TORC_OK;
 }
 
@@ -141,7 +130,7 @@ static int begin(struct download *download)
     link_put_words(link, "REPLCONF capa eof rdb-only 1 rdb-for ?",
                    bytes_of(download->request->for_valkey ? "valkey" : "redis"));
     int result = link_next(link, &reply);
-    if (result == TORC_OK && link_is_error(reply, "ERR 'replconf' is not supported")) {
+    if (result == TORC_OK && reply_is_error(reply, "ERR 'replconf' is not supported")) {
         result =
             job_fail(download->job, TORC_EREPLY,
                      "%s is too old: an export needs all nodes to run this release", link->name);

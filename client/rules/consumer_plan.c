@@ -148,15 +148,11 @@ int consumer_plan_command(const struct consumer_plan *plan, uint64_t now_ms,
 
 /* -------------------------------------------------------------------------------------- replies */
 
-static bool is_error(const redisReply *reply, const char *code)
-{
-    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, code, strlen(code)) == 0;
-}
-
 bool consumer_plan_accepts(const struct consumer_plan *plan, const redisReply *reply)
 {
     switch (plan->step) {
-    case CONSUMER_CREATE: return reply->type == REDIS_REPLY_STATUS || is_error(reply, "BUSYGROUP");
+    case CONSUMER_CREATE:
+        return reply->type == REDIS_REPLY_STATUS || reply_is_error(reply, "BUSYGROUP");
     case CONSUMER_CLAIM: return stream_reply_is_claim(reply);
     case CONSUMER_RECOVER:
     case CONSUMER_READ: break;
@@ -237,7 +233,7 @@ void consumer_plan_succeeded(struct consumer_plan *plan, const redisReply *reply
 /* Redis 7.0 has an error of its own for a stream that is deleted while a read waits. */
 static bool reports_lost_group(const redisReply *reply)
 {
-    return is_error(reply, "NOGROUP") || is_error(reply, "UNBLOCKED the stream key");
+    return reply_is_error(reply, "NOGROUP") || reply_is_error(reply, "UNBLOCKED the stream key");
 }
 
 void consumer_plan_failed(struct consumer_plan *plan, const redisReply *reply)

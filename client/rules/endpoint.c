@@ -1,6 +1,7 @@
 #include "client/rules/endpoint.h"
 
 #include "base/error.h"
+#include "base/text.h"
 #include "client/rules/limits.h"
 
 #include <assert.h>
@@ -104,13 +105,7 @@ int endpoint_list_parse(struct endpoint **out, size_t *count, struct bytes text,
         return TORC_ENOMEM;
     }
     for (size_t i = 0; i < members; i++) {
-        const char *comma = text.size == 0 ? NULL : memchr(text.data, ',', text.size);
-        struct bytes member = text;
-        if (comma != NULL) {
-            member.size = (size_t)(comma - text.data);
-            text = (struct bytes){comma + 1, text.size - member.size - 1};
-        }
-        member = trim(member);
+        const struct bytes member = trim(text_take_until(&text, ','));
         if (endpoint_parse(&list[i], member, NULL) != TORC_OK) {
             *wrong = member;
             free(list);

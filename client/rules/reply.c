@@ -169,3 +169,9 @@ struct bytes reply_bytes(const redisReply *reply)
 {
     return reply->str == NULL ? (struct bytes){NULL, 0} : (struct bytes){reply->str, reply->len};
 }
+
+bool reply_is_error(const redisReply *reply, const char *beginning)
+{
+    return reply->type == REDIS_REPLY_ERROR &&
+           strncmp(reply->str, beginning, strlen(beginning)) == 0;
+}

@@ -16,5 +16,7 @@ redisReader *reply_reader_create(void);
 
 /* The text of a string, status or error reply; empty for other types. Borrowed from the reply. */
 struct bytes reply_bytes(const redisReply *reply);
+/* True for an error reply that starts with `beginning`. */
+bool reply_is_error(const redisReply *reply, const char *beginning);
 
 #endif

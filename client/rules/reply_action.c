@@ -3,11 +3,6 @@
 #include "base/error.h"
 #include "client/rules/reply.h"
 
-static bool begins(struct bytes text, struct bytes word)
-{
-    return text.size >= word.size && memcmp(text.data, word.data, word.size) == 0;
-}
-
 /* "<slot> <host>:<port>" */
 static bool read_moved(struct reply_action *out, struct bytes text, const char *host)
 {
@@ -36,28 +31,28 @@ void reply_action_read(struct reply_action *out, const redisReply *reply, const 
         return;
     }
     struct bytes text = reply_bytes(reply);
-    if (begins(text, moved)) {
+    if (bytes_begin_with(text, moved)) {
         struct bytes rest = {text.data + moved.size, text.size - moved.size};
         if (read_moved(out, rest, host)) {
             out->kind = REPLY_MOVED;
         }
-    } else if (begins(text, ask)) {
+    } else if (bytes_begin_with(text, ask)) {
         struct bytes rest = {text.data + ask.size, text.size - ask.size};
         if (read_moved(out, rest, host)) {
             out->kind = REPLY_ASK;
         }
-    } else if (begins(text, BYTES_LITERAL("TRYAGAIN")) ||
-               begins(text, BYTES_LITERAL("CLUSTERDOWN")) ||
-               begins(text, BYTES_LITERAL("LOADING "))) {
+    } else if (bytes_begin_with(text, BYTES_LITERAL("TRYAGAIN")) ||
+               bytes_begin_with(text, BYTES_LITERAL("CLUSTERDOWN")) ||
+               bytes_begin_with(text, BYTES_LITERAL("LOADING "))) {
         out->kind = REPLY_RETRY;
-    } else if (begins(text, BYTES_LITERAL("CROSSSLOT Keys "))) {
+    } else if (bytes_begin_with(text, BYTES_LITERAL("CROSSSLOT Keys "))) {
         out->kind = REPLY_CROSS_SLOT;
-    } else if (begins(text, BYTES_LITERAL("UNCERTAIN the write "))) {
+    } else if (bytes_begin_with(text, BYTES_LITERAL("UNCERTAIN the write "))) {
         /* The node has looked for the write's name: a retry would get the same answer. */
-    } else if (begins(text, BYTES_LITERAL("UNCERTAIN"))) {
+    } else if (bytes_begin_with(text, BYTES_LITERAL("UNCERTAIN"))) {
         out->kind = REPLY_MAYBE_EXECUTED;
-    } else if (begins(text, BYTES_LITERAL("ONCEFULL ")) ||
-               begins(text, BYTES_LITERAL("ERR unknown command 'TORC.ONCE'"))) {
+    } else if (bytes_begin_with(text, BYTES_LITERAL("ONCEFULL ")) ||
+               bytes_begin_with(text, BYTES_LITERAL("ERR unknown command 'TORC.ONCE'"))) {
         out->kind = REPLY_NAME_REFUSED;
     }
 }

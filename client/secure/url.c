@@ -1,6 +1,7 @@
 #include "client/secure/url.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -38,23 +39,17 @@ static bool skip_run(struct bytes *text, const char *characters)
     return take(text, size).size > 0;
 }
 
-static int hex_value(char c)
-{
-    const int lower = c | 0x20;
-    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 /* Removes one byte, which may be percent-encoded (RFC 3986, 2.1). 0 if it is malformed. */
 static char take_decoded(struct bytes *text)
 {
     if (!skip(text, "%")) {
         return *take(text, 1).data;
     }
-    if (text->size < 2 || hex_value(text->data[0]) < 0 || hex_value(text->data[1]) < 0) {
+    if (text->size < 2 || text_hex_value(text->data[0]) < 0 || text_hex_value(text->data[1]) < 0) {
         return 0;
     }
     const char *digits = take(text, 2).data;
-    return (char)(hex_value(digits[0]) * 16 + hex_value(digits[1]));
+    return (char)(text_hex_value(digits[0]) * 16 + text_hex_value(digits[1]));
 }
 
 /* The functions below return NULL, or what is wrong. */
