@@ -105,16 +105,6 @@ void copy_forget_data(struct copy *copy, const struct copy_host *host)
 
 /* ---- views ---- */
 
-static bool contains(const uint16_t *nodes, size_t count, int node)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (nodes[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct copy_member *copy_find_member(const struct copy *copy, uint16_t peer)
 {
     for (size_t i = 0; i < copy->member_count; i++) {
@@ -145,10 +135,11 @@ static size_t list_members(const struct copy_view *installed, uint16_t slot,
     for (size_t i = 0; i < owner_count + learner_count; i++) {
         uint16_t node = i < owner_count ? owners[i] : learners[i - owner_count];
         if (node != installed->self && installed->peers[node] != COPY_PEER_NONE) {
-            out[count++] = (struct copy_member){.peer = installed->peers[node],
-                                                .owner = i < owner_count,
-                                                .syncing = view->nodes[node].status == NODE_SYNCING,
-                                                .target = contains(targets, target_count, node)};
+            out[count++] =
+                (struct copy_member){.peer = installed->peers[node],
+                                     .owner = i < owner_count,
+                                     .syncing = view->nodes[node].status == NODE_SYNCING,
+                                     .target = view_list_has(targets, target_count, node)};
         }
     }
     return count;
@@ -443,11 +434,11 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     uint16_t others[VIEW_LEARNERS_MAX];
     int self = installed->self;
     size_t owner_count = view_owners(view, copy->index, owners);
-    bool owner = contains(owners, owner_count, self);
+    bool owner = view_list_has(owners, owner_count, self);
     bool leads = owner && owners[0] == self;
-    bool learner = contains(others, view_learners(view, copy->index, others), self);
-    bool placed = contains(others, view_owners_placed(view, copy->index, others), self);
-    bool holds = contains(others, view_holders(view, copy->index, others), self);
+    bool learner = view_list_has(others, view_learners(view, copy->index, others), self);
+    bool placed = view_list_has(others, view_owners_placed(view, copy->index, others), self);
+    bool holds = view_list_has(others, view_holders(view, copy->index, others), self);
     uint16_t leader = leads || owner_count == 0 ? COPY_PEER_NONE : installed->peers[owners[0]];
     bool missed = view->epoch != copy->epoch + 1;
     bool primary_changes = leader != copy->leader || (missed && copy->source != leader);
@@ -481,7 +472,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->needed = placed;
     copy->owner_is_away = is_owner_away(view, copy->index);
     copy->leaves = placed && view->changing &&
-                   !contains(others, view_owners_target(view, copy->index, others), self);
+                   !view_list_has(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
     copy->confirmed = copy->confirmed && copy->may_serve; /* see take_confirm */
     copy->counts = holds || (copy->counts && copy->may_serve);

@@ -56,16 +56,6 @@ static struct owners owners_finally(const struct view *view, uint16_t slot, cons
     return owners;
 }
 
-static bool is_owner(const struct owners *owners, uint16_t node)
-{
-    for (size_t i = 0; i < owners->count; i++) {
-        if (owners->node[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void count_slot(struct plan *plan, const struct owners *from, const struct owners *to)
 {
     for (size_t rank = 0; rank < from->count; rank++) {
@@ -73,7 +63,7 @@ static void count_slot(struct plan *plan, const struct owners *from, const struc
     }
     for (size_t rank = 0; rank < to->count; rank++) {
         plan->nodes[to->node[rank]].slots_to[rank]++;
-        if (!is_owner(from, to->node[rank])) {
+        if (!view_list_has(from->node, from->count, to->node[rank])) {
             plan->copies_moved++;
         }
     }

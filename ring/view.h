@@ -203,6 +203,16 @@ size_t view_owners_placed(const struct view *view, uint16_t slot, uint16_t out[C
 /* The nodes whose copies hold every acknowledged write: the owners; or if no owner is up, the nodes
  * that are syncing and were up last. 0 = all copies are lost, or no node leads the slot. */
 size_t view_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
+/* True if `node` is in a list of nodes, such as these functions fill. -1 is in no list. */
+static inline bool view_list_has(const uint16_t *nodes, size_t count, int node)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
 /* Of a slot that no node that is up owns: the nodes, down or syncing, whose copies count. 0 = all
  * are lost, or there never were any. */
 size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);

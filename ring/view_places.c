@@ -50,16 +50,6 @@ void places_forget_gaps(struct view *view)
 
 /* ---- places ---- */
 
-static bool contains(const uint16_t *nodes, size_t count, size_t node)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (nodes[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Appends the next node that stands in: of those of the ring that are not among `out` yet, the one
  * with the highest hash of itself and the slot, which another node's joining the view does not
  * change. So if one of them is left out as well, the others go on. Returns the new count. */
@@ -72,7 +62,7 @@ static size_t add_stand_in(const struct view *view, bool target, uint16_t slot, 
         const struct view_node *node = &view->nodes[i];
         uint32_t weight = target ? node->weight_target : node->weight_current;
         bool may = weight > 0 && !node->left_out && (given_up || !view_node_is_given_up(node)) &&
-                   !contains(out, count, i);
+                   !view_list_has(out, count, (int)i);
         uint64_t hash = may ? XXH3_64bits_withSeed(node->id.bytes, NODE_ID_SIZE, slot) : 0;
         if (may && (found == view->node_count || hash > best)) {
             best = hash;
@@ -157,7 +147,7 @@ static bool is_among(const struct places *some, const struct places *all)
 {
     bool among = true;
     for (size_t i = 0; i < some->count; i++) {
-        among = among && contains(all->nodes, all->count, some->nodes[i]);
+        among = among && view_list_has(all->nodes, all->count, some->nodes[i]);
     }
     return among;
 }
@@ -174,8 +164,8 @@ static bool keeps_data(const struct view *view, uint16_t slot, const struct plac
     for (size_t i = 0; i < before->count; i++) {
         const struct view_node *node = &view->nodes[before->nodes[i]];
         up = up || node->status == NODE_UP;
-        up_now = up_now ||
-                 (node->status == NODE_UP && contains(now->nodes, now->count, before->nodes[i]));
+        up_now = up_now || (node->status == NODE_UP &&
+                            view_list_has(now->nodes, now->count, before->nodes[i]));
         lost = lost && node->status == NODE_DOWN && node->lost;
     }
     /* The view remembers who was up last of the nodes of the ring, but not of those that stood in.

@@ -16,16 +16,6 @@ struct work {
     uint32_t *weights; /* scratch */
 };
 
-static bool is_among(const uint16_t *nodes, size_t count, uint16_t node)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (nodes[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void add_slot(struct load *loads, const uint16_t *owners, size_t count,
                      const struct slot_measure *slot)
 {
@@ -50,7 +40,7 @@ static void count_slot(struct work *work, uint16_t slot, const struct slot_measu
     add_slot(out->before, before, before_count, has);
     add_slot(out->after, after, after_count, has);
     for (size_t i = 0; i < after_count; i++) {
-        if (!is_among(before, before_count, after[i])) {
+        if (!view_list_has(before, before_count, after[i])) {
             out->keys_moved += (double)has->keys;
             out->bytes_moved += (double)has->bytes;
             /* Its primary sends it. */
