@@ -1,7 +1,6 @@
 #include "bench/report.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 static double per_second(uint64_t count, uint64_t elapsed_ns)
 {

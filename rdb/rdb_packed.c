@@ -1,7 +1,6 @@
 #include "rdb/rdb_packed.h"
 
 #include "base/codec.h"
-#include "base/error.h"
 #include "rdb/rdb_string.h"
 
 #include <endian.h>

@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
-#include "replication/copy_reads.h"
 #include "ring/feature_level.h"
 
 #include <stdlib.h>

@@ -13,7 +13,6 @@
 #include "replication/copy.h"
 
 #include "base/codec.h"
-#include "base/error.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_reads.h"
 

@@ -11,8 +11,6 @@
  */
 #include "ring/agreement.h"
 
-#include "base/error.h"
-
 #include <assert.h>
 #include <string.h>
 

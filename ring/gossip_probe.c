@@ -1,7 +1,4 @@
-#include "base/error.h"
 #include "ring/gossip_internal.h"
-
-#include <assert.h>
 
 /* Suspects are looked at five times a period: fine enough against suspicions of four and more. */
 #define SWEEPS_PER_PERIOD 5

@@ -1,5 +1,4 @@
 /* The part of gossip_members.h that deals with rumours to send and with removed members. */
-#include "base/error.h"
 #include "ring/gossip_members.h"
 
 #include <assert.h>

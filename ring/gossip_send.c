@@ -1,4 +1,3 @@
-#include "base/error.h"
 #include "ring/gossip_internal.h"
 
 #include <assert.h>

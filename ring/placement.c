@@ -40,7 +40,6 @@
 #include "base/error.h"
 #include "ring/placement_repair.h"
 #include "ring/placement_table.h"
-#include "ring/placement_tokens.h"
 
 #include <assert.h>
 #include <stdbool.h>

@@ -5,7 +5,6 @@
 #include "client/engine/replica_reads.h"
 #include "client/rules/blocking.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define NAME_SHOWN_MAX 32

@@ -12,7 +12,6 @@
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
-#include "client/engine/engine.h"
 #include "client/engine/outcome.h"
 #include "client/rules/blocking.h"
 #include "client/rules/consumer_plan.h"

@@ -2,7 +2,6 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
-#include "client/api/call_build.h"
 #include "client/api/helper.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"

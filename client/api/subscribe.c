@@ -10,7 +10,6 @@
 #include "client/rules/reply.h"
 #include "ring/slot.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 /* Memory of a message besides its text, about. */

@@ -4,8 +4,6 @@
 #include "client/engine/engine.h"
 #include "client/engine/thread.h"
 
-#include <assert.h>
-
 static void wake_as(struct torc *handle, enum waiter_state state)
 {
     struct callbacks *callbacks = &handle->callbacks;

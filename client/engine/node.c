@@ -2,7 +2,6 @@
 
 #include "client/engine/connection.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 #include "client/engine/replica_reads.h"
 
 #include "client/engine/clock.h"
-#include "client/engine/dispatch.h"
 
 #include <string.h>
 

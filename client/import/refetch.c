@@ -2,7 +2,6 @@
 
 #include "client/engine/clock.h"
 #include "client/rules/reply.h"
-#include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
 
 #include <inttypes.h>

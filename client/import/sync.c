@@ -3,7 +3,6 @@
 #include "client/engine/clock.h"
 #include "client/import/input.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -7,10 +7,8 @@
 #include "client/rules/topology.h"
 #include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
-#include "ring/slot.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define SEND_SIZE ((size_t)32 * 1024)   /* bytes that are queued before they are sent */

@@ -4,8 +4,6 @@
 #include "client/ring/cells.h"
 #include "client/ring/info.h"
 
-#include <string.h>
-
 json_t *json_parts_append(json_t *array, json_t *element)
 {
     if (array == NULL || json_array_append_new(array, element) != 0) {

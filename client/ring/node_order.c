@@ -1,7 +1,6 @@
 #include "client/ring/node_order.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static int compare_nodes(const void *a, const void *b, void *context)
 {

@@ -2,8 +2,6 @@
 
 #include "client/ring/json_parts.h"
 
-#include <string.h>
-
 #define BAR_WIDTH 20
 
 void render_audit(struct buf *out, const struct audit *audit, double seconds, struct look look)

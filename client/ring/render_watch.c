@@ -1,7 +1,5 @@
 #include "client/ring/render_watch.h"
 
-#include <stdio.h>
-
 #define BAR_WIDTH 20
 
 void render_progress(struct buf *out, const struct progress *progress, struct look look)

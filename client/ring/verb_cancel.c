@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #define TURN_TIMEOUT_MS 8000 /* the node proposes for 5 s; then a view takes its time */
 #define POLL_MS 50

@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define CAUGHT_UP_MS 1000 /* a lag below this is short enough to pause the source */
