@@ -78,8 +78,7 @@ int gossip_introduce(struct gossip *gossip, const struct node_id *id, uint64_t i
     bool moved = peer != NULL && peer->provisional && peer->member.incarnation == incarnation &&
                  !same_address(&peer->member.address, address);
     if (gossip->leaving || peer == gossip->self ||
-        (peer != NULL && peer->member.incarnation >= incarnation && !moved) ||
-        gossip_members_is_forgotten(members, id, incarnation)) {
+        (peer != NULL && peer->member.incarnation >= incarnation && !moved)) {
         return TORC_OK;
     }
     bool alone = members->live_count == 1;
@@ -111,16 +110,6 @@ int gossip_introduce(struct gossip *gossip, const struct node_id *id, uint64_t i
         gossip->probe_ms = now_ms; /* the first acquaintance is not made to wait */
     }
     return TORC_OK;
-}
-
-void gossip_forget(struct gossip *gossip, const struct node_id *id)
-{
-    struct gossip_peer *peer = gossip_members_find(&gossip->members, id);
-    if (peer == NULL || peer == gossip->self) {
-        return;
-    }
-    gossip_members_forget(&gossip->members, id, peer->member.incarnation);
-    gossip_members_remove(&gossip->members, peer);
 }
 
 static void answer_ping(struct gossip *gossip, const struct gossip_address *from,
@@ -179,16 +168,10 @@ int gossip_receive(struct gossip *gossip, const struct gossip_address *from, str
     gossip->counters.received++;
     gossip->counters.bytes_received += data.size;
     int rc = gossip_message_decode(&message, data, gossip->cluster_tag);
-    if (rc == TORC_OK && gossip_members_find(&gossip->members, &message.sender.id) == NULL &&
-        gossip_members_is_forgotten(&gossip->members, &message.sender.id,
-                                    message.sender.incarnation)) {
-        rc = TORC_ESTALE;
-    }
     switch (rc) {
     case TORC_OK: break;
     case TORC_EVERSION: gossip->counters.refused_version++; return rc;
     case TORC_EINVAL: gossip->counters.refused_cluster++; return rc;
-    case TORC_ESTALE: gossip->counters.refused_forgotten++; return rc;
     default: gossip->counters.refused_corrupt++; return rc;
     }
     /* A message of our own comes back by a strange route, or another process has our id. */

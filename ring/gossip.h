@@ -94,7 +94,6 @@ struct gossip_datagram {
 struct gossip_counters {
     uint64_t received, sent, bytes_received, bytes_sent;
     uint64_t refused_corrupt, refused_version, refused_cluster;
-    uint64_t refused_forgotten; /* from members that gossip_forget removed */
     uint64_t suspicions, refutations, deaths;
 };
 
@@ -108,8 +107,8 @@ void gossip_destroy(struct gossip *gossip);
  * Adds a member that the caller knows from elsewhere (a seed, the view), so that it is probed.
  * Gossip reports JOINED, and tells other members about it, only when it has heard of the member
  * itself. An unknown incarnation may be 0 and an unknown meta empty; gossip then learns them from
- * the member. The call has no effect if the member is known at that incarnation or a newer one, was
- * forgotten at it, or is this node. But a member that was only introduced gets the new address.
+ * the member. The call has no effect if the member is known at that incarnation or a newer one, or
+ * is this node. But a member that was only introduced gets the new address.
  *
  * Call it from time to time for every member that should be there, because gossip forgets a member
  * that was dead for dead_forget_ms. 0, TORC_ENOMEM, TORC_EINVAL (port 0), TORC_ETOOBIG (meta too
@@ -118,14 +117,9 @@ void gossip_destroy(struct gossip *gossip);
 int gossip_introduce(struct gossip *gossip, const struct node_id *id, uint64_t incarnation,
                      const struct gossip_address *address, struct bytes meta,
                      uint64_t now_ms) TORC_MUST_USE;
-/* Removes a member for good, after a view has removed it. Gossip does not take it up again at the
- * known incarnation or an older one, and refuses its messages. There is no event. Does nothing if
- * the member is unknown. */
-void gossip_forget(struct gossip *gossip, const struct node_id *id);
 
 /* Handles a datagram that came from the address `from`. 0, or why it was refused: TORC_ECORRUPT,
- * TORC_EVERSION, TORC_EINVAL (another cluster), TORC_ESTALE (the sender was forgotten). A refused
- * datagram changes nothing but counters. */
+ * TORC_EVERSION, TORC_EINVAL (another cluster). A refused datagram changes nothing but counters. */
 int gossip_receive(struct gossip *gossip, const struct gossip_address *from, struct bytes data,
                    uint64_t now_ms);
 /* Does what is due. Call it at gossip_next_ms or earlier. If a call comes later than that by more

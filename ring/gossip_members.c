@@ -34,7 +34,6 @@ void gossip_members_deinit(struct gossip_members *members)
     }
     free(members->peers);
     free(members->slots);
-    free(members->forgotten);
     *members = (struct gossip_members){0};
 }
 

@@ -8,7 +8,6 @@
  *   buckets[n]  members whose rumour was sent n times; the lowest n is sent first
  *   suspects    members under suspicion
  *   gone        members that are dead or have left, longest gone first
- *   forgotten   ring of removed ids with the incarnation that must not come back
  */
 #ifndef TORC_RING_GOSSIP_MEMBERS_H
 #define TORC_RING_GOSSIP_MEMBERS_H
@@ -29,7 +28,6 @@
 #define GOSSIP_TRANSMITS_LAMBDA 2
 #define GOSSIP_TRANSMITS_MIN 4
 #define GOSSIP_TRANSMITS_MAX 32
-#define GOSSIP_FORGOTTEN_MAX 1024 /* removed members that are remembered; the oldest go first */
 
 struct gossip_peer {
     struct gossip_member member; /* what callers see; its meta points to `meta` */
@@ -55,11 +53,6 @@ struct gossip_peer {
 
 TAILQ_HEAD(gossip_peer_list, gossip_peer);
 
-struct gossip_forgotten {
-    struct node_id id;
-    uint64_t incarnation;
-};
-
 struct gossip_members {
     struct gossip_peer **peers;
     size_t count;
@@ -73,8 +66,6 @@ struct gossip_members {
     struct gossip_peer_list gone;
     struct gossip_peer_list buckets[GOSSIP_TRANSMITS_MAX];
     size_t queued_count;
-    struct gossip_forgotten *forgotten; /* ring of GOSSIP_FORGOTTEN_MAX; NULL until needed */
-    size_t forgotten_count;             /* how many were ever added */
 };
 
 void gossip_members_init(struct gossip_members *members, uint64_t hash_seed);
@@ -104,13 +95,6 @@ int gossip_members_suspect(struct gossip_members *members, struct gossip_peer *p
  * shuffles the members and begins a new round. NULL if there is none. */
 struct gossip_peer *gossip_members_next(struct gossip_members *members,
                                         const struct gossip_peer *self, struct prng *prng);
-
-/* Remembers that a member was removed for good at this incarnation. */
-void gossip_members_forget(struct gossip_members *members, const struct node_id *id,
-                           uint64_t incarnation);
-/* True if the member was removed at this incarnation or a newer one. */
-bool gossip_members_is_forgotten(const struct gossip_members *members, const struct node_id *id,
-                                 uint64_t incarnation);
 
 /* Queues the rumour about a member as if it had been sent `transmits` times already. If it is
  * queued, it moves. */

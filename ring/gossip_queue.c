@@ -1,8 +1,7 @@
-/* The part of gossip_members.h that deals with rumours to send and with removed members. */
+/* The part of gossip_members.h that deals with rumours to send. */
 #include "ring/gossip_members.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 void gossip_queue_remove(struct gossip_members *members, struct gossip_peer *peer)
 {
@@ -44,40 +43,4 @@ void gossip_queue_sent(struct gossip_members *members, struct gossip_peer *peer)
     peer->queued = true;
     members->queued_count++;
     TAILQ_INSERT_TAIL(&members->buckets[transmits], peer, queue_link);
-}
-
-void gossip_members_forget(struct gossip_members *members, const struct node_id *id,
-                           uint64_t incarnation)
-{
-    size_t filled = members->forgotten_count < GOSSIP_FORGOTTEN_MAX ? members->forgotten_count
-                                                                    : GOSSIP_FORGOTTEN_MAX;
-    if (members->forgotten == NULL) {
-        members->forgotten = calloc(GOSSIP_FORGOTTEN_MAX, sizeof(*members->forgotten));
-        if (members->forgotten == NULL) {
-            return; /* it may come back as a rumour; whoever removed it will remove it again */
-        }
-    }
-    for (size_t i = 0; i < filled; i++) {
-        if (node_id_equal(&members->forgotten[i].id, id)) {
-            if (members->forgotten[i].incarnation < incarnation) {
-                members->forgotten[i].incarnation = incarnation;
-            }
-            return;
-        }
-    }
-    members->forgotten[members->forgotten_count++ % GOSSIP_FORGOTTEN_MAX] =
-        (struct gossip_forgotten){*id, incarnation};
-}
-
-bool gossip_members_is_forgotten(const struct gossip_members *members, const struct node_id *id,
-                                 uint64_t incarnation)
-{
-    size_t filled = members->forgotten_count < GOSSIP_FORGOTTEN_MAX ? members->forgotten_count
-                                                                    : GOSSIP_FORGOTTEN_MAX;
-    for (size_t i = 0; i < filled; i++) {
-        if (node_id_equal(&members->forgotten[i].id, id)) {
-            return incarnation <= members->forgotten[i].incarnation;
-        }
-    }
-    return false;
 }

@@ -104,8 +104,7 @@ static void apply_first_alive(struct gossip *gossip, const struct gossip_update 
                               unsigned transmits_left)
 {
     struct gossip_peer *peer = NULL;
-    if (update->brief ||
-        gossip_members_is_forgotten(&gossip->members, &update->id, update->incarnation)) {
+    if (update->brief) {
         return;
     }
     if (gossip_members_add(&gossip->members, &update->id, &gossip->prng, &peer) != TORC_OK) {

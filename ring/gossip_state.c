@@ -72,11 +72,6 @@ int gossip_merge_state(struct gossip *gossip, struct bytes state, uint64_t now_m
     if (rc != TORC_OK) {
         return rc;
     }
-    if (gossip_members_find(&gossip->members, &sender.id) == NULL &&
-        gossip_members_is_forgotten(&gossip->members, &sender.id, sender.incarnation)) {
-        gossip->counters.refused_forgotten++;
-        return TORC_ESTALE;
-    }
     if (gossip->leaving || node_id_equal(&sender.id, &gossip->self->member.id)) {
         return TORC_OK;
     }

@@ -321,15 +321,6 @@ void network_leave(struct network *network, size_t index)
     network_crash(network, index);
 }
 
-void network_forget(struct network *network, size_t node)
-{
-    for (size_t i = 0; i < network->options.node_count; i++) {
-        if (i != node && network->nodes[i].gossip != NULL) {
-            gossip_forget(network->nodes[i].gossip, &network->nodes[node].id);
-        }
-    }
-}
-
 bool network_exchange(struct network *network, size_t a, size_t b)
 {
     struct buf states[2] = {{0}, {0}};
@@ -345,7 +336,7 @@ bool network_exchange(struct network *network, size_t a, size_t b)
     for (size_t i = 0; i < 2; i++) {
         int rc = gossip_merge_state(network->nodes[ends[i]].gossip, buf_bytes(&states[1 - i]),
                                     local_time(network, ends[i]));
-        assert(rc == TORC_OK || rc == TORC_ESTALE || rc == TORC_EINVAL);
+        assert(rc == TORC_OK || rc == TORC_EINVAL);
         drain(network, ends[i]);
     }
     buf_deinit(&states[0]);

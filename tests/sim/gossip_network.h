@@ -103,8 +103,6 @@ void network_crash(struct network *network, size_t node);
 void network_pause(struct network *network, size_t node);
 void network_resume(struct network *network, size_t node);
 void network_leave(struct network *network, size_t node);
-/* Every other running node forgets it. */
-void network_forget(struct network *network, size_t node);
 /* Full state both ways over a reliable connection; false when cut or stopped. */
 bool network_exchange(struct network *network, size_t a, size_t b);
 

@@ -183,29 +183,6 @@ START_TEST(a_quick_restart_is_an_update)
 }
 END_TEST
 
-START_TEST(a_removed_node_stays_out)
-{
-    struct network *network = create_converged(10);
-    network_forget(network, 9);
-    network_run(network, 60000);
-    network_check(network, network_all_say(network, 9, (enum gossip_status)0));
-    network_check(network, gossip_counters(network->nodes[0].gossip)->refused_forgotten > 0);
-    network_exchange(network, 9, 0);
-    network_check(network, network_all_say(network, 9, (enum gossip_status)0));
-    /* What it thinks of the others does not disturb them. */
-    for (size_t i = 0; i < 9; i++) {
-        network_check(network, network->nodes[i].events[GOSSIP_EVENT_DEAD] == 0);
-        network_check(network, network->nodes[i].events[GOSSIP_EVENT_SUSPECT] == 0);
-    }
-    /* As a new process it may ask to join again. */
-    network_crash(network, 9);
-    network_start(network, 9, 0);
-    network_check(network,
-                  network_run_until(network, network_is_converged, 20000) != NETWORK_NEVER);
-    network_destroy(network);
-}
-END_TEST
-
 static bool epoch_is_known(const struct network *network)
 {
     for (size_t i = 0; i < network->options.node_count; i++) {
@@ -301,7 +278,6 @@ static Suite *create_suite(void)
     tcase_add_test(tests, a_leaving_member_is_not_mourned);
     tcase_add_test(tests, a_member_comes_back_after_leaving_or_dying);
     tcase_add_test(tests, a_quick_restart_is_an_update);
-    tcase_add_test(tests, a_removed_node_stays_out);
     tcase_add_test(tests, an_epoch_spreads);
     tcase_add_test(tests, an_epoch_is_told_once_for_each_member);
     tcase_add_test(tests, clusters_of_different_tags_do_not_mix);

@@ -456,32 +456,6 @@ START_TEST(refused_datagrams_change_nothing_but_counters)
 }
 END_TEST
 
-START_TEST(a_forgotten_member_is_refused)
-{
-    struct node_id id = id_of(2);
-    struct gossip_message ping = from_peer(GOSSIP_PING, 1);
-    hear(alive(2, 1, 0), 1);
-    hear(alive(3, 1, 0), 1);
-    expect_event(GOSSIP_EVENT_JOINED, 2);
-    expect_event(GOSSIP_EVENT_JOINED, 3);
-    gossip_forget(gossip, &id);
-    ck_assert_ptr_null(member(2));
-    expect_no_event();
-    ck_assert_int_eq(receive(&ping, 2), TORC_ESTALE);
-    ck_assert_uint_eq(gossip_counters(gossip)->refused_forgotten, 1);
-    ck_assert_int_eq(gossip_introduce(gossip, &id, 1, &peer_address, bytes_of(""), 3), TORC_OK);
-    ck_assert_ptr_null(member(2));
-    ping.sender.id = id_of(3); /* nor by the word of another */
-    ping.update_count = 1;
-    ping.updates[0] = alive(2, 1, 50);
-    ck_assert_int_eq(receive(&ping, 4), TORC_OK);
-    ck_assert_ptr_null(member(2));
-    ping.updates[0] = alive(2, 2, 0);
-    ck_assert_int_eq(receive(&ping, 5), TORC_OK);
-    expect_event(GOSSIP_EVENT_JOINED, 2);
-}
-END_TEST
-
 START_TEST(leaving_says_goodbye_and_then_nothing)
 {
     struct gossip_message message;
@@ -588,7 +562,6 @@ int main(void)
     tcase_add_test(tests, a_relay_pings_answers_and_reports_silence);
     tcase_add_test(tests, a_flood_of_requests_is_bounded);
     tcase_add_test(tests, refused_datagrams_change_nothing_but_counters);
-    tcase_add_test(tests, a_forgotten_member_is_refused);
     tcase_add_test(tests, leaving_says_goodbye_and_then_nothing);
     tcase_add_test(tests, the_last_introduction_says_where_a_member_is);
     tcase_add_test(tests, a_new_address_of_our_own_is_news);

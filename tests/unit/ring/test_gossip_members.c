@@ -173,28 +173,6 @@ START_TEST(a_rumour_is_sent_so_often_and_no_more)
 }
 END_TEST
 
-START_TEST(the_forgotten_stay_out_at_their_incarnation)
-{
-    struct node_id id = id_of(1);
-    ck_assert(!gossip_members_is_forgotten(&members, &id, 0));
-    gossip_members_forget(&members, &id, 5);
-    ck_assert(gossip_members_is_forgotten(&members, &id, 4));
-    ck_assert(gossip_members_is_forgotten(&members, &id, 5));
-    ck_assert(!gossip_members_is_forgotten(&members, &id, 6));
-    gossip_members_forget(&members, &id, 3);
-    ck_assert(gossip_members_is_forgotten(&members, &id, 5));
-    for (uint32_t i = 2; i <= GOSSIP_FORGOTTEN_MAX; i++) {
-        struct node_id other = id_of(i);
-        gossip_members_forget(&members, &other, 1);
-    }
-    ck_assert(gossip_members_is_forgotten(&members, &id, 5));
-    struct node_id last = id_of(GOSSIP_FORGOTTEN_MAX + 1);
-    gossip_members_forget(&members, &last, 1);
-    ck_assert(!gossip_members_is_forgotten(&members, &id, 5)); /* the oldest gave way */
-    ck_assert(gossip_members_is_forgotten(&members, &last, 1));
-}
-END_TEST
-
 START_TEST(metas_are_copied)
 {
     struct gossip_peer *peer = add(1);
@@ -283,7 +261,6 @@ int main(void)
     tcase_add_test(tests, statuses_keep_lists_and_counts);
     tcase_add_test(tests, a_full_table_gives_up_the_dead_only);
     tcase_add_test(tests, a_rumour_is_sent_so_often_and_no_more);
-    tcase_add_test(tests, the_forgotten_stay_out_at_their_incarnation);
     tcase_add_test(tests, metas_are_copied);
     tcase_add_test(tests, suspicion_shrinks_with_independent_accusers);
     tcase_add_test(tests, last_calls_come_before_the_end);
