@@ -24,7 +24,6 @@ struct transaction_name {
     uint64_t number; /* that node counts its attempts; 1 is the first */
     uint16_t home;   /* the slot in which it is decided */
 };
-#define TRANSACTION_NAME_SIZE 18
 
 void transaction_name_encode(struct buf *out, const struct transaction_name *name);
 /* Reads a name from the front of `input`, and moves `input` past it. 0 or TORC_ECORRUPT (cut short,
