@@ -37,6 +37,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HELD_INPUT_MS 1000 /* after a hold, a connection may so long have input from before */
+
 void dispatch_prepare(struct worker *worker, struct prepared *prepared)
 {
     const struct node *node = worker->node;
@@ -587,18 +589,28 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     large_copy_finish(connection, rewrite);
 }
 
-/* The first attempt of a retried write may have been applied before its key moved to or from a key
- * group. Only the former slot knows, so the write goes there first. False: the key has not
- * moved. */
+/* While a connection's input is held, its client may give up and retry on another connection. */
+static bool may_be_overtaken_by_retry(const struct connection *connection)
+{
+    return connection->hold != HOLD_NONE ||
+           connection->worker->now_wall_ms < connection->released_ms + HELD_INPUT_MS;
+}
+
+/* Another attempt of the write may have been applied before its key moved to or from a key group.
+ * Only the former slot knows, so the write goes there first. False: the write takes the usual way.
+ */
 static bool try_former_slot(struct connection *connection, struct execution *execution)
 {
-    const size_t count =
-        key_groups_former_slots(connection->worker->groups.now,
-                                execution->argv[execution->command->first_key], &execution->slot);
-    if (count == 0) {
+    uint16_t former = 0;
+    const size_t count = key_groups_former_slots(
+        connection->worker->groups.now, execution->argv[execution->command->first_key], &former);
+    const bool can_ask = count == 1 && connection->large_request.size == 0;
+    const bool is_retry = execution->write_name_age_ms > 0;
+    if (count == 0 || (!is_retry && !can_ask)) {
         return false;
     }
-    if (count > 1 || connection->large_request.size > 0) {
+    execution->slot = former;
+    if (!can_ask) {
         refuse_execution(
             connection, execution,
             "UNCERTAIN the key has changed its key group since the write was first sent");
@@ -633,7 +645,8 @@ static inline __attribute__((always_inline)) void carry_out_valid(struct connect
         execution->write_name = &write_name;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
-    if (TORC_LIKELY(!prepared->named) || execution->write_name_age_ms == 0 ||
+    if (TORC_LIKELY(!prepared->named) ||
+        (execution->write_name_age_ms == 0 && !may_be_overtaken_by_retry(connection)) ||
         !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }
