@@ -60,12 +60,10 @@ target_link_libraries(sim_cluster PRIVATE torc_sim_cluster m)
 set(cluster_seeds 450)
 set(compare_seeds 40)
 set(settings_seeds 150)
-set(transaction_seeds 200)
 if(TORC_SANITIZE)
   set(cluster_seeds 30)
   set(compare_seeds 4)
   set(settings_seeds 12)
-  set(transaction_seeds 12)
 endif()
 foreach(shard 0 1)
   math(EXPR from "${first_seed} + ${shard} * ${cluster_seeds}")
@@ -95,10 +93,10 @@ add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compar
 add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --compare --seed 130)
 # A node without memory for a refill gives up only copies that nothing relies on.
 add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds} --from ${first_seed})
-# A copy that catches up becomes equal to its primary, also in the middle of transactions.
+# A copy that catches up becomes equal to its primary.
 add_test(NAME sim/cluster_histories COMMAND sim_cluster --histories --seeds ${settings_seeds} --from ${first_seed})
 add_test(NAME sim/cluster_histories_compared
-         COMMAND sim_cluster --histories --transactions --compare --refusals --seeds ${compare_seeds}
+         COMMAND sim_cluster --histories --compare --refusals --seeds ${compare_seeds}
                  --from ${first_seed})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
@@ -106,9 +104,6 @@ add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${sett
 add_test(NAME sim/cluster_settings_in_a_change COMMAND sim_cluster --settings --seed 2323)
 # The first leader left before there were settings, and the next one waited for a node that was down.
 add_test(NAME sim/cluster_settings_second_leader COMMAND sim_cluster --settings --seed 9657)
-# Transactions over several slots happen as if one after the other, whatever fails.
-add_test(NAME sim/cluster_transactions
-         COMMAND sim_cluster --transactions --seeds ${transaction_seeds} --from ${first_seed})
 if(NOT TORC_SANITIZE)
   # Every deliberate mistake is seen by some checker within the seeds above. variants.txt remembers
   # where; after a change of what is drawn make it anew:

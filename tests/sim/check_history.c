@@ -55,7 +55,6 @@ int64_t operation_apply(const struct operation *operation, int64_t value, int64_
 {
     *result = value;
     switch ((enum operation_kind)operation->kind) {
-    case OPERATION_TRANSACTION: /* it has no value */
     case OPERATION_GET: return value;
     case OPERATION_SET: *result = 0; return operation->argument;
     case OPERATION_DEL: return VALUE_ABSENT;

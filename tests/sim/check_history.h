@@ -14,8 +14,7 @@ enum operation_kind {
     OPERATION_SET,
     OPERATION_DEL,
     OPERATION_INCR,
-    OPERATION_CAS,         /* sets `argument` if the value is `expected`; answers what it found */
-    OPERATION_TRANSACTION, /* see cluster_transactions.h; it is in no history of a key */
+    OPERATION_CAS, /* sets `argument` if the value is `expected`; answers what it found */
 };
 
 #define VALUE_ABSENT INT64_MIN

@@ -6,7 +6,6 @@
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"
-#include "tests/sim/cluster_transactions.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -49,26 +48,10 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_SETTINGS_ASK_NOBODY] = "settings-ask-nobody",
     [VARIANT_SETTINGS_OLD_REIGN] = "settings-old-reign",
     [VARIANT_RISE_EARLY] = "rise-early",
-    [VARIANT_DECIDE_EARLY] = "decide-early",
-    [VARIANT_APPLY_EARLY] = "apply-early",
-    [VARIANT_TOLD_EARLY] = "told-early",
-    [VARIANT_DECIDE_UNHELD] = "decide-unheld",
-    [VARIANT_FORGET_BY_AGE] = "forget-by-age",
-    [VARIANT_ANYBODY_ANSWERS] = "anybody-answers",
-    [VARIANT_OPEN_EARLY] = "open-early",
-    [VARIANT_EXPIRY_IN_HOLD] = "expiry-in-hold",
-    [VARIANT_VOTE_UNHELD] = "vote-unheld",
-    [VARIANT_KEEP_EXECUTED] = "keep-executed",
-    [VARIANT_EARLY_VOTE_FREES] = "early-vote-frees",
-    [VARIANT_READ_HELD] = "read-held",
-    [VARIANT_READ_PREPARED] = "read-prepared",
     [VARIANT_REPLICA_WITHOUT_LEASE] = "replica-without-lease",
     [VARIANT_READ_AT_LEARNER] = "read-at-learner",
     [VARIANT_READ_AT_FORMER_OWNER] = "read-at-former-owner",
     [VARIANT_READ_UNCOMMITTED] = "read-uncommitted",
-    [VARIANT_PREPARED_AT_REPLICA] = "prepared-at-replica",
-    [VARIANT_KEEP_SHARES] = "keep-shares",
-    [VARIANT_WAIT_AFTER_VOTE] = "wait-after-vote",
 };
 
 const char *variant_name(enum variant variant)
@@ -205,7 +188,6 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->network.now_us = START_US;
     cluster->history = history_create();
     cluster->settings = focus->settings ? settings_watch_create() : NULL;
-    cluster->transactions = focus->transactions ? transaction_history_create() : NULL;
     cluster->refusing = focus->refusals || variant == VARIANT_DROP_COUNTED;
     cluster->keeps_histories =
         focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;
@@ -237,7 +219,6 @@ void cluster_destroy(struct cluster *cluster)
     }
     cluster_clients_destroy(cluster);
     settings_watch_destroy(cluster->settings);
-    transaction_history_destroy(cluster->transactions);
     history_destroy(cluster->history);
     network_deinit(&cluster->network);
     free(cluster->lines);
@@ -334,9 +315,6 @@ static void wait_healed(struct cluster *cluster)
         if (cluster->settings != NULL) {
             check_settings_healed(cluster, why, sizeof(why));
         }
-        if (cluster->transactions != NULL) {
-            check_transactions_healed(cluster, why, sizeof(why));
-        }
     }
 }
 
@@ -389,9 +367,6 @@ bool cluster_run(struct cluster *cluster)
         read_all(cluster);
         check_durable(cluster);
         check_history(cluster);
-    }
-    if (cluster->failure == NULL && cluster->transactions != NULL) {
-        check_transactions(cluster);
     }
     if (cluster->failure == NULL && cluster->settings != NULL) {
         change_settings(cluster);

@@ -32,7 +32,6 @@
 struct sim_node;
 struct history;
 struct settings_watch;
-struct transaction_history;
 
 /* Deliberate mistakes: each must be seen by a checker. */
 enum variant {
@@ -68,23 +67,6 @@ enum variant {
     VARIANT_SETTINGS_ANSWERED_EARLY, /* a change is answered before every node has it */
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
     VARIANT_SETTINGS_OLD_REIGN,      /* nodes take sets from a leader that was replaced */
-    /* Of runs with transactions: */
-    VARIANT_DECIDE_EARLY,     /* a transaction is decided before all slots have voted */
-    VARIANT_APPLY_EARLY,      /* members apply effects before they are decided */
-    VARIANT_TOLD_EARLY,       /* others hear of a decision before the home slot's members */
-    VARIANT_DECIDE_UNHELD,    /* it is decided although another node led the home slot meanwhile */
-    VARIANT_FORGET_BY_AGE,    /* a decision is forgotten before every slot has heard of it */
-    VARIANT_ANYBODY_ANSWERS,  /* a node that does not serve the home slot says what was decided */
-    VARIANT_OPEN_EARLY,       /* a slot serves others after its vote */
-    VARIANT_EXPIRY_IN_HOLD,   /* keys expire while a transaction has the slot */
-    VARIANT_VOTE_UNHELD,      /* a slot votes although it was lost meanwhile */
-    VARIANT_KEEP_EXECUTED,    /* a deposed primary keeps what a transaction has changed */
-    VARIANT_EARLY_VOTE_FREES, /* a slot that was read is freed before all others are held */
-    VARIANT_READ_HELD,        /* a read sees what a transaction has written, and not decided */
-    VARIANT_READ_PREPARED,    /* a read misses what a transaction has prepared */
-    VARIANT_KEEP_SHARES,      /* readers keep a slot in which a transaction writes */
-    VARIANT_WAIT_AFTER_VOTE,  /* a transaction waits for a slot although it has prepared others */
-    VARIANT_PREPARED_AT_REPLICA, /* a replica answers for a key that a transaction has prepared */
     VARIANT_COUNT,
 };
 const char *variant_name(enum variant variant);
@@ -134,7 +116,7 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, transactions, refusals, histories;
+    bool settings, refusals, histories;
 };
 
 struct cluster {
@@ -151,13 +133,12 @@ struct cluster {
     struct history *history;
     bool faulty;    /* faults may begin */
     uint8_t strike; /* what befalls the nodes at the next view: see cluster_faults.c; 0 = nothing */
-    struct settings_watch *settings;          /* owned; NULL: there are none in this run */
-    struct transaction_history *transactions; /* the same */
-    bool loading;                             /* clients ask */
-    bool keeps_histories;                     /* copies can catch up */
-    bool refusing;                            /* refills often find no memory */
-    bool comparing; /* primaries have their copies compared, all the time */
-    bool replacing; /* from now on only the newest release is started */
+    struct settings_watch *settings; /* owned; NULL: there are none in this run */
+    bool loading;                    /* clients ask */
+    bool keeps_histories;            /* copies can catch up */
+    bool refusing;                   /* refills often find no memory */
+    bool comparing;                  /* primaries have their copies compared, all the time */
+    bool replacing;                  /* from now on only the newest release is started */
     struct prng upgrade_prng;
     int64_t last_value;
 
@@ -171,10 +152,8 @@ struct cluster {
         uint64_t moves, crashes, losses, takeovers, installs, unknown, refused, skips;
         uint64_t replica_reads;
         uint64_t catch_ups;
-        uint64_t excused;                /* of the losses: nobody could have known of a crash yet */
-        uint64_t compared, passed;       /* ranges of copies: equal, not to be compared */
-        uint64_t committed, begun_again; /* transactions */
-        uint64_t unchecked;              /* runs whose transactions could not be checked */
+        uint64_t excused;          /* of the losses: nobody could have known of a crash yet */
+        uint64_t compared, passed; /* ranges of copies: equal, not to be compared */
         uint64_t backlog_max, replies_max;
     } seen;
     char *failure; /* owned; NULL = all is well */

@@ -2,7 +2,6 @@
 #include "ring/slot.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
-#include "tests/sim/cluster_transactions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,10 +121,6 @@ static struct sim_request draw(struct cluster *cluster, uint32_t client)
     if (draw_first(cluster, &request)) {
         return request;
     }
-    if (cluster->transactions != NULL && network_chance(network, 0.5)) {
-        transaction_history_begin(cluster, &request);
-        return request;
-    }
     if (!hot && network_chance(network, 0.5)) {
         request.kind = OPERATION_SET;
     }
@@ -178,7 +173,7 @@ static void begin(struct cluster *cluster, uint32_t client)
     self->maybe = false;
     self->begun_us = now_us;
     self->give_up_us = now_us + GIVE_UP_US;
-    if (network_chance(&cluster->network, sim_is_read(request) ? 0.5 : 0.1)) {
+    if (network_chance(&cluster->network, request->kind == OPERATION_GET ? 0.5 : 0.1)) {
         self->target = any_node(cluster);
     }
     attempt(cluster, client);
@@ -190,9 +185,6 @@ static void finish(struct cluster *cluster, uint32_t client, enum operation_outc
     struct cluster_client *self = &cluster->clients[client];
     const struct sim_request *request = (const void *)self->request.data;
     int64_t result = answer == NULL ? 0 : answer->result;
-    if (request->kind == OPERATION_TRANSACTION) {
-        transaction_history_end(cluster, request, (uint8_t)outcome, answer);
-    }
     /* With a slot its memory of what was made is lost as well: made again, it may be made twice. */
     bool twice = self->maybe && cluster->lost_us[cluster_slot(request->key)] >= self->begun_us;
     outcome = twice ? OUTCOME_UNKNOWN : outcome;

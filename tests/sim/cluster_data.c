@@ -7,7 +7,6 @@
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_streams.h"
-#include "tests/sim/cluster_transactions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -63,22 +62,6 @@ static enum apply_result data_apply(void *context, uint16_t slot, struct bytes e
 {
     struct sim_node *node = context;
     return apply(node->keys[slot], effects) ? APPLY_DONE : APPLY_REFUSED;
-}
-
-static bool data_journal_begin(void *context, uint16_t slot)
-{
-    struct sim_node *node = context;
-    return keyspace_journal_begin(node->keys[slot]) == TORC_OK;
-}
-
-static void data_journal_end(void *context, uint16_t slot, bool undo)
-{
-    struct sim_node *node = context;
-    if (undo) {
-        keyspace_journal_undo(node->keys[slot]);
-    } else {
-        keyspace_journal_end(node->keys[slot]);
-    }
 }
 
 static void data_clear(void *context, uint16_t slot)
@@ -288,8 +271,6 @@ void sim_host_init_data(struct copy_host *host)
 {
     host->data_clear = data_clear;
     host->data_apply = data_apply;
-    host->data_journal_begin = data_journal_begin;
-    host->data_journal_end = data_journal_end;
     host->data_key = data_key;
     host->data_scan = data_scan;
     host->data_piece = data_piece;
@@ -415,17 +396,14 @@ void sim_replies(struct sim_node *node)
             continue;
         }
         struct packet *packet = reply->packet;
-        bool to_client = packet->kind == PACKET_REPLY;
         if (state == REPLY_LEAVES && !node->dying) {
             check_replicas(node->cluster, reply->slot, reply->seen);
         }
-        if (state == REPLY_FAILS && to_client) {
+        if (state == REPLY_FAILS) {
             ((struct sim_answer *)(void *)packet->data)->status = REPLY_UNCERTAIN;
         }
-        if (node->dying || (state == REPLY_FAILS && !to_client)) {
+        if (node->dying) {
             free(packet);
-        } else if (!to_client) {
-            sim_post(node, packet);
         } else {
             network_client(&node->cluster->network, packet);
         }
@@ -446,20 +424,6 @@ void sim_replies_drop(struct sim_node *node)
     }
     node->replies_tail = &node->replies;
     node->reply_count = 0;
-}
-
-void sim_post(struct sim_node *node, struct packet *packet)
-{
-    struct network *network = &node->cluster->network;
-    if (packet->to == node->index) {
-        network_push(network, (struct event){.at_us = network->now_us + 1,
-                                             .kind = EVENT_PACKET,
-                                             .index = packet->to,
-                                             .packet = packet});
-        return;
-    }
-    sim_send(node, CHANNEL_CONTROL, packet, (struct bytes){packet->data, packet->size});
-    free(packet);
 }
 
 /* `read`: the only key that the reply rests on; NULL = the whole slot. */
@@ -502,36 +466,16 @@ static void reply_later(struct sim_node *node, uint16_t slot, struct packet *pac
     }
 }
 
-void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet)
-{
-    reply_later(node, slot, packet, NULL);
-}
-
-static void answer_client(struct sim_node *node, const struct sim_request *asked,
-                          struct sim_answer answer)
+static void answer_later(struct sim_node *node, const struct sim_request *asked, int64_t result)
 {
     struct packet head = {.from = node->index, .to = (uint16_t)asked->client, .kind = PACKET_REPLY};
-    answer.number = asked->number;
-    answer.attempt = asked->attempt;
-    answer.status = REPLY_DONE;
+    struct sim_answer answer = {
+        .number = asked->number, .attempt = asked->attempt, .status = REPLY_DONE, .result = result};
     char text[24];
     const struct bytes key = cluster_key(asked->key, text);
     reply_later(node, cluster_slot(asked->key),
                 network_packet(&head, (struct bytes){(char *)&answer, sizeof(answer)}),
                 asked->kind == OPERATION_GET ? &key : NULL);
-}
-
-static void answer_later(struct sim_node *node, const struct sim_request *asked, int64_t result)
-{
-    answer_client(node, asked, (struct sim_answer){.result = result});
-}
-
-void sim_answer_transaction(struct sim_node *node, const struct sim_request *asked,
-                            const struct sim_seen *seen)
-{
-    struct sim_answer answer = {.result = 0};
-    memcpy(answer.seen, seen, sizeof(answer.seen));
-    answer_client(node, asked, answer);
 }
 
 /* ---- executing ---- */
@@ -565,18 +509,10 @@ static void write_value(struct sim_node *node, struct buf *effects, unsigned key
 }
 
 /* Each client names all its writes itself, and asks for one at a time. */
-struct write_name sim_name_of(const struct sim_request *asked)
+static struct write_name name_of(const struct sim_request *asked)
 {
     return (struct write_name){(asked->client + 1) | WRITE_NAME_OF_CLIENT, asked->number,
                                asked->number};
-}
-
-void sim_write_effect(struct buf *effects, struct bytes key, struct bytes value)
-{
-    write_u8(effects, EFFECT_SET);
-    write_bytes32(effects, key);
-    write_u64(effects, 0);
-    write_bytes32(effects, value);
 }
 
 static void execute(struct sim_node *node, const struct sim_request *asked)
@@ -601,7 +537,7 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
             abort();
         }
         bool any = network_chance(&node->cluster->network, 0.02);
-        struct write_name write_name = sim_name_of(asked);
+        struct write_name write_name = name_of(asked);
         struct bytes reply = {(char *)&result, sizeof(result)};
         const struct effects whole = {.text = buf_bytes(&effects),
                                       .keys = any ? NULL : keys,
@@ -614,9 +550,10 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
     answer_later(node, asked, result);
 }
 
-bool sim_was_made(struct sim_node *node, const struct sim_request *asked)
+/* True if an earlier attempt was executed. This attempt then gets the same answer. */
+static bool was_made(struct sim_node *node, const struct sim_request *asked)
 {
-    struct write_name write_name = sim_name_of(asked);
+    struct write_name write_name = name_of(asked);
     struct bytes reply =
         outcomes_find(node->copies[cluster_slot(asked->key)].outcomes, &write_name);
     int64_t result = 0;
@@ -626,16 +563,8 @@ bool sim_was_made(struct sim_node *node, const struct sim_request *asked)
     if (reply.size == sizeof(result)) {
         memcpy(&result, reply.data, sizeof(result));
         answer_later(node, asked, result);
-    } else if (asked->kind == OPERATION_TRANSACTION) {
-        sim_answer_transaction(node, asked, (const void *)reply.data);
     }
     return true;
-}
-
-bool sim_is_read(const struct sim_request *asked)
-{
-    return asked->kind == OPERATION_TRANSACTION ? asked->step_count == 1 && !asked->steps[0].append
-                                                : asked->kind == OPERATION_GET;
 }
 
 bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased)
@@ -645,12 +574,6 @@ bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased)
     const bool is_learner = copy->role == COPY_FOLLOWER && copy->attached && !copy->owner;
     return (leased || variant == VARIANT_REPLICA_WITHOUT_LEASE) &&
            (copy->readable || (is_learner && variant == VARIANT_READ_AT_LEARNER));
-}
-
-static bool may_read_replica(struct sim_node *node, const struct sim_request *asked, bool leased)
-{
-    return sim_is_read(asked) && sim_is_readable(node, cluster_slot(asked->key), leased) &&
-           (node->cluster->variant == VARIANT_PREPARED_AT_REPLICA || sim_may_read(node, asked));
 }
 
 /* As if each replica had forwarded the read. */
@@ -670,24 +593,19 @@ void sim_request(struct sim_node *node, const struct packet *packet)
     struct copy *copy = &node->copies[cluster_slot(asked->key)];
     uint64_t now_ms = node->stale_now_ms != 0 ? node->stale_now_ms : sim_now_ms(node);
     bool leased = now_ms < quorum_lease_until_ms(node->quorum);
-    const bool takes_locks = asked->kind == OPERATION_TRANSACTION && asked->step_count > 1;
-    if (may_read_replica(node, asked, leased)) {
+    const bool is_read = asked->kind == OPERATION_GET;
+    if (is_read && sim_is_readable(node, cluster_slot(asked->key), leased)) {
         node->cluster->seen.replica_reads++;
-    } else if (!leased || !copy_leads(copy) ||
-               !(copy_serves(copy) || takes_locks || sim_may_read(node, asked))) {
+    } else if (!leased || !copy_serves(copy)) {
         answer_now(node, packet, REPLY_ELSEWHERE, 0);
         node->cluster->seen.refused++;
         return;
     }
-    if (node->cluster->variant != VARIANT_MADE_AGAIN && sim_was_made(node, asked)) {
+    if (node->cluster->variant != VARIANT_MADE_AGAIN && was_made(node, asked)) {
         return;
     }
-    if (asked->kind == OPERATION_TRANSACTION) {
-        sim_transactions_request(node, asked);
-    } else {
-        execute(node, asked);
-    }
-    if (sim_is_read(asked)) {
+    execute(node, asked);
+    if (is_read) {
         allow_reads(node, copy);
     }
 }
@@ -739,10 +657,8 @@ void sim_expire(struct sim_node *node)
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         const struct copy *copy = &node->copies[slot];
         struct expiring expiring = {node, slot};
-        bool in_hold = node->cluster->variant == VARIANT_EXPIRY_IN_HOLD;
-        bool leads = in_hold ? copy_leads(copy) : copy_serves(copy);
         bool follows = everywhere && copy->role == COPY_FOLLOWER && copy->complete;
-        if (leads || follows) {
+        if (copy_serves(copy) || follows) {
             keyspace_expired(node->keys[slot], wall_ms(node), 8, expire, &expiring);
         }
     }

@@ -37,7 +37,6 @@ enum packet_kind {
     PACKET_ACKS,         /* acks; number: connection */
     PACKET_SETTINGS,     /* control */
     PACKET_REQUEST,      /* of a client */
-    PACKET_TRANSACTION,  /* control */
     PACKET_REPLY,        /* to a client: `to` is its number */
 };
 

@@ -1,6 +1,5 @@
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"
-#include "tests/sim/cluster_transactions.h"
 
 #include "base/codec.h"
 #include "base/error.h"
@@ -108,7 +107,6 @@ static void drop_backlog(struct sim_node *node)
 static void end_process(struct sim_node *node)
 {
     sim_settings_end(node);
-    sim_transactions_end(node);
     node->run++;
     drop_backlog(node);
     sim_replies_drop(node);
@@ -271,7 +269,6 @@ void sim_start(struct sim_node *node)
     start_gossip(node);
     start_data(node);
     sim_settings_start(node);
-    sim_transactions_start(node);
     schedule_tick(node);
     cluster_note(cluster, "node %u starts, level %u, incarnation %llu, epoch %llu", node->index,
                  node->level, (unsigned long long)node->incarnation,
@@ -547,7 +544,6 @@ static void tick(struct sim_node *node)
     sim_report(node);
     sim_expire(node);
     sim_limit_histories(node);
-    sim_transactions_tick(node);
     settle(node);
     bool removed = node->view != NULL && view_was_removed(node->view, &node->id);
     if (removed || may_leave(node)) {
@@ -630,7 +626,6 @@ static void handle(struct sim_node *node, const struct packet *packet)
     case PACKET_WELCOME:
     case PACKET_ACKS: sim_stream_packet(node, packet); break;
     case PACKET_SETTINGS: sim_settings_packet(node, packet); break;
-    case PACKET_TRANSACTION: sim_transactions_packet(node, packet); break;
     case PACKET_REQUEST: sim_request(node, packet); break;
     case PACKET_REPLY: break;
     }

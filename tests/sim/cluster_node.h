@@ -16,8 +16,6 @@
 #include "ring/settings_agreement.h"
 #include "tests/sim/cluster.h"
 
-struct sim_transactions;
-
 enum sim_state {
     SIM_STOPPED, /* crashed: may be started again, with its disk */
     SIM_RUNNING,
@@ -142,7 +140,6 @@ struct sim_node {
     uint64_t ask_view_ms, consider_ms, report_ms, exchange_ms, introduce_ms, expire_ms;
     struct settings_agreement *settings;     /* NULL: there are none in this run */
     const struct settings *settings_writing; /* retained; NULL = nothing */
-    struct sim_transactions *transactions;   /* owned; NULL: there are none in this run */
     bool settings_unsaved;                   /* the disk refused the last set: tried again */
     struct settings_number settings_seen;    /* by the checker, in this run */
     uint64_t settings_done_seen;             /* the same: how many changes were answered */
@@ -217,19 +214,6 @@ void sim_expire(struct sim_node *node);
 uint64_t sim_digest(const struct sim_node *node, uint16_t slot);
 int64_t sim_value(const struct sim_node *node, unsigned key);
 
-#define SIM_STEPS_MAX 5
-
-/* A step of a transaction: see cluster_transactions.h. */
-struct sim_step {
-    uint8_t tag;
-    bool append;
-};
-
-/* The list as the step has found it. */
-struct sim_seen {
-    uint32_t length, last;
-};
-
 /* What a client asks, and what it is told. */
 struct sim_request {
     uint32_t client;
@@ -240,10 +224,6 @@ struct sim_request {
     uint32_t padding;     /* bytes behind the value */
     uint64_t ttl_ms;      /* 0 = none */
     size_t operations[2]; /* in the histories */
-    uint32_t transaction; /* its number */
-    bool together;        /* all steps may be done at once */
-    uint8_t step_count;
-    struct sim_step steps[SIM_STEPS_MAX];
 };
 
 enum reply_status { REPLY_DONE, REPLY_ELSEWHERE, REPLY_UNCERTAIN };
@@ -253,27 +233,13 @@ struct sim_answer {
     uint8_t status; /* enum reply_status */
     int64_t result;
     uint16_t hint; /* elsewhere: who leads it; NETWORK_NODES_MAX = not known */
-    struct sim_seen seen[SIM_STEPS_MAX];
 };
 
-/* For transactions. Sends a packet to a node, which may be this one. */
-void sim_post(struct sim_node *node, struct packet *packet);
-/* The packet leaves when the slot's members have acknowledged all that they were sent, and never if
- * the node loses its lease before. */
-void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet);
-void sim_answer_transaction(struct sim_node *node, const struct sim_request *asked,
-                            const struct sim_seen *seen);
-/* True if an earlier attempt was executed: it is answered as that was. */
 /* True if the node would answer reads of the slot as a replica. */
 bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased);
 void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen);
 /* After a view: the node's replies wait for every replica that answers reads. */
 void check_replicas_awaited(struct cluster *cluster, const struct sim_node *primary);
-bool sim_is_read(const struct sim_request *asked); /* of one key */
-bool sim_was_made(struct sim_node *node, const struct sim_request *asked);
-struct write_name sim_name_of(const struct sim_request *asked);
-/* Appends an effect that sets a key. */
-void sim_write_effect(struct buf *effects, struct bytes key, struct bytes value);
 
 /* The first that runs; NULL if none does. */
 const struct sim_node *sim_any_running(const struct cluster *cluster);

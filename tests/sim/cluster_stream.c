@@ -131,17 +131,8 @@ void sim_host_init(struct sim_node *node)
         .break_wrong_cursor_side = variant == VARIANT_WRONG_CURSOR_SIDE,
         .break_move_early = variant == VARIANT_MOVE_EARLY,
         .break_old_epoch = variant == VARIANT_OLD_EPOCH,
-        .break_apply_prepared = variant == VARIANT_APPLY_EARLY,
-        .break_decide_unheld = variant == VARIANT_DECIDE_UNHELD,
-        .break_vote_unheld = variant == VARIANT_VOTE_UNHELD,
-        .break_open_prepared = variant == VARIANT_OPEN_EARLY,
-        .break_keep_executed = variant == VARIANT_KEEP_EXECUTED,
-        .break_read_held = variant == VARIANT_READ_HELD,
-        .break_read_prepared = variant == VARIANT_READ_PREPARED,
         .break_read_uncommitted = variant == VARIANT_READ_UNCOMMITTED,
         .break_forget_former = variant == VARIANT_READ_AT_FORMER_OWNER,
-        .break_keep_shares = variant == VARIANT_KEEP_SHARES,
-        .break_wait_after_vote = variant == VARIANT_WAIT_AFTER_VOTE,
     };
     sim_host_init_data(&node->host);
 }

@@ -1,15 +1,12 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
- * [--all] [--twice] [--compare] [--settings] [--transactions] [--refusals] [--histories] [--table N
- * [FILE]].
+ * [--all] [--twice] [--compare] [--settings] [--refusals] [--histories] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
  *
  * With --settings the nodes have cluster-wide settings, which are changed all the time, and now and
  * then all processes end at once. That is a run of its own as well.
- *
- * With --transactions clients also ask for transactions over several slots. The same holds.
  *
  * With --refusals every refill asks for memory, and often finds none. The same holds.
  *
@@ -31,7 +28,6 @@ struct totals {
     uint64_t done, unknown, refused, views, crashes, losses, installs, inconclusive, skips,
         catch_ups;
     uint64_t compared, passed, replica_reads;
-    uint64_t committed, begun_again, unchecked;
     uint64_t virtual_us;
 };
 
@@ -51,9 +47,6 @@ static void add_totals(struct totals *totals, const struct cluster *cluster)
     totals->catch_ups += cluster->seen.catch_ups;
     totals->compared += cluster->seen.compared;
     totals->passed += cluster->seen.passed;
-    totals->committed += cluster->seen.committed;
-    totals->begun_again += cluster->seen.begun_again;
-    totals->unchecked += cluster->seen.unchecked;
     totals->inconclusive += cluster->history->inconclusive;
     totals->virtual_us += cluster->network.now_us;
 }
@@ -70,11 +63,9 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
 {
     enum variant variant = mode->variant;
     struct cluster_focus focus = mode->focus;
-    focus.transactions = focus.transactions || variant >= VARIANT_DECIDE_EARLY;
-    focus.settings = focus.settings ||
-                     (variant >= VARIANT_SETTINGS_ANSWERED_EARLY && variant < VARIANT_DECIDE_EARLY);
+    focus.settings = focus.settings || variant >= VARIANT_SETTINGS_ANSWERED_EARLY;
     struct cluster *cluster = cluster_create(seed, variant, &focus, mode->verbose);
-    cluster->comparing = mode->comparing || variant == VARIANT_EXPIRY_IN_HOLD;
+    cluster->comparing = mode->comparing;
     bool well = cluster_run(cluster);
     *hash = cluster->network.trace_hash;
     add_totals(totals, cluster);
@@ -85,11 +76,10 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s\n", (unsigned long long)seed,
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s\n", (unsigned long long)seed,
                variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
-               mode->focus.transactions ? " --transactions" : "",
                mode->focus.refusals ? " --refusals" : "",
                mode->focus.histories ? " --histories" : "");
     }
@@ -164,8 +154,6 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.comparing = true;
         } else if (strcmp(argv[i], "--settings") == 0) {
             out->mode.focus.settings = true;
-        } else if (strcmp(argv[i], "--transactions") == 0) {
-            out->mode.focus.transactions = true;
         } else if (strcmp(argv[i], "--refusals") == 0) {
             out->mode.focus.refusals = true;
         } else if (strcmp(argv[i], "--histories") == 0) {
@@ -197,7 +185,7 @@ int main(int argc, char **argv)
     uint64_t failures = 0;
     if (!parse(argc, argv, &arguments)) {
         fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
-                        "[--verbose] [--all] [--twice] [--compare] [--settings] [--transactions] "
+                        "[--verbose] [--all] [--twice] [--compare] [--settings] "
                         "[--refusals] [--histories] [--table SEEDS [FILE]]\n");
         return 2;
     }
@@ -228,16 +216,13 @@ int main(int argc, char **argv)
     }
     printf("failures %llu; %.0f virtual s, %llu operations, %llu unknown, %llu refused, %llu "
            "views, %llu crashes, %llu slots lost lawfully, %llu skips, %llu inconclusive, %llu "
-           "ranges compared, %llu passed over, %llu transactions, %llu attempts begun again, %llu "
-           "runs in which slots were lost, %llu catch-ups, %llu reads at replicas\n",
+           "ranges compared, %llu passed over, %llu catch-ups, %llu reads at replicas\n",
            (unsigned long long)failures, (double)totals.virtual_us / 1e6,
            (unsigned long long)totals.done, (unsigned long long)totals.unknown,
            (unsigned long long)totals.refused, (unsigned long long)totals.views,
            (unsigned long long)totals.crashes, (unsigned long long)totals.losses,
            (unsigned long long)totals.skips, (unsigned long long)totals.inconclusive,
            (unsigned long long)totals.compared, (unsigned long long)totals.passed,
-           (unsigned long long)totals.committed, (unsigned long long)totals.begun_again,
-           (unsigned long long)totals.unchecked, (unsigned long long)totals.catch_ups,
-           (unsigned long long)totals.replica_reads);
+           (unsigned long long)totals.catch_ups, (unsigned long long)totals.replica_reads);
     return failures == 0 ? 0 : 1;
 }
