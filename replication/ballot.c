@@ -73,7 +73,7 @@ enum ballot_result ballot_result(const struct ballot *ballot)
         if (part->voted && part->vote == VOTE_NO) {
             return BALLOT_NO;
         }
-        if (!part->voted && !ballot->break_decide_early) {
+        if (!part->voted) {
             result = BALLOT_OPEN;
         }
     }

@@ -24,7 +24,6 @@ struct ballot {
     size_t count;
     /* Index + 1 of each slot's part; NULL while parts are few, or without memory. */
     uint16_t *by_slot;
-    bool break_decide_early; /* a deliberate mistake: does not wait for all votes */
 };
 
 void ballot_deinit(struct ballot *ballot);

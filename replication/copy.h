@@ -304,17 +304,8 @@ struct copy_host {
     bool break_old_epoch;           /* takes operations of deposed primaries */
     bool break_catch_up_diverged;   /* catches up although it has effects that the sender has not */
     bool break_catch_up_gap;        /* catches up although the history begins too late */
-    bool break_apply_prepared;      /* members apply effects before they are decided */
-    bool break_decide_unheld;       /* decides although the home slot had another primary since */
-    bool break_vote_unheld;         /* votes although the hold was lost */
-    bool break_open_prepared;       /* serves a slot that has voted, before the decision */
-    bool break_keep_executed;       /* a deposed primary keeps what a transaction has changed */
-    bool break_read_held;           /* lets reads see what a transaction has written */
-    bool break_read_prepared;       /* lets reads miss what a transaction has prepared */
     bool break_read_uncommitted;    /* lets a replica read what another member may lack */
     bool break_forget_former;       /* does not wait for a former owner */
-    bool break_keep_shares;         /* keeps shares although a transaction writes */
-    bool break_wait_after_vote;     /* lets a transaction wait that nobody can take a slot from */
 };
 
 void copy_init(struct copy *copy, uint16_t index);

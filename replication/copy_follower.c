@@ -88,7 +88,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
     struct outcome outcome;
     struct copy_step step = {.kind = 0};
     bool named = (op->flags & OP_FLAG_ONCE) != 0;
-    if ((op->flags & OP_FLAG_TRANSACTION) != 0 && !copy_read_step(copy, host, &effects, &step)) {
+    if ((op->flags & OP_FLAG_TRANSACTION) != 0 && !copy_read_step(copy, &effects, &step)) {
         return COPY_BROKEN;
     }
     if (named && !take_outcome(&effects, &outcome)) {

@@ -39,7 +39,7 @@ void copy_drop_locks(struct copy *copy, const struct copy_host *host);
 void copy_free_hold(struct copy *copy);
 void copy_free_claims(struct copy *copy);
 /* Revokes the shared locks. Their transactions find out at their next request. */
-void copy_drop_shares(struct copy *copy, const struct copy_host *host);
+void copy_drop_shares(struct copy *copy);
 /* After a decision in the home slot: the queued transactions inherit the decided one's age. */
 void copy_pass_age_on(struct copy *copy);
 /* Updates the stage after a transaction has left the slot. */
@@ -158,8 +158,7 @@ struct copy_step {
 };
 /* Reads the transaction step at the front of an effect's payload, without changing the copy.
  * *payload becomes the rest, with the effects to apply now. False: the step is malformed. */
-bool copy_read_step(const struct copy *copy, const struct copy_host *host, struct bytes *payload,
-                    struct copy_step *step);
+bool copy_read_step(const struct copy *copy, struct bytes *payload, struct copy_step *step);
 /* Records the step in *transactions. Call it after the step's effects are applied. */
 void copy_take_step(struct transactions **transactions, const struct copy_step *step);
 /* Receives an OP_REFILL_STEP. */

@@ -141,7 +141,7 @@ void copy_free_hold(struct copy *copy)
 static void drop_hold(struct copy *copy, const struct copy_host *host)
 {
     if (copy->hold != NULL) {
-        host->data_journal_end(host->context, copy->index, !host->break_keep_executed);
+        host->data_journal_end(host->context, copy->index, true);
         copy_free_hold(copy);
     }
 }
@@ -152,9 +152,9 @@ void copy_drop_locks(struct copy *copy, const struct copy_host *host)
     copy_free_claims(copy);
 }
 
-void copy_drop_shares(struct copy *copy, const struct copy_host *host)
+void copy_drop_shares(struct copy *copy)
 {
-    if (copy->claims != NULL && !host->break_keep_shares) {
+    if (copy->claims != NULL) {
         copy->claims->shares.count = 0;
     }
 }
@@ -271,7 +271,7 @@ static void wound(struct copy *copy, const struct copy_host *host,
         drop_hold(copy, host);
     }
     if (request->mode == LOCK_EXCLUSIVE) {
-        copy_drop_shares(copy, host);
+        copy_drop_shares(copy);
     }
 }
 
@@ -323,8 +323,8 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
     const enum obstacle obstacle =
         joins ? OBSTACLE_NONE
               : find_obstacle(copy, request, is_queued ? at : place_for(queue, &claim.age));
-    const bool is_refused = obstacle == OBSTACLE_TRANSACTION && request->has_voted &&
-                            !claim.is_shared && !host->break_wait_after_vote;
+    const bool is_refused =
+        obstacle == OBSTACLE_TRANSACTION && request->has_voted && !claim.is_shared;
     enum hold_result result = is_refused ? HOLD_REFUSED : HOLD_WAITS;
     if (is_queued && (obstacle == OBSTACLE_NONE || is_refused)) {
         remove_at(&copy->claims->queue, at);
@@ -390,15 +390,14 @@ void copy_each_awaited(const struct copy *copy, transaction_visitor *visit, void
 
 /* ---- reads beside a transaction ---- */
 
-bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key)
+bool copy_may_read(struct copy *copy, struct bytes key)
 {
     struct hold *hold = copy->hold;
     assert(copy->stage == COPY_HELD || copy->role == COPY_FOLLOWER);
     if (hold == NULL) {
-        return host->break_read_prepared || !transactions_may_change(copy->transactions, key);
+        return !transactions_may_change(copy->transactions, key);
     }
-    if (hold->bars_reads ||
-        (key_index_may_have(&hold->index, buf_bytes(&hold->keys), key) && !host->break_read_held)) {
+    if (hold->bars_reads || key_index_may_have(&hold->index, buf_bytes(&hold->keys), key)) {
         return false;
     }
     hold->was_read = true;

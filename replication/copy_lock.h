@@ -89,7 +89,7 @@ void copy_release_hold(struct copy *copy, const struct copy_host *host);
 /* True if the key may be read, by an ordinary command or under a share. For a slot that is
  * COPY_HELD, or readable at a replica. The read must change nothing, not even delete an expired
  * key. */
-bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key) TORC_MUST_USE;
+bool copy_may_read(struct copy *copy, struct bytes key) TORC_MUST_USE;
 /* Like copy_may_read for all keys at once. Only at the primary. */
 bool copy_may_read_all(struct copy *copy) TORC_MUST_USE;
 

@@ -65,11 +65,10 @@ bool copy_was_overtaken(const struct copy *copy, const struct transaction_name *
     return copy_has_hold(copy, name) && copy->hold->was_overtaken;
 }
 
-void copy_note_effects(struct copy *copy, const struct copy_host *host,
-                       const struct effects *effects)
+void copy_note_effects(struct copy *copy, const struct effects *effects)
 {
     struct hold *hold = copy->hold;
-    copy_drop_shares(copy, host);
+    copy_drop_shares(copy);
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
     buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
@@ -161,17 +160,14 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
         return VOTE_READ;
     }
     if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
-        return host->break_vote_unheld ? VOTE_READ : VOTE_NO;
+        return VOTE_NO;
     }
     const bool waits = stays || buf_size(&copy->hold->effects) > 0;
     if (waits) {
         keep_unapplied(copy, host);
-        copy_drop_shares(copy, host); /* so that the slot can be served right after the commit */
+        copy_drop_shares(copy); /* so that the slot can be served right after the commit */
     }
     copy_release(copy, host, name);
-    if (host->break_open_prepared) {
-        copy->stage = COPY_SERVING;
-    }
     return waits ? VOTE_PREPARED : VOTE_READ;
 }
 
@@ -204,11 +200,10 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name, uint64_t hold, struct bytes prepared,
                  const struct write_name *write_name, struct bytes reply)
 {
-    bool held = copy_is_held(copy, name, hold);
-    if (!held && !(host->break_decide_unheld && copy_serves(copy))) {
+    if (!copy_is_held(copy, name, hold)) {
         return false;
     }
-    if (held && !copy_has_hold(copy, name)) {
+    if (!copy_has_hold(copy, name)) {
         assert(prepared.size == 0);
         copy_release(copy, host, name);
         return true;
@@ -228,14 +223,12 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
             transactions_decide(&copy->transactions, &decided);
         }
     }
-    if (held) {
-        host->data_journal_end(host->context, copy->index, false);
-        if (effects.effects.size > 0) {
-            copy_drop_shares(copy, host); /* so that blocked clients can be served at once */
-        }
-        copy_pass_age_on(copy);
-        copy_free_hold(copy);
+    host->data_journal_end(host->context, copy->index, false);
+    if (effects.effects.size > 0) {
+        copy_drop_shares(copy); /* so that blocked clients can be served at once */
     }
+    copy_pass_age_on(copy);
+    copy_free_hold(copy);
     copy_open_again(copy);
     return true;
 }
@@ -267,10 +260,8 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
 
 /* ---- members ---- */
 
-bool copy_read_step(const struct copy *copy, const struct copy_host *host, struct bytes *payload,
-                    struct copy_step *step)
+bool copy_read_step(const struct copy *copy, struct bytes *payload, struct copy_step *step)
 {
-    const struct bytes nothing = {NULL, 0};
     if (payload->size == 0) {
         return false;
     }
@@ -281,13 +272,13 @@ bool copy_read_step(const struct copy *copy, const struct copy_host *host, struc
     switch ((enum op_step)step->kind) {
     case OP_STEP_PREPARE:
         result = prepared_decode(rest, &step->prepared);
-        rest = host->break_apply_prepared ? step->prepared.effects : nothing;
+        rest = (struct bytes){NULL, 0};
         break;
     case OP_STEP_APPLY:
         result = transaction_name_decode(&rest, &step->name);
         is_valid = rest.size == 0 && transactions_prepared(copy->transactions, &step->prepared) &&
                    transaction_name_equal(&step->name, &step->prepared.name);
-        rest = host->break_apply_prepared ? nothing : step->prepared.effects;
+        rest = step->prepared.effects;
         break;
     case OP_STEP_DECIDE: result = decided_decode(&rest, &step->decided); break;
     case OP_STEP_DROP:
@@ -359,9 +350,8 @@ void copy_refill_steps(const struct copy *copy, const struct copy_host *host,
 
 enum copy_verdict copy_receive_refill_step(struct copy *copy, struct bytes payload)
 {
-    static const struct copy_host no_faults;
     struct copy_step step = {.kind = 0};
-    if (!copy_read_step(copy, &no_faults, &payload, &step) || payload.size > 0 ||
+    if (!copy_read_step(copy, &payload, &step) || payload.size > 0 ||
         (step.kind != OP_STEP_PREPARE && step.kind != OP_STEP_DECIDE)) {
         return COPY_BROKEN;
     }

@@ -23,8 +23,7 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock);
 /* Notes what a command of the transaction has changed, after it was executed. The text is consumed
  * (base/consume.h). */
-void copy_note_effects(struct copy *copy, const struct copy_host *host,
-                       const struct effects *effects);
+void copy_note_effects(struct copy *copy, const struct effects *effects);
 /* True if the transaction has written a key that another client may have read since the
  * transaction's clock was set. The transaction is then ordered after that read, and must not act on
  * an earlier time. */

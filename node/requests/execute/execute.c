@@ -376,7 +376,7 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     }
     struct bytes *keys = changed_keys(worker, call, &effects.key_count);
     effects.keys = keys;
-    copy_note_effects(&slot->copy, &worker->adapter->copies, &effects);
+    copy_note_effects(&slot->copy, &effects);
     free(keys);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }

@@ -27,7 +27,7 @@ bool locked_read_may_run(struct worker *thread, uint16_t slot, const struct comm
     }
     const size_t end = command->first_key == 0 ? 0 : command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (!copy_may_read(copy, &thread->adapter->copies, argv[i])) {
+        if (!copy_may_read(copy, argv[i])) {
             return false;
         }
     }

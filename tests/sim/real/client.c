@@ -258,7 +258,7 @@ bool client_connect_to(struct client *client, struct host *host)
     client->connection = ++connections;
     client->fd = socket_create(false);
     socket_wakes(client->fd, &client->fiber);
-    socket_connect(client->fd, host, CLIENT_PORT);
+    socket_connect(client->fd, host, client->port == 0 ? CLIENT_PORT : client->port);
     for (uint64_t deadline = world_now() + CONNECT_LIMIT;
          !socket_is_writable(client->fd) && world_now() < deadline;) {
         fiber_wait(deadline - world_now());
@@ -271,7 +271,7 @@ bool client_connect_to(struct client *client, struct host *host)
     if (client->needs_resp3 || chance(0.5)) {
         greeted = outcome_of(client, client_call(client, "HELLO 3")) == OUTCOME_DONE;
     }
-    if (greeted && scenario.database != 0) {
+    if (greeted && scenario.database != 0 && client->port == 0) {
         const struct reply *reply = client_call(client, "SELECT %u", scenario.database);
         greeted = outcome_of(client, reply) == OUTCOME_DONE;
     }

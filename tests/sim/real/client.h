@@ -36,6 +36,7 @@ struct client {
     char name[24];
     struct fiber *fiber;
     struct host *host;   /* where it is connected */
+    uint16_t port;       /* to which it connects; 0 = CLIENT_PORT */
     int fd;              /* 0 = it has no connection */
     unsigned connection; /* a number that no other has had */
     bool needs_resp3;

@@ -103,7 +103,7 @@ static void watch(struct client *client, const struct timed_key *key)
     }
 }
 
-static void step(struct client *client)
+void expiry_look_at_new_keys(struct client *client)
 {
     static unsigned key_count;
     struct timed_key keys[2];
@@ -134,7 +134,7 @@ static void step(struct client *client)
 static void start(struct client *client)
 {
     (void)client;
-    scenario_add_client("limiter", step);
+    scenario_add_client("limiter", expiry_look_at_new_keys);
     if (chance(0.5)) {
         locks_add_rescuers();
     }

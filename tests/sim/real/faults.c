@@ -191,6 +191,29 @@ static void take_over(struct host *host)
     client_close(&client);
 }
 
+void faults_change_weight(struct host *host)
+{
+    struct client client = {.name = "operator", .is_steady = true};
+    if (client_connect_to(&client, host) && host_runs(host) && host->node->view != NULL) {
+        char id[NODE_ID_TEXT_SIZE];
+        node_id_format(&host->node->id, id);
+        (void)client_call(&client, "TORC.RING CHANGE %016llx %s %u",
+                          (unsigned long long)view_ring_tag(host->node->view), id,
+                          1000 * (unsigned)draw(2, 4));
+    }
+    client_close(&client);
+}
+
+void faults_hand_over(struct client *client, unsigned count)
+{
+    const unsigned first = draw_index(scenario.node_count);
+    for (unsigned i = 0; i < count; i++) {
+        client_connect_to(client, host_at((first + i) % scenario.node_count));
+        must(client, client_call(client, "CLUSTER FAILOVER"));
+        fiber_sleep(LEASE / 2);
+    }
+}
+
 /* ---- the network ---- */
 
 static void cut_for_a_while(struct route **routes, size_t count)
@@ -204,17 +227,32 @@ static void cut_for_a_while(struct route **routes, size_t count)
     }
 }
 
-static void isolate(struct host *host)
+void faults_set_apart(const struct host *host, bool is_apart)
 {
-    struct route *routes[2 * NODE_HOSTS];
-    size_t count = 0;
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        struct route *out = network_route(host, host_at(i));
+        struct route *in = network_route(host_at(i), host);
         if (i != host->index) {
-            routes[count++] = network_route(host, host_at(i));
-            routes[count++] = network_route(host_at(i), host);
+            out->cuts = is_apart ? out->cuts + 1 : out->cuts - 1;
+            in->cuts = is_apart ? in->cuts + 1 : in->cuts - 1;
         }
     }
-    cut_for_a_while(routes, count);
+}
+
+static void isolate(struct host *host)
+{
+    faults_set_apart(host, true);
+    fiber_sleep(duration());
+    faults_set_apart(host, false);
+}
+
+void faults_slow_all_links(uint64_t delay_max)
+{
+    for (unsigned from = 0; from < scenario.node_count; from++) {
+        for (unsigned to = 0; to < scenario.node_count; to++) {
+            network_route(host_at(from), host_at(to))->delay = from == to ? 0 : draw(0, delay_max);
+        }
+    }
 }
 
 static void cut_link(struct host *host)

@@ -19,14 +19,16 @@ static const struct group {
 } groups[] = {
     {"first",
      {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:", "journal:0",
-      "journal:1"}},
+      "journal:1", "ledger:a", "ledger:b"}},
     {"second",
      {"list:{c}", "list:{d}", "queue:1", "queue:2", "stream:1", "row:", "draft:", "journal:2",
-      "journal:5"}},
-    {"third", {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:", "note:"}},
+      "journal:5", "ledger:c", "ledger:d"}},
+    {"third",
+     {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:", "note:", "ledger:e",
+      "ledger:f", "ledger:g"}},
     {"a",
      {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2",
-      "padding:", "later:", "journal:a"}},
+      "padding:", "later:", "journal:a", "ledger:h", "ledger:i", "ledger:j"}},
 };
 
 enum presence { ABSENT, PRESENT, UNKNOWN };

@@ -302,15 +302,21 @@ static void step(struct client *client)
     }
 }
 
+void lists_add_writers(unsigned writer_count, unsigned list_count)
+{
+    lists_in_use = list_count;
+    publishing = chance(0.5) ? 0.2 : 0.8;
+    watching = chance(0.5) ? 0.1 : 0.5;
+    for (unsigned i = 0; i < writer_count; i++) {
+        scenario_add_client("writer", step);
+    }
+}
+
 static void start(struct client *client)
 {
     (void)client;
-    lists_in_use = (unsigned)draw(2, LISTS);
-    publishing = chance(0.5) ? 0.2 : 0.8;
-    watching = chance(0.5) ? 0.1 : 0.5;
-    for (uint64_t count = draw(1, 4); count > 0; count--) {
-        scenario_add_client("writer", step);
-    }
+    const unsigned writer_count = (unsigned)draw(1, 4);
+    lists_add_writers(writer_count, (unsigned)draw(2, LISTS));
 }
 
 const struct workload lists_workload = {"lists", 1, start, lists_check};

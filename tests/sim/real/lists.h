@@ -45,6 +45,8 @@ struct transaction {
     unsigned appended;   /* after lists_read_back: how many lists have its number */
 };
 
+/* Starts clients that use the first `list_count` lists, in place of the workload's. */
+void lists_add_writers(unsigned writer_count, unsigned list_count);
 /* Of a list: the tags put some of them into one slot. */
 const char *list_key(unsigned list);
 /* A transaction that only reads: any form, any of these lists. */

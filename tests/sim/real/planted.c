@@ -2,8 +2,10 @@
 
 #include "base/error.h"
 #include "node/commands/handlers.h"
+#include "node/control/views/quorum_driver.h"
 #include "node/core/script_calls.h"
 #include "node/groups/mover.h"
+#include "node/memory/maintenance.h"
 #include "node/persistence/files/folder.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
@@ -14,8 +16,15 @@
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/forward.h"
+#include "node/requests/machine/redirect.h"
 #include "node/scripts/engine.h"
+#include "node/sentinel/sentinel.h"
+#include "node/sentinel/subscribers.h"
+#include "node/transactions/rpc.h"
+#include "node/transactions/settling.h"
 #include "node/transactions/slot_query.h"
+#include "replication/ballot.h"
+#include "replication/copy_internal.h"
 #include "replication/copy_transaction.h"
 #include "replication/disk/recovery.h"
 #include "tests/sim/real/host.h"
@@ -62,6 +71,30 @@ enum {
     REPLY_UNSYNCED,    /* with --persist always, a reply waits for the sync */
     VOID_RETURNS,      /* what a recovery has dropped stays void after another crash */
     STOP_MARK_STAYS,   /* the mark of an orderly stop is removed before the node serves */
+    DECIDE_EARLY,      /* a transaction is decided only when all its slots have voted */
+    DECIDE_UNHELD,     /* a transaction that has lost its home slot is not decided */
+    VOTE_UNHELD,       /* a slot that a transaction has lost votes no */
+    OPEN_EARLY,        /* a slot that has voted serves no write until the decision */
+    EARLY_VOTE_FREES,  /* a slot that was read stays locked until all others are locked */
+    READ_HELD,         /* a read does not see what an undecided transaction has written */
+    READ_PREPARED,     /* a primary does not answer for a prepared key */
+    KEEP_SHARES,       /* readers lose their shares of a slot when a transaction writes there */
+    APPLY_EARLY,       /* replicas apply prepared effects only after the decision */
+    EXPIRY_IN_HOLD,    /* no key expires in a slot that a transaction has locked */
+    WAIT_AFTER_VOTE,   /* a transaction that has prepared a slot waits for no other */
+    KEEP_EXECUTED,     /* a deposed primary undoes what an undecided transaction has written */
+    TOLD_EARLY,        /* slots hear of a decision only after the home slot's replicas */
+    FORGET_UNHEARD,    /* a decision is kept until every slot has heard of it */
+    ANYBODY_ANSWERS,   /* only the node that serves the home slot says what was decided */
+    MOVED_EARLY,       /* MOVED names a new leader only when that node knows that it leads */
+    SWITCH_UNTOLD,     /* subscribers of a sentinel hear of each new master */
+    CLIENTS_KEPT,      /* a node with a Sentinel port drops its clients when it is cut off */
+    MADE_AGAIN,        /* a write that is sent again gets its first reply */
+    FORMER_UNASKED,    /* a write that is sent again asks the former slot of its key first */
+    REPLY_FIRST,       /* a reply waits for the replicas that are in sync */
+    OLDER_UNASKED,     /* a slot goes on from an older copy only with --last-copy-lost older */
+    FORGET_IGNORED,    /* CLUSTER FORGET takes a node that is down out of the cluster */
+    LOSS_UNASKED,      /* slots with damaged files wait for the operator */
     FAULTS
 };
 
@@ -104,6 +137,30 @@ const struct planted_fault planted_faults[] = {
     [REPLY_UNSYNCED] = {"reply-unsynced", "outages-of-one-node"},
     [VOID_RETURNS] = {"void-returns", "outage-after-a-late-cut"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
+    [DECIDE_EARLY] = {"decide-early", "commits-under-contention"},
+    [DECIDE_UNHELD] = {"decide-unheld", "commits-under-contention"},
+    [VOTE_UNHELD] = {"vote-unheld", "commits-under-contention"},
+    [OPEN_EARLY] = {"open-early", "commits-under-contention"},
+    [EARLY_VOTE_FREES] = {"early-vote-frees", "commit-with-a-slow-step"},
+    [READ_HELD] = {"read-held", "commits-under-contention"},
+    [READ_PREPARED] = {"read-prepared", "commits-under-contention"},
+    [KEEP_SHARES] = {"keep-shares", "commit-beside-a-slow-reader"},
+    [APPLY_EARLY] = {"apply-early", "commits-under-contention"},
+    [EXPIRY_IN_HOLD] = {"expiry-in-hold", "commits-beside-expiry"},
+    [WAIT_AFTER_VOTE] = {"wait-after-vote", "commits-in-opposite-orders"},
+    [KEEP_EXECUTED] = {"keep-executed", "commits-during-hand-overs"},
+    [TOLD_EARLY] = {"told-early", "commits-during-a-crash"},
+    [FORGET_UNHEARD] = {"forget-unheard", "commits-during-a-crash"},
+    [ANYBODY_ANSWERS] = {"anybody-answers", "commits-during-a-crash"},
+    [MOVED_EARLY] = {"moved-early", "moved-during-hand-overs"},
+    [SWITCH_UNTOLD] = {"switch-untold", "master-is-cut-off"},
+    [CLIENTS_KEPT] = {"clients-kept", "master-is-cut-off"},
+    [MADE_AGAIN] = {"made-again", "once-beside-groups"},
+    [FORMER_UNASKED] = {"former-unasked", "once-beside-groups"},
+    [REPLY_FIRST] = {"reply-first", "overlapping-faults"},
+    [OLDER_UNASKED] = {"older-unasked", "overlapping-faults"},
+    [FORGET_IGNORED] = {"forget-ignored", "forget-the-last-copy"},
+    [LOSS_UNASKED] = {"loss-unasked", "accept-loss"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -254,14 +311,18 @@ REPLACE(enum hold_result, copy_hold, struct copy *copy, const struct copy_host *
         struct lock_request *request, struct lock_grant *out)
 {
     request->gives_way = request->gives_way && !is_planted(NO_TURNS);
-    return __real_copy_hold(copy, host, request, out);
+    request->has_voted = request->has_voted && !is_planted(WAIT_AFTER_VOTE);
+    const enum hold_result result = __real_copy_hold(copy, host, request, out);
+    out->wounds_at_home = out->wounds_at_home && !is_planted(DECIDE_UNHELD);
+    return result;
 }
 
-bool __real_copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key);
-REPLACE(bool, copy_may_read, struct copy *copy, const struct copy_host *host, struct bytes key)
+bool __real_copy_may_read(struct copy *copy, struct bytes key);
+REPLACE(bool, copy_may_read, struct copy *copy, struct bytes key)
 {
     return (is_planted(PREPARED_IGNORED) && copy->readable) ||
-           __real_copy_may_read(copy, host, key);
+           (is_planted(READ_PREPARED) && copy_leads(copy) && copy->hold == NULL) ||
+           (is_planted(READ_HELD) && copy->hold != NULL) || __real_copy_may_read(copy, key);
 }
 
 enum transaction_vote __real_copy_prepare(struct copy *copy, const struct copy_host *host,
@@ -270,7 +331,12 @@ enum transaction_vote __real_copy_prepare(struct copy *copy, const struct copy_h
 REPLACE(enum transaction_vote, copy_prepare, struct copy *copy, const struct copy_host *host,
         const struct transaction_name *name, uint64_t hold, bool stays)
 {
-    return __real_copy_prepare(copy, host, name, hold, stays && !is_planted(VOTE_FREES));
+    const enum transaction_vote vote =
+        __real_copy_prepare(copy, host, name, hold, stays && !is_planted(VOTE_FREES));
+    if (is_planted(OPEN_EARLY) && vote == VOTE_PREPARED) {
+        copy->stage = COPY_SERVING;
+    }
+    return is_planted(VOTE_UNHELD) && vote == VOTE_NO ? VOTE_READ : vote;
 }
 
 void __real_torc_transaction_run_command(struct call *call);
@@ -373,6 +439,197 @@ REPLACE(bool, replica_recall_reads, struct worker *thread, struct slot *slot)
     return is_planted(HOLD_UNRECALLED) || __real_replica_recall_reads(thread, slot);
 }
 
+/* ---- votes and decisions ---- */
+
+enum ballot_result __real_ballot_result(const struct ballot *ballot);
+REPLACE(enum ballot_result, ballot_result, const struct ballot *ballot)
+{
+    const enum ballot_result result = __real_ballot_result(ballot);
+    return is_planted(DECIDE_EARLY) && result == BALLOT_OPEN ? BALLOT_YES : result;
+}
+
+bool __real_copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint64_t hold);
+REPLACE(bool, copy_fix_hold, struct copy *copy, const struct transaction_name *name, uint64_t hold)
+{
+    return __real_copy_fix_hold(copy, name, hold) || is_planted(DECIDE_UNHELD);
+}
+
+bool __real_copy_decide(struct copy *copy, const struct copy_host *host,
+                        const struct transaction_name *name, uint64_t hold, struct bytes prepared,
+                        const struct write_name *write_name, struct bytes reply);
+REPLACE(bool, copy_decide, struct copy *copy, const struct copy_host *host,
+        const struct transaction_name *name, uint64_t hold, struct bytes prepared,
+        const struct write_name *write_name, struct bytes reply)
+{
+    if (is_planted(DECIDE_UNHELD) && !copy_is_held(copy, name, hold)) {
+        struct lock_request request = {.name = *name, .mode = LOCK_EXCLUSIVE};
+        struct lock_grant grant;
+        hold = __real_copy_hold(copy, host, &request, &grant) == HOLD_GRANTED ? grant.number : hold;
+    }
+    return __real_copy_decide(copy, host, name, hold, prepared, write_name, reply);
+}
+
+void __real_torc_transaction_prepare_early_command(struct call *call);
+REPLACE(void, torc_transaction_prepare_early_command, struct call *call)
+{
+    (is_planted(EARLY_VOTE_FREES) ? torc_transaction_prepare_command
+                                  : __real_torc_transaction_prepare_early_command)(call);
+}
+
+void __real_copy_drop_shares(struct copy *copy);
+REPLACE(void, copy_drop_shares, struct copy *copy)
+{
+    if (!is_planted(KEEP_SHARES)) {
+        __real_copy_drop_shares(copy);
+    }
+}
+
+void __real_copy_drop_locks(struct copy *copy, const struct copy_host *host);
+REPLACE(void, copy_drop_locks, struct copy *copy, const struct copy_host *host)
+{
+    if (is_planted(KEEP_EXECUTED) && copy->hold != NULL) {
+        host->data_journal_end(host->context, copy->index, false);
+        copy_free_hold(copy);
+    }
+    __real_copy_drop_locks(copy, host);
+}
+
+bool __real_copy_read_step(const struct copy *copy, struct bytes *payload, struct copy_step *step);
+REPLACE(bool, copy_read_step, const struct copy *copy, struct bytes *payload,
+        struct copy_step *step)
+{
+    const bool is_valid = __real_copy_read_step(copy, payload, step);
+    if (is_planted(APPLY_EARLY) && step->kind == OP_STEP_PREPARE) {
+        *payload = step->prepared.effects;
+    } else if (is_planted(APPLY_EARLY) && step->kind == OP_STEP_APPLY) {
+        payload->size = 0;
+    }
+    return is_valid;
+}
+
+static void expire_key(void *worker, struct keyspace *keys, struct object *object)
+{
+    struct slot *slot = &((struct worker *)worker)->node->slots[slot_of_key(object_key(object))];
+    maintenance_delete(worker, slot, keys, object, EVENT_EXPIRED);
+}
+
+bool __real_maintenance_sweep(struct worker *worker);
+REPLACE(bool, maintenance_sweep, struct worker *worker)
+{
+    for (unsigned i = 0; is_planted(EXPIRY_IN_HOLD) && i < SLOT_COUNT; i++) {
+        struct slot *slot = &worker->node->slots[i];
+        if (slot->copy.stage == COPY_HELD && slot_try_lock(slot)) {
+            if (slot->copy.stage == COPY_HELD) {
+                keyspace_expired(slot_keys(slot), worker->now_wall_ms, 8, expire_key, worker);
+            }
+            slot_unlock(slot);
+        }
+    }
+    return __real_maintenance_sweep(worker);
+}
+
+void __real_settling_commit(struct worker *worker, const struct transaction_head *head,
+                            struct bytes slots, const struct answer *decision);
+REPLACE(void, settling_commit, struct worker *worker, const struct transaction_head *head,
+        struct bytes slots, const struct answer *decision)
+{
+    struct answer unawaited = *decision;
+    unawaited.acks = (struct ack_set){0};
+    __real_settling_commit(worker, head, slots, is_planted(TOLD_EARLY) ? &unawaited : decision);
+}
+
+struct bytes __real_rpc_reply(const struct request *child);
+REPLACE(struct bytes, rpc_reply, const struct request *child)
+{
+    return is_planted(FORGET_UNHEARD) && child->command != NULL &&
+                   child->command->handler == torc_transaction_settle_command
+               ? BYTES_LITERAL(":1\r\n")
+               : __real_rpc_reply(child);
+}
+
+enum transaction_state __real_copy_find_transaction(const struct copy *copy,
+                                                    const struct transaction_name *name);
+REPLACE(enum transaction_state, copy_find_transaction, const struct copy *copy,
+        const struct transaction_name *name)
+{
+    struct decided decided;
+    if (is_planted(ANYBODY_ANSWERS) && !copy_leads(copy)) {
+        return transactions_decided(copy->transactions, name, &decided) ? TRANSACTION_DECIDED
+                                                                        : TRANSACTION_UNKNOWN;
+    }
+    return __real_copy_find_transaction(copy, name);
+}
+
+/* ---- the direct port, the Sentinel port and TORC.ONCE ---- */
+
+bool __real_redirect_moved(struct worker *worker, uint16_t slot, bool tls,
+                           struct reply_writer *writer);
+REPLACE(bool, redirect_moved, struct worker *worker, uint16_t slot, bool tls,
+        struct reply_writer *writer)
+{
+    if (is_planted(MOVED_EARLY)) {
+        worker->node->slots[slot].left_epoch = 0;
+    }
+    return __real_redirect_moved(worker, slot, tls, writer);
+}
+
+void __real_subscribers_follow_view(struct worker *worker);
+REPLACE(void, subscribers_follow_view, struct worker *worker)
+{
+    if (!is_planted(SWITCH_UNTOLD)) {
+        __real_subscribers_follow_view(worker);
+    }
+}
+
+void __real_sentinel_tick(struct worker *worker, uint64_t now_ms);
+REPLACE(void, sentinel_tick, struct worker *worker, uint64_t now_ms)
+{
+    if (!is_planted(CLIENTS_KEPT)) {
+        __real_sentinel_tick(worker, now_ms);
+    }
+}
+
+bool __real_outcome_answer_again(const struct slot *slot, const struct execution *execution,
+                                 struct reply_writer *writer);
+REPLACE(bool, outcome_answer_again, const struct slot *slot, const struct execution *execution,
+        struct reply_writer *writer)
+{
+    return !is_planted(MADE_AGAIN) && __real_outcome_answer_again(slot, execution, writer);
+}
+
+size_t __real_key_groups_former_slots(const struct key_groups *groups, struct bytes key,
+                                      uint16_t *slot);
+REPLACE(size_t, key_groups_former_slots, const struct key_groups *groups, struct bytes key,
+        uint16_t *slot)
+{
+    return is_planted(FORMER_UNASKED) ? 0 : __real_key_groups_former_slots(groups, key, slot);
+}
+
+/* ---- lost copies ---- */
+
+void __real_slot_collect_all_acks(const struct slot *slot, struct ack_set *acks);
+REPLACE(void, slot_collect_all_acks, const struct slot *slot, struct ack_set *acks)
+{
+    if (!is_planted(REPLY_FIRST)) {
+        __real_slot_collect_all_acks(slot, acks);
+    }
+}
+
+int __real_view_seal(struct view *view);
+REPLACE(int, view_seal, struct view *view)
+{
+    view->keeps_older = view->keeps_older || is_planted(OLDER_UNASKED);
+    return __real_view_seal(view);
+}
+
+void __real_quorum_driver_propose(struct quorum_driver *driver, bool prefer,
+                                  const struct node_id *forget);
+REPLACE(void, quorum_driver_propose, struct quorum_driver *driver, bool prefer,
+        const struct node_id *forget)
+{
+    __real_quorum_driver_propose(driver, prefer, is_planted(FORGET_IGNORED) ? NULL : forget);
+}
+
 /* ---- persistence ---- */
 
 void __real_holdings_encode(const struct holdings *holdings, struct buf *out);
@@ -380,6 +637,7 @@ REPLACE(void, holdings_encode, const struct holdings *holdings, struct buf *out)
 {
     struct holdings told = *holdings;
     told.is_whole = told.is_whole || is_planted(SHORT_IS_WHOLE);
+    told.accepts_loss = told.accepts_loss || is_planted(LOSS_UNASKED);
     __real_holdings_encode(&told, out);
 }
 

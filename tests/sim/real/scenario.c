@@ -18,10 +18,11 @@
 struct scenario scenario;
 
 static const struct workload *const workloads[] = {
-    &lists_workload,   &messages_workload,  &caches_workload,   &queues_workload,
-    &streams_workload, &expiry_workload,    &moves_workload,    &operators_workload,
-    &large_workload,   &pipelines_workload, &all_keys_workload, &scripts_workload,
-    &exports_workload, &many_keys_workload, &memory_workload};
+    &lists_workload,    &messages_workload,  &caches_workload,   &queues_workload,
+    &streams_workload,  &expiry_workload,    &moves_workload,    &operators_workload,
+    &large_workload,    &pipelines_workload, &all_keys_workload, &scripts_workload,
+    &exports_workload,  &many_keys_workload, &memory_workload,   &direct_workload,
+    &sentinel_workload, &once_workload};
 
 static struct actor {
     struct client client;
@@ -175,6 +176,9 @@ static void form_cluster(struct client *client)
         APPEND(scenario.options, " --memory %ld --eviction %s", MEMORY_LIMIT,
                chance(0.5) ? "none" : "ttl");
     }
+    if (scenario.has_sentinels) {
+        APPEND(scenario.options, " --sentinel-port %d", SENTINEL_PORT);
+    }
     if (scenario.has_events) {
         APPEND(scenario.options, " --notify-keyspace-events E$");
     }
@@ -248,6 +252,8 @@ static void *direct(void *argument)
     choose();
     if (script != NULL) {
         script->set_up();
+    } else {
+        scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
     }
     trace("%u nodes%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
           scenario.allocations_fail ? ", allocations fail" : "",

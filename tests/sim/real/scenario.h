@@ -31,9 +31,10 @@ struct scenario {
     bool is_calm;       /* no faults: every error is a failure */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
     enum persist_mode persist;
-    bool has_scripts; /* of journals.h */
-    bool has_groups;  /* see groups.h; only a script sets it */
-    double vanishing; /* chance that a client drops its connection in a request */
+    bool has_scripts;   /* of journals.h */
+    bool has_groups;    /* see groups.h; only a script sets it */
+    bool has_sentinels; /* the nodes open their Sentinel ports */
+    double vanishing;   /* chance that a client drops its connection in a request */
     char options[512];
 };
 
@@ -51,7 +52,10 @@ struct workload {
 extern const struct workload lists_workload, messages_workload, caches_workload, queues_workload,
     streams_workload, expiry_workload, moves_workload, operators_workload, large_workload,
     pipelines_workload, memory_workload, all_keys_workload, scripts_workload, exports_workload,
-    many_keys_workload;
+    many_keys_workload, direct_workload, sentinel_workload, once_workload;
+
+/* A step of a client of the expiry workload. */
+void expiry_look_at_new_keys(struct client *client);
 
 struct script;
 /* Runs the seed, and returns only if all is well. `script`: see scripted.h; NULL = none. */

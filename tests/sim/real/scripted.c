@@ -1,14 +1,18 @@
 #include "tests/sim/real/scripted.h"
 
 #include "node/core/node.h"
+#include "tests/sim/real/commits.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
+#include "tests/sim/real/losses.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/once.h"
 #include "tests/sim/real/outages.h"
+#include "tests/sim/real/ports.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/time_limits.h"
@@ -582,6 +586,20 @@ const struct script scripts[] = {
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
+    {"commits-under-contention", with_three_nodes_and_no_fault, commits_under_contention},
+    {"commits-beside-expiry", with_three_nodes_and_no_fault, commits_beside_expiry},
+    {"commits-in-opposite-orders", with_three_nodes_and_no_fault, commits_in_opposite_orders},
+    {"commits-during-hand-overs", with_three_nodes_and_no_fault, commits_during_hand_overs},
+    {"commit-beside-a-slow-reader", with_one_copy, commits_beside_a_slow_reader},
+    {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
+    {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
+    {"moved-during-hand-overs", with_three_nodes_and_no_fault, ports_redirect_during_hand_overs},
+    {"master-is-cut-off", ports_set_up_sentinels, ports_cut_off_the_master},
+    {"once-beside-groups", once_set_up_groups, once_beside_groups},
+    {"once-overtaken-by-a-retry", with_three_nodes, once_overtaken_by_a_retry},
+    {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
+    {"forget-the-last-copy", with_one_copy, losses_after_forget},
+    {"accept-loss", losses_set_up_damage, losses_after_damage},
     {"read-at-a-cut-off-replica", with_three_nodes, read_at_a_cut_off_replica},
     {"read-everywhere-after-writes", with_three_nodes_and_no_fault, read_everywhere_after_writes},
     {"read-behind-a-transaction", with_three_nodes_and_no_fault, read_behind_a_transaction},

@@ -1,0 +1,22 @@
+/*
+ * Scenarios in which data may rightly be lost. Each tells ledgers.h which slots may lose writes,
+ * and when. All other writes must be there, and the cluster must heal all the same.
+ */
+#ifndef TORC_TESTS_SIM_REAL_LOSSES_H
+#define TORC_TESTS_SIM_REAL_LOSSES_H
+
+#include "tests/sim/real/client.h"
+
+/* Nodes crash, stop, join, change their weights and are replaced, whatever else is going wrong. A
+ * slot may lose writes only when no process with an in-sync copy of it is left. */
+void losses_set_up_overlapping_faults(void);
+void losses_under_overlapping_faults(struct client *client);
+
+/* For three nodes with one copy. The slots of a lost machine wait until CLUSTER FORGET. */
+void losses_after_forget(struct client *client);
+
+/* The slots of a damaged file wait until TORC.RECOVER ACCEPT-LOSS. */
+void losses_set_up_damage(void);
+void losses_after_damage(struct client *client);
+
+#endif

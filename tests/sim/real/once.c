@@ -1,0 +1,129 @@
+#include "tests/sim/real/once.h"
+
+#include "node/core/node.h"
+#include "ring/view.h"
+#include "tests/sim/real/faults.h"
+#include "tests/sim/real/groups.h"
+#include "tests/sim/real/ledgers.h"
+
+#include <string.h>
+
+#define ATTEMPTS_MAX 4
+
+struct sender {
+    unsigned origin;
+    unsigned last_id;
+};
+
+/* Without a fault, only a change of key groups keeps a node from answering a repeated write. */
+static bool is_hindered_by_groups(const struct reply *reply)
+{
+    return scenario.has_groups && reply != NULL && reply->type == REPLY_FAILURE &&
+           strstr(reply->text, "key group") != NULL;
+}
+
+/* NULL if the client does not learn what has become of this attempt. */
+static const struct reply *attempt(struct client *client, const struct ledger_write *write,
+                                   bool is_first)
+{
+    const struct sender *sender = client->context;
+    const unsigned age_ms = is_first ? 0 : 1 + (unsigned)((world_now() - write->span.began) / MS);
+    client_connect(client);
+    client_queue(client, "TORC.ONCE %032x %u %u %u RPUSH %s %u", sender->origin, sender->last_id,
+                 sender->last_id, age_ms, ledger_key(write->parts[0].ledger), write->number);
+    if (chance(0.25)) {
+        client_send(client);
+        fiber_sleep(draw(0, 2 * MS));
+        client_close(client);
+        return NULL;
+    }
+    const struct reply *reply = client_read(client);
+    return !is_first && is_hindered_by_groups(reply) ? NULL : reply;
+}
+
+static void write_once(struct client *client)
+{
+    struct sender *sender = client->context;
+    struct ledger_write *write = ledgers_begin_write(1);
+    sender->last_id++;
+    for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
+        const struct reply *reply = attempt(client, write, i == 0);
+        const enum outcome outcome = outcome_of(client, reply);
+        if (outcome == OUTCOME_DONE && write->span.outcome == OUTCOME_DONE) {
+            if (reply->number != write->parts[0].replied) {
+                fail("once", "write %u gets another reply when it is sent again", write->number);
+            }
+        } else if (outcome == OUTCOME_DONE || (outcome == OUTCOME_REFUSED && i == 0)) {
+            (void)ledgers_end_write(write, client, reply); /* a later refusal tells nothing */
+        }
+        if (write->span.outcome == OUTCOME_REFUSED ||
+            (write->span.outcome == OUTCOME_DONE && chance(0.6))) {
+            return;
+        }
+        fiber_sleep(draw(0, chance(0.5) ? MS : 50 * MS));
+        if (chance(0.5)) {
+            client_close(client);
+        }
+    }
+}
+
+static void start(struct client *client)
+{
+    static unsigned origins;
+    struct sender *sender = world_allocate(sizeof(*sender));
+    (void)client;
+    sender->origin = ++origins;
+    scenario_add_client("repeater", write_once)->context = sender;
+}
+
+const struct workload once_workload = {"TORC.ONCE", 0.25, start, ledgers_check};
+
+void once_set_up_groups(void)
+{
+    scenario = (struct scenario){
+        .node_count = 3, .copies = 2, .threads = 2, .is_calm = chance(0.5), .has_groups = true};
+    scenario.pause_max = scenario.is_calm ? 20 * MS : LEASE;
+}
+
+void once_beside_groups(struct client *client)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        start(client);
+    }
+    groups_start();
+    if (!scenario.is_calm) {
+        faults_happen();
+    }
+    groups_await_changes();
+    scenario_end_load(client);
+    ledgers_check(client);
+}
+
+/* A first attempt waits in its node's input while the key moves, and a retry is applied in the
+ * former slot. The first attempt was once applied again in the new slot. */
+void once_overtaken_by_a_retry(struct client *client)
+{
+    struct client first = {.name = "first attempt", .is_steady = true};
+    struct client retry = {.name = "retry", .is_steady = true};
+    scenario.has_groups = true;
+    client_connect_to(&first, host_at(0));
+    client_connect_to(&retry, host_at(1));
+    client_connect_to(client, host_at(0));
+    client_queue(client, "TORC.GROUP ADD late PREFIXES late:");
+    client_send(client);
+    while (key_groups_step(host_at(0)->node->view->groups) != GROUPS_DRAIN) {
+        fiber_sleep(MS / 4);
+    }
+    fiber_sleep(3 * MS); /* until the workers know */
+    client_queue(&first, "TORC.ONCE %032x 1 1 0 INCR late:0", 1u);
+    client_listen(&first, MS);
+    client_close(&first);
+    const struct reply *reply = client_call(&retry, "TORC.ONCE %032x 1 1 1 INCR late:0", 1u);
+    (void)outcome_of(&retry, reply);
+    client_close(&retry);
+    must(client, client_read(client));
+    scenario_end_load(client);
+    if (must(client, client_call(client, "GET late:0"))->number > 1) {
+        fail("once", "a write is applied in the former slot of its key, and in the new one");
+    }
+}
