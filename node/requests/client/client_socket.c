@@ -180,7 +180,8 @@ static bool is_finished(const struct connection *connection)
             !connection_completes_exec(connection)) ||
            (buf_size(&connection->out) == 0 &&
             (connection->gone || !transport_holds_output(&connection->transport)) &&
-            connection->first == NULL && !connection->stalled);
+            connection->first == NULL &&
+            (!connection->stalled || connection->session.close_after_reply));
 }
 
 static size_t blocked_input_max(const struct connection *connection)

@@ -293,7 +293,16 @@ void ports_cut_off_the_master(struct client *client)
         }
         fiber_sleep(10 * MS);
     }
+    struct client late = {
+        .name = "late", .needs_resp3 = true, .is_steady = true, .on_push = note_switch};
+    client_connect_to(&late, master);
+    client_queue(&late, "SUBSCRIBE news");
+    client_queue(&late, "PING"); /* it waits in the input, which once kept the connection open */
+    client_send(&late);
+    fiber_sleep(LEASE);
     faults_set_apart(master, false);
+    while (client_read(&late) != NULL) {
+    }
     scenario_end_load(client);
     check_sentinel(client);
 }
