@@ -12,6 +12,7 @@ import pytest
 
 from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHABLE, USAGE, address, end, run,
                        well)
+from seeds import random_bytes
 from test_import import LIBRARY, ask, assert_same, await_line, fill, saved, serving
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, wait_until
 
@@ -234,7 +235,7 @@ def test_flush_keeps_the_keys_if_a_file_is_bad_or_a_source_is_empty(source, targ
 def test_flush_keeps_the_keys_if_the_source_cannot_fit(source, new_cluster):
     target = new_cluster(1, ["--memory", "32mb"])
     target[0].ask("SET", "mine", 1)
-    ask(source, *(("SET", i, os.urandom(1 << 20)) for i in range(40)))
+    ask(source, *(("SET", i, random_bytes(1 << 20, i)) for i in range(40)))
     assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
 
 
