@@ -4,7 +4,8 @@
 One client asks for an unrelated key 2 000 times a second. Its longest wait is
 shown, counted from the schedule. Servers have one worker, and all cores.
 
-Last comes how long a full node stays above its --memory after large writes.
+Then come the time for a pipeline of large replies, between which other clients
+have their turns, and how long a full node stays above --memory after large writes.
 """
 
 import contextlib
@@ -19,6 +20,8 @@ from servers import Target, torc_cluster
 
 Event = Callable[[], object]
 MEMORY = 96 << 20
+REPLIES = 100
+REPLY_SIZE = 260 << 10  # a little more than a client gets in one turn
 
 
 def nothing(target: Target, count: int) -> Event:
@@ -50,6 +53,18 @@ def on_sorted_set(command: str, target: Target, count: int) -> Event:
     return event
 
 
+def many_keys(target: Target, count: int) -> Event:
+    request = torc_cluster.encode("MSET", *(word for number in range(count) for word in (number, "x")))
+
+    def event() -> None:
+        with target.connect() as raw:
+            raw.send(request)
+            if raw.reply() != b"OK":
+                raise servers.Failed("MSET has failed")
+
+    return event
+
+
 def on_stream(command: str, target: Target, count: int) -> Event:
     def event() -> None:
         """The reply is not parsed, which would take longer than the command."""
@@ -67,6 +82,7 @@ EVENTS: dict[str, Callable[[Target, int], Event]] = {  # each prepares its event
     "nothing happens": nothing,
     "{} keys are added": growth,
     "{} keys expire at once": expiry,
+    "`MSET` of {} keys": many_keys,
     "`DEL` of {} members": functools.partial(on_sorted_set, "DEL {big}a"),
     "`ZUNIONSTORE` of {} members": functools.partial(on_sorted_set, "ZUNIONSTORE {big}b 1 {big}a"),
     "`XREAD` of {} entries": functools.partial(on_stream, "XREAD BLOCK 0 STREAMS big 0"),
@@ -80,6 +96,16 @@ def longest_ms(start: Callable[[], servers.Server], name: str, count: int) -> fl
         with server.under_load("--ratio", "0:1", "--keys", 1, "--clients", 1, "--rate", 2000) as figures:
             event()
     return float(figures["latency"]["GET"]["max_us"] / 1000)
+
+
+def large_replies_ms(start: Callable[[], servers.Server]) -> float:
+    with start() as server, server.connect() as raw:
+        raw.command("SET", "large", bytes(REPLY_SIZE))
+        began = time.monotonic()
+        raw.send(torc_cluster.encode("GET", "large") * REPLIES)
+        for _ in range(REPLIES):
+            raw.reply()
+        return 1000 * (time.monotonic() - began)
 
 
 def shrinking_ms() -> float:
@@ -103,6 +129,10 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
                 for who, start in starts.items()}
         report.medians(name.format(f"{options.keys:,}".replace(",", " ")),
                        harness.take_turns(options.rounds, runs), "ms")
+    if report.wants("large replies"):
+        report.table("time for a pipeline of", starts)
+        runs = {who: functools.partial(large_replies_ms, start) for who, start in starts.items()}
+        report.medians(f"{REPLIES} large replies", harness.take_turns(options.rounds, runs), "ms")
     if report.wants("large writes"):
         report.table("time above --memory, after", ["Torc"])
         report.medians("large writes", harness.take_turns(options.rounds, {"Torc": shrinking_ms}), "ms")

@@ -118,7 +118,7 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
 @pytest.mark.parametrize("verb, words, expected", [
     ("cluster", [], [5 * [4]]),
     ("latency", [], [7 * [4]]),
-    ("pauses", [], [7 * [2], [1]]),
+    ("pauses", [], [8 * [2], [2], [1]]),
     ("persistence", [], [13 * [2]]),
     ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
     ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),

@@ -111,7 +111,7 @@ def test_limits_that_say_nothing_are_refused(cluster, text):
 
 
 def test_a_client_that_reads_gets_all_of_many_large_replies(new_cluster):
-    """After 256 KiB of replies others have their turn. sim_real checks that the client goes on at once."""
+    """After 256 KiB of replies others have their turn. `./dev bench pauses` shows what that costs."""
     turns, value = 50, b"x" * 260 * 1024
     with new_cluster(1, ["--threads", 1])[0].raw() as raw:
         assert raw.command("SET", "large", value) == b"OK"

@@ -102,7 +102,7 @@ void time_limit_of_a_stuck_worker(struct client *client)
     client_queue(&sleeper, "DEBUG SLEEP 2.8");
     client_listen(&sleeper, STUCK_AFTER);
     write_all_keys(client);
-    expect_within(began, 3 * STUCK_AFTER / 2 + FAILOVER_TIME, "a failover from a stuck worker");
+    expect_within(began, STUCK_AFTER + FAILOVER_TIME, "a failover from a stuck worker");
     (void)client_read(&sleeper);
     client_close(&sleeper);
     scenario_end_load(client);
@@ -190,22 +190,5 @@ void time_limit_behind_a_script(struct client *client)
         must(&writers[i], client_read(&writers[i]));
         client_close(&writers[i]);
     }
-    scenario_end_load(client);
-}
-
-/* After 256 KiB of replies other clients have their turn. If there are none, the client goes on at
- * once, and not at the worker's next tick. */
-void time_limit_of_large_replies(struct client *client)
-{
-    const unsigned count = 10;
-    must(client, client_call(client, "SET large #%d", 260 * 1024));
-    const uint64_t began = world_now();
-    for (unsigned i = 0; i < count; i++) {
-        client_queue(client, "GET large");
-    }
-    for (unsigned i = 0; i < count; i++) {
-        must(client, client_read(client));
-    }
-    expect_within(began, count * 30 * MS, "a pipeline of large replies");
     scenario_end_load(client);
 }

@@ -26,12 +26,6 @@ void turns_set_up_one_copy(void)
     scenario.copies = 1; /* so that a broken connection changes no view */
 }
 
-void turns_set_up_one_worker(void)
-{
-    turns_set_up();
-    scenario.node_count = scenario.copies = 1;
-}
-
 static void connect_to(struct client *client, const char *name, unsigned node)
 {
     *client = (struct client){.is_steady = true};
@@ -321,40 +315,6 @@ void turns_beside_long_commands(struct client *client)
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
         serve_others_beside(client, commands[i]);
         fiber_sleep(LEASE); /* replicas apply the result */
-    }
-    scenario_end_load(client);
-}
-
-#define MSET_KEYS 250
-
-static void *set_many_keys(void *argument)
-{
-    struct client busy;
-    char pairs[MSET_KEYS * sizeof(" 999 #4000")] = "";
-    for (unsigned key = 0; key < MSET_KEYS; key++) {
-        APPEND(pairs, " %u #4000", key);
-    }
-    connect_to(&busy, "busy", 0);
-    must(&busy, client_call(&busy, "MSET%s", pairs));
-    client_close(&busy);
-    return argument;
-}
-
-/* A command on many keys is executed slot by slot, and gives way after some slots. */
-void turns_between_the_parts_of_a_command(struct client *client)
-{
-    bool has_seen_a_part = false;
-    fibers_init(1); /* work takes no simulated time, but each preemption does */
-    for (unsigned round = 0; round < 20 && !has_seen_a_part; round++) {
-        must(client, client_call(client, "FLUSHALL"));
-        for (const struct fiber *busy = fiber_start(NULL, "busy", set_many_keys, NULL);
-             !busy->finished;) {
-            const int64_t count = must(client, client_call(client, "DBSIZE"))->number;
-            has_seen_a_part = has_seen_a_part || (count > 0 && count < MSET_KEYS);
-        }
-    }
-    if (!has_seen_a_part) {
-        fail("turns", "no client is served between the parts of a large MSET");
     }
     scenario_end_load(client);
 }

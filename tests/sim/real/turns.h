@@ -8,14 +8,12 @@
 /* Three nodes with one worker each and no fault, so that a worker that stalls stops its node. */
 void turns_set_up(void);
 void turns_set_up_one_copy(void);
-void turns_set_up_one_worker(void);
 
 void turns_of_list_waiters(struct client *client);
 void turns_of_group_readers(struct client *client);
 void turns_after_a_hand_over(struct client *client);
 void turns_at_a_busy_node(struct client *client);
 void turns_beside_long_commands(struct client *client);
-void turns_between_the_parts_of_a_command(struct client *client);
 void turns_on_hot_keys(struct client *client);
 
 #endif
