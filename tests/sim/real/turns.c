@@ -163,7 +163,7 @@ void turns_of_group_readers(struct client *client)
         }
         connect_to(&readers[i], "reader", draw_index(NODES));
         client_queue(&readers[i], "XREADGROUP GROUP g c%u BLOCK 0 STREAMS %s", i, streams);
-        client_listen(&readers[i], SETTLED);
+        client_listen(&readers[i], 4 * SETTLED); /* a transaction creates the consumer first */
     }
     for (unsigned i = 0; i < COUNT_OF(readers); i++) {
         const uint64_t began = world_now();
