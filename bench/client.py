@@ -24,7 +24,7 @@ def measure_silence(report: Report) -> None:
         words = [str(torc_cluster.BUILD / "bench" / "client-speed"), address, "silent"]
         first_ms, later_ms = map(float, subprocess.check_output(words).split())
     report.table("a silent cache, with a timeout of 1 s", ["wait"])
-    report.row("the first load", {"wait": first_ms}, "ms")
+    report.row("connecting, and the first load", {"wait": first_ms}, "ms")
     report.row("the next 100 together", {"wait": later_ms}, "ms")
 
 

@@ -10,7 +10,8 @@
  *
  *      client-speed HOST:PORT silent
  *
- * For a server that never answers. Prints the milliseconds of one load, and of the next 100.
+ * For a server that never answers. Prints the milliseconds for connecting and one load, and for
+ * the next 100 loads.
  */
 #include "client/engine/clock.h"
 #include "torc/torc.h"
@@ -308,12 +309,9 @@ static int load_constant(struct torc *torc, struct torc_bytes key, struct torc_v
     return torc_value_set(value, torc_text("loaded"));
 }
 
-static double time_loads_ms(struct torc *torc, unsigned count)
+static void load_often(struct torc *torc, unsigned count)
 {
     const struct torc_load_options options = {.load = load_constant};
-    struct timespec began;
-    struct timespec ended;
-    (void)clock_gettime(CLOCK_MONOTONIC, &began);
     for (unsigned i = 0; i < count; i++) {
         struct torc_value value;
         if (torc_get_or_load(torc, torc_text("key"), &options, &value) != 0) {
@@ -321,20 +319,27 @@ static double time_loads_ms(struct torc *torc, unsigned count)
         }
         torc_value_free(&value);
     }
-    (void)clock_gettime(CLOCK_MONOTONIC, &ended);
-    return 1e3 * (double)(ended.tv_sec - began.tv_sec) +
-           (double)(ended.tv_nsec - began.tv_nsec) / 1e6;
+}
+
+static double precise_ms(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return 1e3 * (double)now.tv_sec + (double)now.tv_nsec / 1e6;
 }
 
 static void measure_silence(const char *seeds)
 {
     const struct torc_options options = {.seeds = seeds, .timeout_ms = 1000};
+    const double began_ms = precise_ms();
     struct torc *torc;
     if (torc_connect(&options, &torc) != TORC_ETIMEOUT) {
         fail("the server is not silent");
     }
-    printf("%f\n", time_loads_ms(torc, 1));
-    printf("%f\n", time_loads_ms(torc, 100));
+    load_often(torc, 1);
+    const double first_ms = precise_ms();
+    load_often(torc, 100);
+    printf("%f %f\n", first_ms - began_ms, precise_ms() - first_ms);
     torc_close(torc);
 }
 
