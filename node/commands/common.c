@@ -77,12 +77,6 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
     call_effect(call, 3, argv);
 }
 
-void reply_object_string(struct call *call, const struct object *object)
-{
-    char scratch[OBJECT_SCRATCH_SIZE];
-    reply_bulk(call->reply, object_string(object, scratch));
-}
-
 bool reply_string_or_defer(struct call *call, const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];

@@ -39,9 +39,8 @@ void effect_set(struct call *call, struct bytes key, struct bytes value, uint64_
 /* Records the effect PEXPIREAT key expire_at_ms, or PERSIST key if that is 0. */
 void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms);
 
-void reply_object_string(struct call *call, const struct object *object);
-/* The same, for a handler that has changed nothing yet. False after call_defer: nothing was
- * replied. */
+/* Replies with the object's string, for a handler that has changed nothing yet. False after
+ * call_defer: nothing was replied. */
 bool reply_string_or_defer(struct call *call, const struct object *object);
 
 /* True for SET and its variants, which never hold a large value twice: see base/consume.h. */

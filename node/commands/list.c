@@ -38,8 +38,10 @@ bool list_change_ok(struct call *call, int error)
     return false;
 }
 
-void list_reply_values(struct call *call, const struct object *list, size_t index, size_t count,
-                       enum list_end to)
+/* Replies with an array of `count` values, from `index` towards the end `to`. All of them must
+ * exist. */
+static void list_reply_values(struct call *call, const struct object *list, size_t index,
+                              size_t count, enum list_end to)
 {
     reply_array(call->reply, count);
     struct list_cursor cursor;

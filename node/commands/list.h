@@ -13,11 +13,6 @@ bool list_end_parse(struct call *call, size_t index, enum list_end *out) TORC_MU
 /* True if `error` is 0. Otherwise replies with the error. */
 bool list_change_ok(struct call *call, int error) TORC_MUST_USE;
 
-/* Replies with an array of `count` values, from `index` towards the end `to`. All of them must
- * exist. */
-void list_reply_values(struct call *call, const struct object *list, size_t index, size_t count,
-                       enum list_end to);
-
 /* Replies with an array of the `count` values nearest to an end, and removes them. They must exist.
  * The caller records the effect. */
 void list_pop_values(struct call *call, struct bytes key, uint64_t hash, struct object *list,

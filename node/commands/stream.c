@@ -101,7 +101,7 @@ void xdel_command(struct call *call)
         return;
     }
     for (size_t i = 2; i < call->argc; i++) {
-        if (!stream_id_argument(call, i, 0, &id)) {
+        if (!stream_id_argument(call, i, &id)) {
             return;
         }
     }
@@ -129,7 +129,7 @@ struct settings {
 static bool settings_parse(struct call *call, struct settings *out)
 {
     *out = (struct settings){.entries_added = -1};
-    if (!stream_id_argument(call, 2, 0, &out->last_id)) {
+    if (!stream_id_argument(call, 2, &out->last_id)) {
         return false;
     }
     for (size_t i = 3; i < call->argc; i += 2) {
@@ -143,7 +143,7 @@ static bool settings_parse(struct call *call, struct settings *out)
                 return false;
             }
         } else if (more && call_argument_is(call, i, "maxdeletedid")) {
-            if (!stream_id_argument(call, i + 1, 0, &out->max_deleted_id)) {
+            if (!stream_id_argument(call, i + 1, &out->max_deleted_id)) {
                 return false;
             }
             if (stream_id_compare(out->last_id, out->max_deleted_id) < 0) {

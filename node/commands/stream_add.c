@@ -32,7 +32,7 @@ static bool id_parse(struct call *call, size_t index, struct addition *out)
             return true;
         }
     }
-    return stream_id_argument(call, index, 0, &out->id);
+    return stream_id_argument(call, index, &out->id);
 }
 
 static bool addition_parse(struct call *call, struct addition *out)

@@ -103,7 +103,7 @@ bool id_list_read(struct call *call, size_t first, size_t end, struct id_list *l
 {
     for (size_t i = first; i < end; i++) {
         struct stream_id id;
-        if (!stream_id_argument(call, i, 0, &id)) {
+        if (!stream_id_argument(call, i, &id)) {
             return false;
         }
         if (!id_list_add(list, id)) {

@@ -52,8 +52,7 @@ static bool read_start(struct call *call, const struct stream *stream, bool crea
     /* SETID also takes the ends of a range, as in Redis. */
     const struct bytes text = call->argv[4];
     const bool is_end = text.size == 1 && (*text.data == '-' || *text.data == '+');
-    return is_end && !creates ? stream_range_first(call, 4, out)
-                              : stream_id_argument(call, 4, 0, out);
+    return is_end && !creates ? stream_range_first(call, 4, out) : stream_id_argument(call, 4, out);
 }
 
 static void reply_no_stream(struct call *call)

@@ -134,7 +134,7 @@ static bool read_valued(struct call *call, size_t at, struct claim *claim)
                                      : number > DELIVERIES_MAX ? DELIVERIES_MAX
                                                                : (uint32_t)number;
     } else {
-        return stream_id_argument(call, at + 1, 0, &claim->delivery.last_id);
+        return stream_id_argument(call, at + 1, &claim->delivery.last_id);
     }
     return true;
 }

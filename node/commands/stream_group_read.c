@@ -40,7 +40,7 @@ static bool read_source(struct call *call, const struct group_read *read, size_t
         return false;
     }
     source->is_new = bytes_equal(call->argv[id], BYTES_LITERAL(">"));
-    return source->is_new || stream_id_argument(call, id, 0, &source->after);
+    return source->is_new || stream_id_argument(call, id, &source->after);
 }
 
 /* ---- reading ---- */

@@ -45,9 +45,9 @@ static bool id_ok(struct call *call, bool ok)
     return ok;
 }
 
-bool stream_id_argument(struct call *call, size_t index, uint64_t seq, struct stream_id *out)
+bool stream_id_argument(struct call *call, size_t index, struct stream_id *out)
 {
-    return id_ok(call, stream_id_parse(call->argv[index], seq, out));
+    return id_ok(call, stream_id_parse(call->argv[index], 0, out));
 }
 
 /* One end of a range; `seq` is for an id without a sequence number. */

@@ -15,9 +15,9 @@ size_t stream_id_format(char out[STREAM_ID_TEXT_SIZE], struct stream_id id);
 /* Reads "ms-seq", or "ms" alone: then the sequence number is `seq`. False if the text is no id. */
 bool stream_id_parse(struct bytes text, uint64_t seq, struct stream_id *out) TORC_MUST_USE;
 
-/* The same for argument `index`. Otherwise replies with an error. */
-bool stream_id_argument(struct call *call, size_t index, uint64_t seq,
-                        struct stream_id *out) TORC_MUST_USE;
+/* Parses argument `index` as an id, whose sequence number is 0 if it is left out. Replies with an
+ * error if the argument is no id. */
+bool stream_id_argument(struct call *call, size_t index, struct stream_id *out) TORC_MUST_USE;
 /* Parse the first or the last id of a range. They also accept -, +, and "(id" for an exclusive
  * bound. */
 bool stream_range_first(struct call *call, size_t index, struct stream_id *out) TORC_MUST_USE;

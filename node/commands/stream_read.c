@@ -32,7 +32,7 @@ static bool id_parse(struct call *call, size_t index, const struct stream *strea
                                  "the GROUP <group> <consumer> option.");
         return false;
     }
-    return stream_id_argument(call, index, 0, out);
+    return stream_id_argument(call, index, out);
 }
 
 /* "+" reads the last entry, if there is one. */

@@ -14,7 +14,7 @@
 static bool threshold_parse(struct call *call, size_t index, struct trim *trim)
 {
     if (trim->by == TRIM_BY_ID) {
-        return stream_id_argument(call, index, 0, &trim->id_min);
+        return stream_id_argument(call, index, &trim->id_min);
     }
     int64_t count;
     if (!call_argument_int64(call, index, &count)) {
@@ -230,7 +230,7 @@ void torc_xtrim_command(struct call *call)
 {
     struct stream_id first, last;
     bool wrong;
-    if (!stream_id_argument(call, 2, 0, &first) || !stream_id_argument(call, 3, 0, &last)) {
+    if (!stream_id_argument(call, 2, &first) || !stream_id_argument(call, 3, &last)) {
         return;
     }
     const struct object *object =

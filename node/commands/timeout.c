@@ -6,7 +6,7 @@
 
 #include <math.h>
 
-const char *timeout_read(struct bytes text, uint64_t now_ms, uint64_t *timeout_ms)
+static const char *timeout_read(struct bytes text, uint64_t now_ms, uint64_t *timeout_ms)
 {
     long double seconds;
     *timeout_ms = 0;

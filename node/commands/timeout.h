@@ -13,11 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Parses a timeout and rounds it up to milliseconds. Returns NULL, or the error (static, without
- * "ERR "). The sum with `now_ms` fits into 63 bits. */
-const char *timeout_read(struct bytes text, uint64_t now_ms, uint64_t *timeout_ms) TORC_MUST_USE;
-
-/* The same for that of a command, which must have COMMAND_BLOCKING and keys. */
+/* Parses the timeout of a command, which must have COMMAND_BLOCKING and keys, and rounds it up to
+ * milliseconds. Returns NULL, or the error (static, without "ERR "). The sum with `now_ms` fits
+ * into 63 bits. */
 const char *timeout_of(const struct command *command, const struct bytes *argv, size_t argc,
                        uint64_t now_ms, uint64_t *timeout_ms) TORC_MUST_USE;
 

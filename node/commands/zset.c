@@ -41,7 +41,7 @@ enum zset_reply zset_reply_scored(const struct call *call, bool with_scores)
     return call->reply->protocol >= 3 ? ZSET_REPLY_PAIRS : ZSET_REPLY_FLAT;
 }
 
-void zset_reply_header(struct call *call, size_t count, enum zset_reply how)
+static void zset_reply_header(struct call *call, size_t count, enum zset_reply how)
 {
     reply_array(call->reply, how == ZSET_REPLY_FLAT ? 2 * count : count);
 }

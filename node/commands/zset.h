@@ -28,7 +28,6 @@ enum zset_reply {
 };
 /* The form with scores is flat in RESP2, and pairs in RESP3. */
 enum zset_reply zset_reply_scored(const struct call *call, bool with_scores);
-void zset_reply_header(struct call *call, size_t count, enum zset_reply how);
 void zset_reply_entry(struct call *call, struct zset_entry entry, enum zset_reply how);
 /* Replies with an array of `count` entries from `rank` on, upwards or downwards. All of them must
  * exist. */

@@ -16,7 +16,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct node;
 struct worker;
 
 #define HELPERS 4 /* so many long tasks can run at once; others queue */

@@ -60,8 +60,6 @@ struct key_listener {
     bool (*note_for_peer)(struct node *node, struct session *peer);
 };
 
-#define LISTENERS_MAX 8
-
 static inline bool slot_is_listened(const struct node *node, const struct slot *slot)
 {
     return slot->listened != 0 ||

@@ -19,8 +19,6 @@
 
 #define ACK_SET_INLINE 4 /* so many streams fit into an ack_set without allocating */
 
-struct node;
-
 /* The slots that this node owns by the newest view. The control thread writes them, before it
  * closes the streams that the view ends. */
 struct owned_slots {

@@ -47,8 +47,6 @@ int net_parse_address(const char *text, uint16_t port, struct gossip_address *ou
 bool net_is_loopback(const struct gossip_address *address);
 /* "1.2.3.4:5" or "[::1]:5". */
 void net_format(const struct gossip_address *address, char *out, size_t size);
-/* "1.2.3.4" or "::1". */
-void net_format_host(const struct gossip_address *address, char *out, size_t size);
 /* True if the other end has aborted the connection. What it sent before may still be readable. */
 bool net_is_reset(int fd);
 /* The other end of a connection. False: it is closed. */

@@ -228,8 +228,6 @@ uint64_t store_objects_freed(const struct store *store);
 
 size_t keyspace_count(const struct keyspace *keys);
 size_t keyspace_expiry_count(const struct keyspace *keys);
-/* The number of hashes with a field that expires. */
-size_t keyspace_timed_hash_count(const struct keyspace *keys);
 size_t keyspace_memory(const struct keyspace *keys);
 /* The soonest expiry of a key or field; 0 = none. A hint for the sweep: it may be too early, never
  * too late. */
@@ -251,8 +249,6 @@ typedef void member_visitor(void *context, struct bytes member, struct bytes val
 /* The same with a budget in bytes (object_memory), which the last object may exceed. */
 uint64_t keyspace_scan_bytes(struct keyspace *keys, uint64_t cursor, size_t budget,
                              keyspace_visitor *visit, void *context);
-/* A random key; all are equally likely. NULL if there are none. */
-struct object *keyspace_random(struct keyspace *keys, struct prng *prng);
 /* Calls `visit` for up to `budget` expired objects. The visitor may delete the object that it gets,
  * but no other. Returns how many there were. Fewer than `budget` means that none is left. But one
  * call looks at no more than about five thousand objects: for a very large table,

@@ -10,7 +10,6 @@
 #include <stddef.h>
 
 struct crossing_sample;
-struct request;
 struct step;
 struct worker;
 

@@ -13,7 +13,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct request;
 struct worker;
 
 /* Takes over a socket and its codec, which may be NULL. With `fd` -1, the codec is a trunk's

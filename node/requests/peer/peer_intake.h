@@ -16,7 +16,6 @@
 #define PEER_INTAKE_MIN (512u * 1024)
 
 struct bus_connection;
-struct request;
 
 /* True if there is room for what is to be read next. Otherwise ask again at the next tick. */
 bool peer_intake_may_read(struct bus_connection *bus) TORC_MUST_USE;

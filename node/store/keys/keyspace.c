@@ -538,11 +538,6 @@ uint64_t keyspace_scan_bytes(struct keyspace *keys, uint64_t cursor, size_t budg
     return table_scan_bytes(&keys->table, cursor, budget, visit, context);
 }
 
-struct object *keyspace_random(struct keyspace *keys, struct prng *prng)
-{
-    return table_random(&keys->table, prng);
-}
-
 size_t keyspace_count(const struct keyspace *keys)
 {
     return table_count(&keys->table);
@@ -551,11 +546,6 @@ size_t keyspace_count(const struct keyspace *keys)
 size_t keyspace_expiry_count(const struct keyspace *keys)
 {
     return table_expiry_count(&keys->table);
-}
-
-size_t keyspace_timed_hash_count(const struct keyspace *keys)
-{
-    return keys->timed_hashes;
 }
 
 size_t keyspace_memory(const struct keyspace *keys)

@@ -177,11 +177,12 @@ void table_take(struct table *from, struct table *to);
 /* Frees some of the contents, see freeing.h. At the end the table is as after table_init. */
 bool table_free_some(struct table *table, struct freeing *freeing);
 
-/* See keyspace_scan and keyspace_random in store.h. */
+/* See keyspace_scan in store.h. */
 uint64_t table_scan(struct table *table, uint64_t cursor, size_t budget, keyspace_visitor *visit,
                     void *context);
 uint64_t table_scan_bytes(struct table *table, uint64_t cursor, size_t budget,
                           keyspace_visitor *visit, void *context);
+/* A random object; all are equally likely. NULL if there are none. */
 struct object *table_random(struct table *table, struct prng *prng);
 
 /* Records that something with that hash expires then. Lowers the hints that are later. */

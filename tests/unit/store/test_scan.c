@@ -186,7 +186,7 @@ static void assert_uniform(unsigned count, unsigned draws_per_key)
     prng_init(&prng, count);
     memset(drawn, 0, sizeof(drawn));
     for (unsigned i = 0; i < count * draws_per_key; i++) {
-        drawn[key_number(keyspace_random(keys, &prng))]++;
+        drawn[key_number(table_random(&keys->table, &prng))]++;
     }
     double chi_square = 0;
     for (unsigned i = 0; i < KEYS_MAX; i++) {
@@ -207,7 +207,7 @@ START_TEST(random_keys_are_uniform)
 {
     struct prng prng;
     prng_init(&prng, 1);
-    ck_assert_ptr_null(keyspace_random(keys, &prng));
+    ck_assert_ptr_null(table_random(&keys->table, &prng));
     static const unsigned counts[] = {1, 2, 5, 9, 30, 61, 600, 1300, 3000, 20000};
     unsigned present = 0;
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
@@ -247,7 +247,7 @@ START_TEST(keys_chosen_to_collide_are_served_all_the_same)
     ck_assert_uint_le(keyspace_memory(keys), chosen_count * 64);
     struct prng prng;
     prng_init(&prng, 2);
-    ck_assert_ptr_nonnull(keyspace_random(keys, &prng));
+    ck_assert_ptr_nonnull(table_random(&keys->table, &prng));
     for (size_t i = 0; i < chosen_count; i++) {
         struct bytes key = {(const char *)&chosen[i], sizeof(chosen[i])};
         require(keyspace_find(keys, key, key_hash(key)) != NULL);

@@ -17,8 +17,6 @@
 
 #include "node/store/store.h"
 
-struct members;
-
 /* The object must be a set. */
 size_t set_count(const struct object *object);
 bool set_has(const struct object *object, struct bytes member);

@@ -257,14 +257,16 @@ static bool has_fields(const struct entry_frame *frame, const struct entry_draft
     return true;
 }
 
-size_t entry_head_size(struct stream_id base, struct stream_id id)
+/* Bytes of the head of an entry with that id. */
+static size_t entry_head_size(struct stream_id base, struct stream_id id)
 {
     assert(id.ms - base.ms < ENTRY_MS_SPAN);
     return varint_size((id.ms - base.ms) << 1) +
            varint_size(id.seq - (id.ms == base.ms ? base.seq : 0));
 }
 
-char *entry_write_head(struct stream_id base, struct stream_id id, bool own, char *at)
+/* Writes the head of an entry. Returns where the rest begins. */
+static char *entry_write_head(struct stream_id base, struct stream_id id, bool own, char *at)
 {
     at = varint_write(at, (id.ms - base.ms) << 1 | (own ? 1 : 0));
     return varint_write(at, id.seq - (id.ms == base.ms ? base.seq : 0));

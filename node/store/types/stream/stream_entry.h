@@ -50,11 +50,6 @@ const char *entry_read_value(const char *at, char scratch[OBJECT_SCRATCH_SIZE],
                              struct bytes *value);
 void entry_read(const struct entry_frame *frame, const char *at, struct stream_entry *entry);
 
-/* Bytes of the head of an entry with that id. */
-size_t entry_head_size(struct stream_id base, struct stream_id id);
-/* Writes it. Returns where the rest begins. */
-char *entry_write_head(struct stream_id base, struct stream_id id, bool own, char *at);
-
 /* Reads an entry that may be damaged. False if it is, or if its id is not above *last, which then
  * becomes its id. */
 bool entry_check(const struct entry_frame *frame, struct bytes bytes, struct stream_id *last);

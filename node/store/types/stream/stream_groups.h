@@ -45,7 +45,6 @@ struct stream_group {
     struct pending_tree pending; /* pending.count: entries of all consumers */
     uint32_t consumer_count;
     /* internal */
-    uint32_t number_count;
     uint32_t number_room; /* of both arrays */
     uint32_t number_free; /* no lower number is free */
     struct stream_consumer **by_name;
