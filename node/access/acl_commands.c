@@ -4,7 +4,6 @@
 #include "node/commands/categories.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/node.h"
 
 #include <openssl/rand.h>
@@ -289,10 +288,4 @@ void acl_log_command(struct call *call)
     } else if (call->argc == 2 || call_argument_int64(call, 2, &count)) {
         denial_log_reply(log, count < 0 ? 0 : (size_t)count, call->reply, call->now_ms);
     }
-}
-
-/* Also for TORC.LIMIT. */
-void acl_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }

@@ -2,7 +2,6 @@
 #include "node/admin/command_traits.h"
 #include "node/admin/routing_hints.h"
 #include "node/commands/call.h"
-#include "node/commands/help.h"
 
 #include "node/commands/categories.h"
 #include "node/commands/command.h"
@@ -459,9 +458,4 @@ void command_getkeys_command(struct call *call)
 void command_getkeysandflags_command(struct call *call)
 {
     reply_keys(call, true);
-}
-
-void command_help_command(struct call *call)
-{
-    command_reply_help(call, table_of(call));
 }

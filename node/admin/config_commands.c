@@ -2,7 +2,6 @@
 #include "node/access/user_change.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/config/config.h"
 #include "node/config/config_options.h"
 #include "node/config/config_shared.h"
@@ -355,9 +354,4 @@ void config_rewrite_command(struct call *call)
 {
     reply_error(call->reply, "ERR CONFIG REWRITE is not supported: a config file is the operator's "
                              "to write");
-}
-
-void config_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }

@@ -6,8 +6,8 @@
  * Otherwise it holds +OK, or for GET the node's encoded report.
  */
 #include "base/error.h"
+#include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/requests/execute/rewrite.h"
@@ -163,9 +163,4 @@ void hotkeys_command(struct call *call)
     execute_part(call, &(struct reply_writer){.out = &part, .protocol = 2});
     combine(&part, call->reply);
     buf_deinit(&part);
-}
-
-void hotkeys_help_command(struct call *call)
-{
-    command_reply_help(call, call->worker->node->commands);
 }

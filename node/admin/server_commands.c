@@ -78,7 +78,7 @@ void lolwut_command(struct call *call)
                                  ", compatible with Redis ver. " REDIS_COMPATIBLE_VERSION "\n"));
 }
 
-/* HELP of COMMANDLOG, DEBUG, LATENCY, MODULE and SLOWLOG. */
+/* HELP of every container whose help is made from the command table. */
 void server_help_command(struct call *call)
 {
     command_reply_help(call, worker_node(call->worker)->commands);

@@ -236,7 +236,6 @@
     X(acl_file)                                                                                    \
     X(acl_genpass)                                                                                 \
     X(acl_getuser)                                                                                 \
-    X(acl_help)                                                                                    \
     X(acl_list)                                                                                    \
     X(acl_log)                                                                                     \
     X(acl_setuser)                                                                                 \
@@ -248,7 +247,6 @@
     X(client_capa)                                                                                 \
     X(client_getname)                                                                              \
     X(client_getredir)                                                                             \
-    X(client_help)                                                                                 \
     X(client_id)                                                                                   \
     X(client_info)                                                                                 \
     X(client_kill)                                                                                 \
@@ -271,7 +269,6 @@
     X(cluster_getkeysinslot)                                                                       \
     X(cluster_failover)                                                                            \
     X(cluster_forget)                                                                              \
-    X(cluster_help)                                                                                \
     X(cluster_info)                                                                                \
     X(cluster_keyslot)                                                                             \
     X(memory_doctor)                                                                               \
@@ -291,11 +288,9 @@
     X(command_docs)                                                                                \
     X(command_getkeys)                                                                             \
     X(command_getkeysandflags)                                                                     \
-    X(command_help)                                                                                \
     X(command_info)                                                                                \
     X(command_list)                                                                                \
     X(config_get)                                                                                  \
-    X(config_help)                                                                                 \
     X(config_resetstat)                                                                            \
     X(config_rewrite)                                                                              \
     X(config_set)                                                                                  \
@@ -320,7 +315,6 @@
     X(function_delete)                                                                             \
     X(function_dump)                                                                               \
     X(function_flush)                                                                              \
-    X(function_help)                                                                               \
     X(function_kill)                                                                               \
     X(function_list)                                                                               \
     X(function_load)                                                                               \
@@ -328,7 +322,6 @@
     X(function_stats)                                                                              \
     X(script_exists)                                                                               \
     X(script_flush)                                                                                \
-    X(script_help)                                                                                 \
     X(script_kill)                                                                                 \
     X(script_load)                                                                                 \
     X(script_show)                                                                                 \
@@ -361,14 +354,12 @@
     X(watch)                                                                                       \
     X(hello)                                                                                       \
     X(hotkeys)                                                                                     \
-    X(hotkeys_help)                                                                                \
     X(info)                                                                                        \
     X(multi)                                                                                       \
     X(ping)                                                                                        \
     X(psubscribe)                                                                                  \
     X(publish)                                                                                     \
     X(pubsub_channels)                                                                             \
-    X(pubsub_help)                                                                                 \
     X(pubsub_numpat)                                                                               \
     X(pubsub_numsub)                                                                               \
     X(pubsub_shardchannels)                                                                        \

@@ -7,7 +7,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 
-/* The handler of every "<container>|help". */
+/* Replies to "<container>|help". */
 void command_reply_help(struct call *call, const struct command_table *commands);
 
 #endif

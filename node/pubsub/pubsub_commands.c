@@ -2,7 +2,6 @@
  * are put together: see requests/fanout/gather.c. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/node.h"
 #include "node/pubsub/pubsub.h"
 #include "node/resp/glob.h"
@@ -73,9 +72,4 @@ void pubsub_numpat_command(struct call *call)
 {
     reply_integer(call->reply, (int64_t)channels_total(worker_node(call->worker)->pubsub->channels,
                                                        LISTEN_PATTERN));
-}
-
-void pubsub_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }

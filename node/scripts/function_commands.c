@@ -3,7 +3,6 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
@@ -203,11 +202,6 @@ void function_list_command(struct call *call)
 void function_kill_command(struct call *call)
 {
     scripts_kill(call, true);
-}
-
-void function_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }
 
 /* ---- FUNCTION STATS: first all nodes are asked what they run ---- */

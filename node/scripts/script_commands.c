@@ -2,7 +2,6 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/worker.h"
 #include "node/requests/fanout/gather.h"
 #include "node/scripts/known_scripts.h"
@@ -115,11 +114,6 @@ void script_flush_command(struct call *call)
     }
     script_cache_clear(call->worker->node->scripts);
     reply_ok(call->reply);
-}
-
-void script_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }
 
 void scripts_kill(struct call *call, bool functions)

@@ -72,7 +72,7 @@ static const struct command cluster_subcommands[] = {
     {"cluster|getkeysinslot", 4, READ, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      cluster_getkeysinslot_command, "Returns keys of a slot that the node holds.", "3.0.0",
      "O(N) where N is the number of keys asked for.", .syntax = "slot:int count:int"},
-    {"cluster|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, cluster_help_command,
+    {"cluster|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, server_help_command,
      "Lists the subcommands.", "5.0.0", "O(1)", NULL},
     {"cluster|info", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, cluster_info_command,
      "Describes the state of the cluster.", "3.0.0", O_N_NODES, NULL},

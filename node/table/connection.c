@@ -22,7 +22,7 @@ static const struct command client_subcommands[] = {
      "Returns the name of the connection.", "2.6.9", "O(1)", NULL},
     {"client|getredir", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_getredir_command,
      "Returns the client that tracking notifications are redirected to.", "6.0.0", "O(1)", NULL},
-    {"client|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_help_command,
+    {"client|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, server_help_command,
      "Lists the subcommands.", "5.0.0", "O(1)", NULL},
     {"client|id", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_id_command,
      "Returns the unique id of the connection.", "5.0.0", "O(1)", NULL},

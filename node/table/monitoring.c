@@ -5,7 +5,7 @@
 static const struct command hotkeys_subcommands[] = {
     {"hotkeys|get", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
      "Returns the keys that used the most CPU time or network bytes.", "8.6.0", O_N_NODES, NULL},
-    {"hotkeys|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_help_command,
+    {"hotkeys|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, server_help_command,
      "Lists the subcommands.", "8.6.0", "O(1)", NULL},
     {"hotkeys|reset", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
      "Drops the results of the last tracking session.", "8.6.0", O_N_NODES, NULL},

@@ -8,7 +8,7 @@ static const struct command pubsub_subcommands[] = {
     {"pubsub|channels", -2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB, pubsub_channels_command,
      "Lists the channels that have subscribers.", "2.8.0", O_ALL_CHANNELS, .syntax = "[pattern]",
      .merge = &merge_union},
-    {"pubsub|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_PUBSUB, pubsub_help_command,
+    {"pubsub|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_PUBSUB, server_help_command,
      "Lists the subcommands.", "6.2.0", "O(1)", NULL},
     {"pubsub|numpat", 2, LOADING, ROUTE_ALL_NODES, NO_KEY, GROUP_PUBSUB, pubsub_numpat_command,
      "Counts the patterns that have subscribers, at each node.", "2.8.0", "O(1)",

@@ -3,7 +3,6 @@
 
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -453,9 +452,4 @@ void cluster_unsupported_command(struct call *call)
                 "ERR CLUSTER %.*s is not supported: the cluster places slots and chooses primaries "
                 "by itself; join a node with --join, stop it to have it hand its slots over",
                 (int)(name.size < 64 ? name.size : 64), name.data);
-}
-
-void cluster_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }

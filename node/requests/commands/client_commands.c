@@ -1,7 +1,6 @@
 #include "base/log.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/help.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/requests/commands/session_commands.h"
@@ -207,9 +206,4 @@ void client_unblock_command(struct call *call)
     bool error = call->argc == 4 && call_argument_is(call, 3, "error");
     reply_integer(call->reply, unblock(worker_node(call->worker), (uint64_t)id,
                                        error ? SESSION_UNBLOCK_ERROR : SESSION_UNBLOCK_TIMEOUT));
-}
-
-void client_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
 }
