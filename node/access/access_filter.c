@@ -13,11 +13,6 @@
 
 #define EXEC_DENIED "EXECABORT Transaction discarded because of: NOPERM"
 
-static bool in_multi(const struct session *session)
-{
-    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0;
-}
-
 /* The checks below return false after they have replied with an error. */
 
 static bool check_rules(struct login *login, const struct invocation *request, bool at_exec,
@@ -29,7 +24,7 @@ static bool check_rules(struct login *login, const struct invocation *request, b
         return true;
     }
     const struct denied_client client = {
-        .context = at_exec || in_multi(login->session) ? "multi" : "toplevel",
+        .context = at_exec || session_in_multi(login->session) ? "multi" : "toplevel",
         .session = login->session};
     const char *code = at_exec || command_is_among(request->command, "exec") ? EXEC_DENIED
                        : verdict.denial == DENIED_SORT                       ? "ERR"
@@ -109,11 +104,11 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_PASS;
     }
     login_refresh(login);
-    login->user_changed = login->user_changed && in_multi(session);
+    login->user_changed = login->user_changed && session_in_multi(session);
     const struct command *command = prepared->command;
     const struct invocation request = {command, prepared->argv, prepared->request.count,
-                                       in_multi(session) ? session->queued_database
-                                                         : atomic_load(&session->database)};
+                                       session_in_multi(session) ? session->queued_database
+                                                                 : atomic_load(&session->database)};
     const bool is_valid = prepared_is_valid(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
     bool passes = true;
     if (login->user == NULL) {

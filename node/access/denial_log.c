@@ -129,10 +129,8 @@ static void reply_entry(struct reply_writer *reply, const struct denial_entry *e
     reply_bulk(reply, event->client);
     reply_bulk_text(reply, "entry-id");
     reply_integer(reply, entry->id);
-    reply_bulk_text(reply, "timestamp-created");
-    reply_integer(reply, (int64_t)entry->created_ms);
-    reply_bulk_text(reply, "timestamp-last-updated");
-    reply_integer(reply, (int64_t)event->now_ms);
+    reply_named_count(reply, "timestamp-created", entry->created_ms);
+    reply_named_count(reply, "timestamp-last-updated", event->now_ms);
 }
 
 void denial_log_reply(struct denial_log *log, size_t count, struct reply_writer *reply,

@@ -48,7 +48,7 @@ static void fail_over_limit(struct draft *draft, unsigned limit, const char *uni
 static bool is_named(struct bytes setting, const char *prefix, struct bytes name)
 {
     const struct bytes start = bytes_of(prefix);
-    return word_begins(setting, start) && bytes_equal(word_after(setting, start.size), name);
+    return bytes_begin_with(setting, start) && bytes_equal(word_after(setting, start.size), name);
 }
 
 static bool edits(const struct draft *draft, const char *prefix, struct bytes name)

@@ -51,8 +51,7 @@ static void reply_limits(struct reply_writer *reply, const struct limits *limits
         reply_integer(reply, limit->rate.per_second);
         reply_bulk_text(reply, "burst");
         reply_integer(reply, limit->rate.burst);
-        reply_bulk_text(reply, "refused");
-        reply_integer(reply, (int64_t)atomic_load(&limit->refused));
+        reply_named_count(reply, "refused", atomic_load(&limit->refused));
     }
 }
 

@@ -72,8 +72,8 @@ void login_accept(struct login *login, const struct user *user, enum login_state
 static bool is_loopback(const struct session *session)
 {
     const struct bytes address = bytes_of(session->address);
-    return session->is_unix || word_begins(address, BYTES_LITERAL("127.")) ||
-           word_begins(address, BYTES_LITERAL("[::1]"));
+    return session->is_unix || bytes_begin_with(address, BYTES_LITERAL("127.")) ||
+           bytes_begin_with(address, BYTES_LITERAL("[::1]"));
 }
 
 bool login_is_barred(const struct login *login)

@@ -10,7 +10,7 @@ struct setting_range setting_range(const struct settings *settings, const char *
 {
     struct setting_range range = {0};
     for (size_t i = settings->count; i-- > 0;) {
-        if (word_begins(settings->items[i].name, bytes_of(prefix))) {
+        if (bytes_begin_with(settings->items[i].name, bytes_of(prefix))) {
             range = (struct setting_range){&settings->items[i], range.count + 1};
         }
     }
@@ -150,7 +150,7 @@ static bool has_key_with(const struct invocation *request, size_t keys_end, stru
 {
     const struct command *command = request->command;
     for (size_t i = (size_t)command->first_key; i < keys_end; i = command_key_next(command, i)) {
-        if (word_begins(request->argv[i], prefix)) {
+        if (bytes_begin_with(request->argv[i], prefix)) {
             return true;
         }
     }

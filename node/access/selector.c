@@ -96,7 +96,7 @@ static const char *record_rule(struct words *rules, struct bytes name, bool allo
 {
     for (size_t i = rules->count; i-- > 0;) {
         const struct bytes old = rules->items[i].text;
-        if (word_begins(old, name) && (old.size == name.size || old.data[name.size] == '|')) {
+        if (bytes_begin_with(old, name) && (old.size == name.size || old.data[name.size] == '|')) {
             words_remove(rules, &rules->items[i]);
         }
     }

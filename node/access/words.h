@@ -38,11 +38,6 @@ static inline struct bytes word_after(struct bytes text, size_t count)
     return (struct bytes){text.data + count, text.size - count};
 }
 
-static inline bool word_begins(struct bytes text, struct bytes prefix)
-{
-    return text.size >= prefix.size && bytes_equal((struct bytes){text.data, prefix.size}, prefix);
-}
-
 /* How much of a client's text an error shows: the precision for "%.*s". */
 static inline int word_shown(struct bytes text)
 {

@@ -20,11 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int shown(struct bytes text)
-{
-    return (int)(text.size < 128 ? text.size : 128);
-}
-
 /* Collects the parameters that match pattern `index` and none before it, so that each is returned
  * once. */
 struct collection {
@@ -151,7 +146,7 @@ static bool check_pair(struct call *call, size_t index, struct persist_words *pe
     if (status == TORC_ENOTFOUND) {
         reply_error(call->reply,
                     "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
-                    shown(name), name.data);
+                    reply_shown_size(name), name.data);
     } else if (status != TORC_OK) {
         if (status == TORC_EEXIST) {
             buf_append_text(&reason, call_argument_is(call, index, "requirepass")
@@ -160,7 +155,7 @@ static bool check_pair(struct call *call, size_t index, struct persist_words *pe
         }
         reply_error(call->reply,
                     "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
-                    shown(name), name.data, (int)buf_size(&reason),
+                    reply_shown_size(name), name.data, (int)buf_size(&reason),
                     reason.data == NULL ? "" : buf_head(&reason));
     }
     buf_deinit(&reason);
@@ -239,8 +234,8 @@ static void set_here(struct node *node, const struct setting_edit *pairs, size_t
         int status = config_set(&node->config, pairs[i].name, pairs[i].value, &ignored);
         (void)status;
         if (config_has_no_effect(pairs[i].name)) {
-            log_info(&node->log, "CONFIG SET %.*s has no effect %s", shown(pairs[i].name),
-                     pairs[i].name.data,
+            log_info(&node->log, "CONFIG SET %.*s has no effect %s",
+                     reply_shown_size(pairs[i].name), pairs[i].name.data,
                      persist_name_find(pairs[i].name) == PERSIST_NAMES
                          ? "in Torc"
                          : "until persist has been set: nothing is written to disk");

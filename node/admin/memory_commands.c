@@ -48,8 +48,7 @@ void memory_stats_command(struct call *call)
     const size_t ratio_count = sizeof(ratios) / sizeof(ratios[0]);
     reply_map(call->reply, count_count + ratio_count);
     for (size_t i = 0; i < count_count; i++) {
-        reply_bulk_text(call->reply, counts[i].name);
-        reply_integer(call->reply, (int64_t)counts[i].bytes);
+        reply_named_count(call->reply, counts[i].name, counts[i].bytes);
     }
     for (size_t i = 0; i < ratio_count; i++) {
         reply_bulk_text(call->reply, ratios[i].name);

@@ -247,8 +247,8 @@ void pfdebug_command(struct call *call)
         }
     } else if (!call_argument_is(call, 1, "getreg")) {
         const struct bytes name = call->argv[1];
-        reply_error(call->reply, "ERR Unknown PFDEBUG subcommand '%.*s'",
-                    name.size < 128 ? (int)name.size : 128, name.data);
+        reply_error(call->reply, "ERR Unknown PFDEBUG subcommand '%.*s'", reply_shown_size(name),
+                    name.data);
     } else if (dense || store_dense(call, &draft)) {
         reply_array(call->reply, HLL_REGISTERS);
         for (unsigned i = 0; i < HLL_REGISTERS; i++) {

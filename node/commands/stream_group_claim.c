@@ -159,7 +159,7 @@ static bool read_claim_options(struct call *call, size_t at, struct claim *claim
         } else {
             const struct bytes option = call->argv[at];
             reply_error(call->reply, "ERR Unrecognized XCLAIM option '%.*s'",
-                        (int)(option.size < 128 ? option.size : 128), option.data);
+                        reply_shown_size(option), option.data);
             return false;
         }
     }

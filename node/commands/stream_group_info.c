@@ -37,8 +37,7 @@ static void reply_pending(struct reply_writer *writer, const struct stream_group
     struct group_pending pending;
     const size_t all = consumer != NULL ? consumer->pending.count : group->pending.count;
     const size_t count = limit == 0 || all < limit ? all : (size_t)limit;
-    reply_bulk_text(writer, "pel-count");
-    reply_integer(writer, (int64_t)all);
+    reply_named_count(writer, "pel-count", all);
     reply_bulk_text(writer, "pending");
     reply_array(writer, count);
     for (size_t i = 0; i < count && group_next_pending(&cursor, &pending); i++) {
@@ -64,8 +63,7 @@ static void reply_consumer(struct reply_writer *writer, const struct stream_grou
     reply_map(writer, 5);
     reply_bulk_text(writer, "name");
     reply_bulk(writer, consumer_name(consumer));
-    reply_bulk_text(writer, "seen-time");
-    reply_integer(writer, (int64_t)consumer->asked_ms);
+    reply_named_count(writer, "seen-time", consumer->asked_ms);
     reply_bulk_text(writer, "active-time");
     reply_integer(writer, active_time(consumer));
     reply_pending(writer, group, consumer, limit);
@@ -131,8 +129,7 @@ void xinfo_groups_command(struct call *call)
         reply_bulk(call->reply, group_name(group));
         reply_bulk_text(call->reply, "consumers");
         reply_integer(call->reply, group->consumer_count);
-        reply_bulk_text(call->reply, "pending");
-        reply_integer(call->reply, (int64_t)group->pending.count);
+        reply_named_count(call->reply, "pending", group->pending.count);
         reply_progress(call->reply, stream, group);
     }
 }
@@ -167,8 +164,7 @@ void xinfo_consumers_command(struct call *call)
         reply_map(call->reply, 4);
         reply_bulk_text(call->reply, "name");
         reply_bulk(call->reply, consumer_name(consumer));
-        reply_bulk_text(call->reply, "pending");
-        reply_integer(call->reply, (int64_t)consumer->pending.count);
+        reply_named_count(call->reply, "pending", consumer->pending.count);
         reply_bulk_text(call->reply, "idle");
         reply_integer(call->reply, elapsed(call, consumer->asked_ms));
         reply_bulk_text(call->reply, "inactive");

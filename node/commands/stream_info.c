@@ -5,12 +5,6 @@
 #include "node/commands/stream_group_info.h"
 #include "node/store/types/stream/stream_groups.h"
 
-static void reply_field(struct call *call, const char *name, uint64_t value)
-{
-    reply_bulk_text(call->reply, name);
-    reply_integer(call->reply, (int64_t)value);
-}
-
 static void reply_id_field(struct call *call, const char *name, struct stream_id id)
 {
     reply_bulk_text(call->reply, name);
@@ -34,12 +28,12 @@ static void reply_edge(struct call *call, const char *name, const struct stream 
 
 static void reply_numbers(struct call *call, const struct stream *stream)
 {
-    reply_field(call, "length", stream->count);
-    reply_field(call, "radix-tree-keys", stream->length);
-    reply_field(call, "radix-tree-nodes", stream->length + 1);
+    reply_named_count(call->reply, "length", stream->count);
+    reply_named_count(call->reply, "radix-tree-keys", stream->length);
+    reply_named_count(call->reply, "radix-tree-nodes", stream->length + 1);
     reply_id_field(call, "last-generated-id", stream->last_id);
     reply_id_field(call, "max-deleted-entry-id", stream->max_deleted_id);
-    reply_field(call, "entries-added", stream->entries_added);
+    reply_named_count(call->reply, "entries-added", stream->entries_added);
     reply_id_field(call, "recorded-first-entry-id", stream_first_id(stream));
 }
 
@@ -83,7 +77,7 @@ void xinfo_stream_command(struct call *call)
     if (!full) {
         reply_map(call->reply, FIELDS_OF_BOTH + 3);
         reply_numbers(call, stream);
-        reply_field(call, "groups", groups_count(stream->groups));
+        reply_named_count(call->reply, "groups", groups_count(stream->groups));
         reply_edge(call, "first-entry", stream, false);
         reply_edge(call, "last-entry", stream, true);
         return;

@@ -63,8 +63,7 @@ static void reply_indexes(struct call *call, struct subsequence *common,
         }
     }
     reply_array_before(call, mark, count);
-    reply_bulk_text(call->reply, "len");
-    reply_integer(call->reply, (int64_t)common->length);
+    reply_named_count(call->reply, "len", common->length);
 }
 
 static void reply_text(struct call *call, struct subsequence *common)

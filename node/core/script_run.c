@@ -36,8 +36,7 @@ static void describe(struct buf *out, const struct script_command *command)
 static void show_duration(struct buf *out, uint64_t started_ms)
 {
     struct reply_writer writer = {.out = out, .protocol = 2};
-    reply_bulk_text(&writer, "duration_ms");
-    reply_integer(&writer, (int64_t)(clock_monotonic_ms() - started_ms));
+    reply_named_count(&writer, "duration_ms", clock_monotonic_ms() - started_ms);
 }
 
 void script_run_begin(struct script_run *run, const struct script_command *command)

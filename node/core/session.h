@@ -152,6 +152,11 @@ static inline bool session_is_subscribed(const struct session *session)
     return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_SUBSCRIBED) != 0;
 }
 
+static inline bool session_in_multi(const struct session *session)
+{
+    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0;
+}
+
 /* The client's id if it uses CLIENT TRACKING NOLOOP; otherwise 0. Other nodes need the id, so as
  * not to tell the client of its own writes. */
 static inline uint64_t session_writer(const struct session *session)

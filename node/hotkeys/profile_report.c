@@ -102,12 +102,6 @@ static void reply_slots(const struct profile_options *options, struct reply_writ
     }
 }
 
-static void reply_field(struct reply_writer *reply, const char *name, uint64_t value)
-{
-    reply_bulk_text(reply, name);
-    reply_integer(reply, (int64_t)value);
-}
-
 static void reply_ranking(const struct profile_report *report, enum profile_metric metric,
                           struct reply_writer *reply)
 {
@@ -156,13 +150,13 @@ void profile_report_reply(const struct profile_report *report, struct reply_writ
     }
     reply_array(reply, 1);
     reply_map(reply, pairs);
-    reply_field(reply, "tracking-active", report->active);
-    reply_field(reply, "sample-ratio", options->sample_ratio);
+    reply_named_count(reply, "tracking-active", report->active);
+    reply_named_count(reply, "sample-ratio", options->sample_ratio);
     reply_bulk_text(reply, "selected-slots");
     reply_slots(options, reply);
     for (size_t i = 0; i < field_count; i++) {
         if (fields[i].shown) {
-            reply_field(reply, fields[i].name, fields[i].value);
+            reply_named_count(reply, fields[i].name, fields[i].value);
         }
     }
     if (cpu) {

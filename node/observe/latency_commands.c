@@ -160,8 +160,7 @@ static bool write_histogram(struct reply_writer *reply, const char *name,
     }
     reply_bulk_text(reply, name);
     reply_map(reply, 2);
-    reply_bulk_text(reply, "calls");
-    reply_integer(reply, (int64_t)timed);
+    reply_named_count(reply, "calls", timed);
     reply_bulk_text(reply, "histogram_usec");
     reply_map(reply, filled);
     for (uint64_t power = 0, sum = 0; power < LATENCY_BITS; power++) {

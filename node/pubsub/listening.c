@@ -25,12 +25,6 @@ struct listener_peer {
 
 /* ---- clients that subscribe ---- */
 
-/* Without a lease others may take this node for down, and send it no messages. */
-static bool has_lease(const struct node *node)
-{
-    return clock_lease_ms() < atomic_load_explicit(&node->lease_until_ms, memory_order_acquire);
-}
-
 static void wake_sender(struct node *node)
 {
     atomic_store(&node->pubsub->is_due, true);
@@ -46,9 +40,10 @@ bool listening_begin(struct node *node, enum listen_kind kind, const struct byte
         interest_add(&pubsub->sender->interest, kind, names[i]);
     }
     subscribing->version = pubsub->sender->interest.version;
+    /* Without a lease others may take this node for down, and send it no messages. */
     const bool known =
         !node_may_use(node, FEATURE_PUBSUB) ||
-        (has_lease(node) && interest_sender_confirmed(pubsub->sender) >= subscribing->version);
+        (node_has_lease(node) && interest_sender_confirmed(pubsub->sender) >= subscribing->version);
     if (!known) {
         subscribing->deadline_ms = clock_monotonic_ms() + ALONE_LIMIT_MS;
         subscribing->next = pubsub->waiting;
@@ -72,7 +67,7 @@ void listening_end(struct node *node, enum listen_kind kind, struct bytes name)
 static void let_go_on(struct node *node, uint64_t now_ms)
 {
     struct pubsub *pubsub = node->pubsub;
-    const bool alone = !has_lease(node);
+    const bool alone = !node_has_lease(node);
     struct subscribing *ready = NULL;
     spin_lock(&pubsub->sender_lock);
     const uint64_t confirmed = interest_sender_confirmed(pubsub->sender);

@@ -17,12 +17,6 @@ void torc_check_start_command(struct call *call)
     }
 }
 
-static void reply_number(struct reply_writer *writer, const char *name, uint64_t value)
-{
-    reply_bulk_text(writer, name);
-    reply_integer(writer, (int64_t)value);
-}
-
 static void reply_peer_id(struct call *call, uint16_t peer)
 {
     char id[NODE_ID_TEXT_SIZE];
@@ -82,17 +76,17 @@ void torc_check_status_command(struct call *call)
         sums.differing += check->received[i].differing;
     }
     reply_map(call->reply, 12);
-    reply_number(call->reply, "run", atomic_load(&check->run));
+    reply_named_count(call->reply, "run", atomic_load(&check->run));
     /* Read `running` first: once it is 0, the other numbers are final. */
-    reply_number(call->reply, "running", copy_audit_is_running(check));
-    reply_number(call->reply, "slots-to-check", atomic_load(&check->slots_to_check));
-    reply_number(call->reply, "slots-checked", atomic_load(&check->slots_checked));
-    reply_number(call->reply, "slots-gone", atomic_load(&check->slots_gone));
-    reply_number(call->reply, "ranges-sent", atomic_load(&check->ranges_sent));
-    reply_number(call->reply, "ranges-unsent", atomic_load(&check->ranges_unsent));
-    reply_number(call->reply, "ranges-compared", sums.compared);
-    reply_number(call->reply, "ranges-passed-over", sums.passed);
-    reply_number(call->reply, "ranges-differing", sums.differing);
+    reply_named_count(call->reply, "running", copy_audit_is_running(check));
+    reply_named_count(call->reply, "slots-to-check", atomic_load(&check->slots_to_check));
+    reply_named_count(call->reply, "slots-checked", atomic_load(&check->slots_checked));
+    reply_named_count(call->reply, "slots-gone", atomic_load(&check->slots_gone));
+    reply_named_count(call->reply, "ranges-sent", atomic_load(&check->ranges_sent));
+    reply_named_count(call->reply, "ranges-unsent", atomic_load(&check->ranges_unsent));
+    reply_named_count(call->reply, "ranges-compared", sums.compared);
+    reply_named_count(call->reply, "ranges-passed-over", sums.passed);
+    reply_named_count(call->reply, "ranges-differing", sums.differing);
     reply_bulk_text(call->reply, "received");
     reply_received(call, check, peers);
     reply_bulk_text(call->reply, "differing");

@@ -123,6 +123,11 @@ void reply_error(struct reply_writer *writer, const char *format, ...)
     va_end(arguments);
 }
 
+int reply_shown_size(struct bytes argument)
+{
+    return (int)(argument.size < 128 ? argument.size : 128);
+}
+
 void reply_integer(struct reply_writer *writer, int64_t value)
 {
     char *start = make_room(writer->out, LINE_SIZE_MAX);
@@ -133,6 +138,12 @@ void reply_integer(struct reply_writer *writer, int64_t value)
     *at++ = ':';
     at += format_int64(at, value);
     buf_commit(writer->out, (size_t)(put_line_end(at) - start));
+}
+
+void reply_named_count(struct reply_writer *writer, const char *name, uint64_t count)
+{
+    reply_bulk_text(writer, name);
+    reply_integer(writer, (int64_t)count);
 }
 
 void reply_bulk(struct reply_writer *writer, struct bytes bytes)

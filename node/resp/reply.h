@@ -24,7 +24,11 @@ void reply_ok(struct reply_writer *writer);
 /* Writes "-" and the formatted text, in which CR and LF become spaces. The text begins with the
  * error's code: "ERR ...". */
 void reply_error(struct reply_writer *writer, const char *format, ...) TORC_PRINTF(2, 3);
+/* How much of a client's argument an error repeats, as in Redis: the precision for "%.*s". */
+int reply_shown_size(struct bytes argument);
 void reply_integer(struct reply_writer *writer, int64_t value);
+/* One pair of a map: the name as a bulk, and the count as an integer. */
+void reply_named_count(struct reply_writer *writer, const char *name, uint64_t count);
 void reply_bulk(struct reply_writer *writer, struct bytes bytes);
 /* The same for bytes that nobody needs afterwards: see base/consume.h. */
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes);

@@ -185,7 +185,7 @@ static bool read_shebang(struct bytes text, struct bytes *body, unsigned *flags,
         if (word.size == 0) {
             continue;
         }
-        const int shown = (int)(word.size < 128 ? word.size : 128);
+        const int shown = reply_shown_size(word);
         if (first && !bytes_equal(word, bytes_of("#!lua"))) {
             reply_error(reply, "ERR Unexpected engine in script shebang: %.*s", shown, word.data);
             return false;

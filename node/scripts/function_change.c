@@ -57,11 +57,6 @@ static struct bytes name_of(const struct new_library *library)
     return (struct bytes){setting.data + prefix, setting.size - prefix};
 }
 
-static int shown(struct bytes name)
-{
-    return (int)(name.size < 128 ? name.size : 128);
-}
-
 static bool replaces(const struct plan *plan)
 {
     return plan->change == FUNCTION_LOAD_REPLACE || plan->change == FUNCTION_RESTORE_REPLACE;
@@ -153,7 +148,7 @@ static bool add_library(struct plan *plan, struct bytes text)
         reply_error(plan->reply,
                     plan->change == FUNCTION_LOAD ? "ERR Library '%.*s' already exists"
                                                   : "ERR Library %.*s already exists",
-                    shown(name), name.data);
+                    reply_shown_size(name), name.data);
     }
     return result == TORC_OK;
 }

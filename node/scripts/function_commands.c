@@ -19,11 +19,6 @@
 
 #include <stdlib.h>
 
-static int shown(struct bytes text)
-{
-    return (int)(text.size < 128 ? text.size : 128);
-}
-
 /* The libraries of the cluster. NULL: an error was replied. */
 static const struct library_set *find_libraries(struct call *call)
 {
@@ -54,8 +49,8 @@ void function_load_command(struct call *call)
 {
     for (size_t i = 2; i + 1 < call->argc; i++) {
         if (!call_argument_is(call, i, "replace")) {
-            reply_error(call->reply, "ERR Unknown option given: %.*s", shown(call->argv[i]),
-                        call->argv[i].data);
+            reply_error(call->reply, "ERR Unknown option given: %.*s",
+                        reply_shown_size(call->argv[i]), call->argv[i].data);
             return;
         }
     }
@@ -179,7 +174,7 @@ void function_list_command(struct call *call)
             }
             pattern = &call->argv[i];
         } else {
-            reply_error(call->reply, "ERR Unknown argument %.*s", shown(call->argv[i]),
+            reply_error(call->reply, "ERR Unknown argument %.*s", reply_shown_size(call->argv[i]),
                         call->argv[i].data);
             return;
         }
@@ -238,10 +233,8 @@ static void write_stats(struct reply_writer *reply, const struct library_set *se
     reply_map(reply, 1);
     reply_bulk_text(reply, "LUA");
     reply_map(reply, 2);
-    reply_bulk_text(reply, "libraries_count");
-    reply_integer(reply, (int64_t)set->library_count);
-    reply_bulk_text(reply, "functions_count");
-    reply_integer(reply, (int64_t)set->function_count);
+    reply_named_count(reply, "libraries_count", set->library_count);
+    reply_named_count(reply, "functions_count", set->function_count);
 }
 
 static void deliver_stats(struct request *request)

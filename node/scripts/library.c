@@ -25,11 +25,6 @@ static bool is_name(struct bytes text)
 
 /* ---- the first line ---- */
 
-static int shown(struct bytes text)
-{
-    return (int)(text.size < 128 ? text.size : 128);
-}
-
 /* `words` are those of the first line. */
 static bool read_words(const struct bytes *words, size_t count, struct buf *name,
                        struct reply_writer *reply)
@@ -38,7 +33,7 @@ static bool read_words(const struct bytes *words, size_t count, struct buf *name
     struct bytes found = {NULL, 0};
     for (size_t i = 1; i < count; i++) {
         if (words[i].size < 5 || strncasecmp(words[i].data, "name=", 5) != 0) {
-            reply_error(reply, "ERR Invalid metadata value given: %.*s", shown(words[i]),
+            reply_error(reply, "ERR Invalid metadata value given: %.*s", reply_shown_size(words[i]),
                         words[i].data);
             return false;
         }
@@ -54,7 +49,7 @@ static bool read_words(const struct bytes *words, size_t count, struct buf *name
     } else if (!is_name(found)) {
         reply_error(reply, "ERR %s", bad_name);
     } else if (!bytes_equal_nocase(engine, "lua")) {
-        reply_error(reply, "ERR Engine '%.*s' not found", shown(engine), engine.data);
+        reply_error(reply, "ERR Engine '%.*s' not found", reply_shown_size(engine), engine.data);
     } else {
         buf_append(name, found.data, found.size);
         return true;

@@ -563,16 +563,11 @@ void tracking_tell_all(struct node *node, const struct worker *self)
     posting_send(&all);
 }
 
-static bool has_lease(const struct node *node)
-{
-    return clock_lease_ms() < atomic_load_explicit(&node->lease_until_ms, memory_order_acquire);
-}
-
 void tracking_follow_lease(struct node *node, const struct worker *self)
 {
     struct tracking *tracking = node->tracking;
     bool done = atomic_load(&tracking->all_invalidated);
-    if (has_lease(node)) {
+    if (node_has_lease(node)) {
         if (done) {
             atomic_store(&tracking->all_invalidated, false);
         }

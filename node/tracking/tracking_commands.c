@@ -119,11 +119,6 @@ static bool overlap(struct bytes a, struct bytes b)
     return size == 0 || memcmp(a.data, b.data, size) == 0;
 }
 
-static int shown(struct bytes text)
-{
-    return (int)(text.size < 128 ? text.size : 128);
-}
-
 static bool prefixes_overlap(struct call *call, const struct tracking_options *options)
 {
     size_t count = 0;
@@ -135,7 +130,8 @@ static bool prefixes_overlap(struct call *call, const struct tracking_options *o
                 reply_error(call->reply,
                             "ERR Prefix '%.*s' overlaps with an existing prefix '%.*s'. Prefixes "
                             "for a single client must not overlap.",
-                            shown(prefix), prefix.data, shown(before[j]), before[j].data);
+                            reply_shown_size(prefix), prefix.data, reply_shown_size(before[j]),
+                            before[j].data);
                 return true;
             }
         }
@@ -145,7 +141,8 @@ static bool prefixes_overlap(struct call *call, const struct tracking_options *o
                 reply_error(call->reply,
                             "ERR Prefix '%.*s' overlaps with another provided prefix '%.*s'. "
                             "Prefixes for a single client must not overlap.",
-                            shown(prefix), prefix.data, shown(other), other.data);
+                            reply_shown_size(prefix), prefix.data, reply_shown_size(other),
+                            other.data);
                 return true;
             }
         }

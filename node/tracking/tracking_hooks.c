@@ -44,7 +44,7 @@ static bool keeps_caching(const struct command *command, unsigned modes)
 static void refused(struct session *session, const struct command *command)
 {
     (void)command;
-    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) == 0) {
+    if (!session_in_multi(session)) {
         atomic_fetch_and(&session->modes, ~(unsigned)SESSION_CACHING);
     }
 }

@@ -28,11 +28,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool in_multi(const struct session *session)
-{
-    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0;
-}
-
 /* The session's transaction, which is created if need be. NULL without memory. */
 static struct transaction *transaction_of(struct session *session)
 {
@@ -261,7 +256,7 @@ static enum filtered before(struct connection *connection, const struct prepared
 {
     struct session *session = &connection->session;
     const struct command *command = prepared->command;
-    if (!in_multi(session)) {
+    if (!session_in_multi(session)) {
         return FILTER_PASS;
     }
     if (is_exec(command) && !prepared_is_valid(prepared)) {
@@ -297,7 +292,7 @@ static enum filtered before(struct connection *connection, const struct prepared
 static bool place_exec(const struct worker *worker, const struct session *session,
                        const struct command *command, struct place *place)
 {
-    if (!in_multi(session) || !is_exec(command)) {
+    if (!session_in_multi(session) || !is_exec(command)) {
         return false;
     }
     const struct transaction *transaction = session->transaction;
@@ -317,9 +312,9 @@ static bool place_exec(const struct worker *worker, const struct session *sessio
 
 static void refused(struct session *session, const struct command *command)
 {
-    if (in_multi(session) && is_exec(command)) {
+    if (session_in_multi(session) && is_exec(command)) {
         transaction_destroy(end_transaction(session));
-    } else if (in_multi(session)) {
+    } else if (session_in_multi(session)) {
         session->transaction->aborted = true;
     }
 }
@@ -332,7 +327,7 @@ const struct session_filter transaction_filter = {.before = before,
 
 void multi_command(struct call *call)
 {
-    if (in_multi(call->session)) {
+    if (session_in_multi(call->session)) {
         reply_error(call->reply, "ERR MULTI calls can not be nested");
     } else if (transaction_of(call->session) == NULL) {
         reply_error(call->reply, "ERR out of memory");
@@ -347,7 +342,7 @@ void multi_command(struct call *call)
 
 void discard_command(struct call *call)
 {
-    if (in_multi(call->session)) {
+    if (session_in_multi(call->session)) {
         transaction_destroy(end_transaction(call->session));
         reply_ok(call->reply);
     } else {
@@ -482,7 +477,7 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
 
 void exec_command(struct call *call)
 {
-    if (!in_multi(call->session)) {
+    if (!session_in_multi(call->session)) {
         reply_error(call->reply, "ERR EXEC without MULTI");
         return;
     }
@@ -584,7 +579,7 @@ static const struct asker watch_asker = {.deliver = deliver_states};
 void watch_command(struct call *call)
 {
     struct node *node = call->worker->node;
-    if (in_multi(call->session)) {
+    if (session_in_multi(call->session)) {
         reply_error(call->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
@@ -614,7 +609,7 @@ void watch_command(struct call *call)
 
 void unwatch_command(struct call *call)
 {
-    if (call->session->transaction != NULL && !in_multi(call->session)) {
+    if (call->session->transaction != NULL && !session_in_multi(call->session)) {
         transaction_unwatch(call->session->transaction);
         noted_keys_clear(&call->session->watched_keys);
     }

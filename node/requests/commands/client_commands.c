@@ -43,8 +43,8 @@ void client_setinfo_command(struct call *call)
         option = "lib-ver";
         field = session->library_version;
     } else {
-        reply_error(call->reply, "ERR Unrecognized option '%.*s'",
-                    (int)(call->argv[2].size < 128 ? call->argv[2].size : 128), call->argv[2].data);
+        reply_error(call->reply, "ERR Unrecognized option '%.*s'", reply_shown_size(call->argv[2]),
+                    call->argv[2].data);
         return;
     }
     struct bytes value = call->argv[3];

@@ -188,11 +188,6 @@ struct filter_reader {
     bool is_newer; /* some filter so far needs FEATURE_CLIENT_FILTERS */
 };
 
-static int shown(struct bytes text)
-{
-    return (int)(text.size < 128 ? text.size : 128);
-}
-
 /* The first id was taken already. Takes all numbers that follow. */
 static bool read_ids(struct filter_reader *reader, struct client_condition *condition)
 {
@@ -229,8 +224,8 @@ static bool read_type(struct filter_reader *reader, struct client_condition *con
             return true;
         }
     }
-    reply_error(reader->call->reply, "ERR Unknown client type '%.*s'", shown(condition->text),
-                condition->text.data);
+    reply_error(reader->call->reply, "ERR Unknown client type '%.*s'",
+                reply_shown_size(condition->text), condition->text.data);
     return false;
 }
 
@@ -251,7 +246,7 @@ static bool check_user(struct call *call, struct bytes name)
 {
     const bool exists = user_exists(worker_node(call->worker), name);
     if (!exists) {
-        reply_error(call->reply, "ERR No such user '%.*s'", shown(name), name.data);
+        reply_error(call->reply, "ERR No such user '%.*s'", reply_shown_size(name), name.data);
     }
     return exists;
 }
@@ -265,7 +260,7 @@ static bool check_letters(struct filter_reader *reader, enum client_property pro
         const char *negated = are_flags ? "NOT-FLAGS" : "NOT-CAPA";
         reply_error(reader->call->reply, "ERR Unknown %s found in the %s filter: %.*s",
                     property_names[property], reader->negated ? negated : "provided",
-                    shown(letters), letters.data);
+                    reply_shown_size(letters), letters.data);
     }
     return known;
 }

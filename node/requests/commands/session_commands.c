@@ -151,8 +151,7 @@ static void reply_hello(struct call *call)
     reply_bulk_text(reply, REDIS_COMPATIBLE_VERSION);
     reply_bulk_text(reply, "proto");
     reply_integer(reply, call->session->protocol);
-    reply_bulk_text(reply, "id");
-    reply_integer(reply, (int64_t)call->session->id);
+    reply_named_count(reply, "id", call->session->id);
     reply_bulk_text(reply, "mode");
     reply_bulk_text(reply, session_mode_shown(call->session));
     reply_bulk_text(reply, "role");
@@ -191,8 +190,7 @@ bool hello_read(struct call *call, struct hello *hello)
             i += 1;
         } else {
             reply_error(call->reply, "ERR Syntax error in HELLO option '%.*s'",
-                        (int)(call->argv[i].size < 128 ? call->argv[i].size : 128),
-                        call->argv[i].data);
+                        reply_shown_size(call->argv[i]), call->argv[i].data);
             return false;
         }
     }

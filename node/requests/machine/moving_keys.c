@@ -84,7 +84,7 @@ enum client_hold moving_keys_hold(const struct connection *connection,
         return HOLD_NONE;
     }
     const bool holds_keys = moving_keys_hold_lasts(worker, HOLD_MOVING_KEYS);
-    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
+    if (session_in_multi(session)) {
         struct place exec = {0};
         return holds_keys && filters_place(worker, session, prepared->command, &exec) && exec.moves
                    ? HOLD_MOVING_KEYS

@@ -80,7 +80,7 @@ static bool waits_for_writes(const struct connection *connection, const struct p
 {
     const struct session *session = &connection->session;
     const struct command *command = prepared->command;
-    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
+    if (session_in_multi(session)) {
         struct place exec = {0};
         return filters_place(connection->worker, session, command, &exec) &&
                (!exec.only_reads || exec.spreads);
