@@ -4,7 +4,6 @@
 #include "node/access/access.h"
 #include "node/admin/http.h"
 #include "node/config/config_machine.h"
-#include "node/config/version.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
 #include "node/control/slots/view_install.h"

@@ -4,7 +4,6 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/requests/client/late_commands.h"
 #include "node/sentinel/sentinel_commands.h"
 
 #include <assert.h>

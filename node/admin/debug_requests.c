@@ -5,7 +5,6 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/async_reply.h"

@@ -1,6 +1,5 @@
 #include "node/admin/https.h"
 
-#include "base/error.h"
 #include "node/admin/http_peers.h"
 #include "node/os/net.h"
 #include "node/security/credentials.h"

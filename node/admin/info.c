@@ -19,7 +19,6 @@
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
 #include "node/scripts/library_set.h"

@@ -7,7 +7,6 @@
 #include "node/admin/info_commands.h"
 #include "node/commands/call.h"
 #include "node/core/node.h"
-#include "node/core/worker.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"

@@ -3,7 +3,6 @@
  * for the keys. With --info-scope cluster, INFO without arguments also does for SUMMED below.
  */
 #include "node/admin/info_commands.h"
-#include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"

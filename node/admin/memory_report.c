@@ -2,8 +2,6 @@
 
 #include "node/core/node.h"
 #include "node/core/peers.h"
-#include "node/memory/deferred_free.h"
-#include "node/memory/memory.h"
 #include "node/os/allocator.h"
 
 #include <unistd.h>

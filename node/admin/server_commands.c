@@ -7,7 +7,6 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
-#include "ring/slot.h"
 
 #include <errno.h>
 #include <math.h>

@@ -2,7 +2,6 @@
 #include "node/commands/bitmap.h"
 
 #include "base/error.h"
-#include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"

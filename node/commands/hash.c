@@ -5,7 +5,6 @@
  */
 #include "node/store/types/hash/hash.h"
 
-#include "base/error.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/expired_fields.h"

@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/resp/number.h"
 
 #include <assert.h>
 

@@ -3,7 +3,6 @@
  * wait until there is something to move or take. The replicas are told what was done, never to
  * wait.
  */
-#include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"

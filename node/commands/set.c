@@ -4,7 +4,6 @@
  */
 #include "node/store/types/set/set.h"
 
-#include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"

@@ -1,6 +1,5 @@
 #include "node/commands/zset_input.h"
 
-#include "node/commands/common.h"
 #include "node/store/types/set/set.h"
 
 #define SET_SCORE 1.0

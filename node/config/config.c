@@ -6,7 +6,6 @@
 #include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
 #include "node/resp/glob.h"
-#include "node/store/store.h"
 
 #include <assert.h>
 #include <sched.h>

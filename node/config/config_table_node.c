@@ -1,5 +1,4 @@
 /* The options of how a node works: its resources, its users, and what it records. */
-#include "node/config/config_checks.h"
 #include "node/config/config_table.h"
 #include "node/config/event_classes.h"
 

@@ -1,6 +1,5 @@
 #include "node/core/node.h"
 
-#include "base/error.h"
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"

@@ -1,7 +1,6 @@
 #include "node/hotkeys/big_keys.h"
 
 #include "node/store/keys/databases.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

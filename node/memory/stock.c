@@ -3,7 +3,6 @@
 #include "node/core/excess.h"
 #include "node/core/node.h"
 #include "node/store/keys/databases.h"
-#include "ring/capacity.h"
 
 struct stock {
     size_t led_slots;

@@ -2,7 +2,6 @@
 
 #include "base/list.h"
 #include "node/commands/messages.h"
-#include "node/os/clock.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 

@@ -16,7 +16,6 @@
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/piece.h"
-#include "ring/capacity.h"
 
 #include <stdlib.h>
 #include <string.h>

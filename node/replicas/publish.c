@@ -2,7 +2,6 @@
 
 #include "node/commands/call.h"
 #include "node/commands/messages.h"
-#include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
 

@@ -14,7 +14,6 @@
 #include "node/replicas/long_effect.h"
 #include "node/store/keys/databases.h"
 #include "replication/op.h"
-#include "ring/capacity.h"
 
 #include <string.h>
 

@@ -10,7 +10,6 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/script_worker.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -11,7 +11,6 @@
  * A script that declares no keys starts at the client's node. If it then uses a key, it has changed
  * nothing yet, and is restarted in the slot of that key.
  */
-#include "base/error.h"
 #include "base/limits.h"
 #include "node/access/script_access.h"
 #include "node/commands/call.h"
@@ -19,8 +18,6 @@
 #include "node/commands/handlers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
-#include "node/requests/execute/execute.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"
 #include "node/requests/machine/advance.h"
@@ -34,7 +31,6 @@
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/run_script.h"
 #include "node/scripts/script_worker.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

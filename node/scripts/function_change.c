@@ -12,7 +12,6 @@
 #include "node/store/store.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_functions.h"
-#include "ring/slot.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,11 +1,7 @@
 /* FUNCTION and its subcommands. */
-#include "base/error.h"
 #include "node/commands/call.h"
-#include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/requests/execute/execute.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"

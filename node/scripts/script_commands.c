@@ -1,6 +1,5 @@
 /* SCRIPT and its subcommands, and what nodes tell each other of scripts. */
 #include "node/commands/call.h"
-#include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/fanout/gather.h"

@@ -1,4 +1,3 @@
-#include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
 
 #include <math.h>

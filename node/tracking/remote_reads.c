@@ -6,7 +6,6 @@
 #include "node/core/worker.h"
 #include "node/requests/machine/request.h"
 #include "node/tracking/tracking.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 

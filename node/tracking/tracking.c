@@ -8,7 +8,6 @@
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/replies/replies.h"
 #include "node/tracking/invalidation.h"

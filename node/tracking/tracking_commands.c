@@ -9,7 +9,6 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
-#include "node/resp/number.h"
 #include "node/tracking/remote_changes.h"
 
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"

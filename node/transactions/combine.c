@@ -11,14 +11,12 @@
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
-#include "node/store/keys/databases.h"
 #include "node/transactions/combine_msetex.h"
 #include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"
 #include "node/transactions/probe.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/write_back.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

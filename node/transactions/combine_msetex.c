@@ -6,7 +6,6 @@
 #include "node/core/worker.h"
 #include "node/resp/number.h"
 #include "node/transactions/probe.h"
-#include "ring/slot.h"
 
 /* Adds the command in `argv` once for each key, with the key in argv[1] and its value in
  * argv[2]. */

@@ -8,7 +8,6 @@
 #include "node/resp/number.h"
 #include "node/store/types/list/list.h"
 #include "node/transactions/write_back.h"
-#include "ring/slot.h"
 
 struct round {
     struct combined_sort *sort;

@@ -4,7 +4,6 @@
 #include "node/commands/command.h"
 #include "node/commands/stream_options.h"
 #include "node/resp/element.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,6 @@
 #include "node/os/clock.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/plan.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 

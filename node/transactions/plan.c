@@ -20,7 +20,6 @@
 #include "node/transactions/plan_tally.h"
 #include "node/transactions/script_steps.h"
 #include "node/transactions/transaction.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 #include "node/transactions/script_steps.h"
 
-#include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
@@ -13,7 +12,6 @@
 #include "node/resp/reply.h"
 #include "node/store/keys/databases.h"
 #include "node/store/types/list/list.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>

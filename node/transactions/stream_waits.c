@@ -3,7 +3,6 @@
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/blocking.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/request.h"
 #include "node/resp/element.h"
@@ -11,7 +10,6 @@
 #include "node/resp/request_text.h"
 #include "node/transactions/slot_query.h"
 #include "node/transactions/wait_parent.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

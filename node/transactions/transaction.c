@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
 #include "node/resp/number.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>

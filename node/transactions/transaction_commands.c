@@ -9,7 +9,6 @@
 #include "node/core/worker.h"
 #include "node/requests/client/dispatch.h"
 #include "node/requests/client/late_commands.h"
-#include "node/requests/execute/execute.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"

@@ -6,7 +6,6 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/blocking.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/request.h"
@@ -18,7 +17,6 @@
 #include "node/transactions/slot_query.h"
 #include "node/transactions/stream_waits.h"
 #include "node/transactions/wait_parent.h"
-#include "ring/slot.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,5 @@
 #include "node/requests/client/client_socket.h"
 
-#include "base/error.h"
 #include "base/list.h"
 #include "node/core/filter.h"
 #include "node/core/worker.h"
@@ -20,7 +19,6 @@
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
-#include "node/resp/reply.h"
 #include "node/security/tunnel.h"
 
 #include <assert.h>

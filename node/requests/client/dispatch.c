@@ -8,7 +8,6 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/core/filter.h"
-#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/inner_command.h"
@@ -31,7 +30,6 @@
 #include "node/requests/replies/refuse.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>

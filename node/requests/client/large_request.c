@@ -8,7 +8,6 @@
 #include "node/requests/machine/connection.h"
 #include "node/requests/replies/refuse.h"
 #include "node/requests/replies/replies.h"
-#include "node/resp/reply.h"
 
 #include <assert.h>
 

@@ -2,7 +2,6 @@
  * This node's part of the commands that concern all keys. Slots are locked one at a time, so that
  * no client waits for the whole command. Each slot itself says whether this node serves it.
  */
-#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/core/listener.h"
 #include "node/core/node.h"

@@ -1,4 +1,3 @@
-#include "base/log.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"

@@ -2,7 +2,6 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/core/worker.h"
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/commands/database.h"
 #include "node/store/keys/databases.h"

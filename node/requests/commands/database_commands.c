@@ -2,7 +2,6 @@
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/database.h"
-#include "node/requests/execute/execute.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"

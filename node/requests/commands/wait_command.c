@@ -1,5 +1,4 @@
 /* WAIT: how many replicas have all earlier writes. */
-#include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"

@@ -23,7 +23,6 @@
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/order.h"
 #include "node/resp/request_text.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -12,7 +12,6 @@
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 

@@ -26,7 +26,6 @@
 #include "node/requests/machine/overtaking.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/redirect.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdio.h>

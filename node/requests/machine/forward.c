@@ -10,7 +10,6 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
-#include "ring/slot.h"
 
 #include <string.h>
 #include <xxhash.h>

@@ -4,7 +4,6 @@
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/asker.h"
-#include "node/requests/machine/blocking.h"
 #include "node/requests/machine/request.h"
 
 #include <assert.h>

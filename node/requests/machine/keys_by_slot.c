@@ -2,7 +2,6 @@
 
 #include "base/limits.h"
 #include "node/resp/number.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -30,7 +30,6 @@
 #include "node/requests/peer/peer_intake.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,6 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/order.h"

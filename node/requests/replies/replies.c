@@ -3,7 +3,6 @@
 #include "base/list.h"
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"

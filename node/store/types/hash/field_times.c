@@ -1,7 +1,5 @@
 #include "node/store/types/hash/field_times.h"
 
-#include "node/store/types/hash/hash.h"
-
 #define SOONEST_SIZE 6u
 
 static_assert(FIELD_EXPIRY_MS_MAX >> (8 * SOONEST_SIZE) == 0, "every time fits");

@@ -2,7 +2,6 @@
 #include "base/error.h"
 #include "node/resp/number.h"
 #include "node/store/keys/digest.h"
-#include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/types/string/bitfield.h"

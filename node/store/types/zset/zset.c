@@ -1,7 +1,6 @@
 #include "node/store/types/zset/zset.h"
 
 #include "base/error.h"
-#include "base/limits.h"
 #include "node/store/keys/journal.h"
 #include "node/store/types/small.h"
 #include "node/store/types/zset/zset_form.h"
