@@ -88,7 +88,7 @@ static enum transaction_vote vote(const struct lock_request *request)
 
 static bool may_read(uint16_t node, const char *key)
 {
-    return copy_may_read(copy_at(node), host_at(node), bytes_of(key));
+    return copy_may_read(copy_at(node), bytes_of(key));
 }
 
 static void count_first(void *count, const struct transaction_name *name)
