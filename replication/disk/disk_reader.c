@@ -25,7 +25,7 @@ static int read_ahead(struct segment_reader *reader, uint64_t size, uint64_t usu
     return result;
 }
 
-static void pass(struct segment_reader *reader, size_t size)
+static void skip(struct segment_reader *reader, size_t size)
 {
     buf_consume(&reader->ahead, size);
     reader->offset += size;
@@ -45,7 +45,7 @@ int segment_reader_open(struct segment_reader *reader, const struct disk_source 
         result = segment_header_decode(buf_bytes(&reader->ahead), &reader->header, &reader->synced);
     }
     if (result == TORC_OK) {
-        pass(reader, SEGMENT_BATCHES_AT);
+        skip(reader, SEGMENT_BATCHES_AT);
     }
     return result == TORC_OK && reader->header.number != segment ? TORC_ECORRUPT : result;
 }
@@ -83,7 +83,7 @@ int segment_reader_next(struct segment_reader *reader, struct read_batch *out)
     if (out->kind == 0) {
         return reader->offset < reader->synced ? TORC_ECORRUPT : TORC_OK;
     }
-    pass(reader, BATCH_HEADER_SIZE + out->content.size);
+    skip(reader, BATCH_HEADER_SIZE + out->content.size);
     return TORC_OK;
 }
 
