@@ -11,7 +11,9 @@ static bool may_lack_view(struct worker *worker, uint16_t slot, const struct nod
     if (!slot_try_lock(&node->slots[slot])) {
         return true; /* a long command holds the slot */
     }
-    uint64_t left_epoch = node->slots[slot].left_epoch;
+    /* A former primary sets left_epoch only when it stops acting. */
+    const struct copy *copy = &node->slots[slot].copy;
+    const uint64_t left_epoch = copy->acting ? copy->epoch : node->slots[slot].left_epoch;
     slot_unlock(&node->slots[slot]);
     const struct peer *peer = left_epoch == 0 ? NULL : peers_find(node->peers, owner);
     return peer != NULL && atomic_load(&peer->asked_epoch) < left_epoch;
