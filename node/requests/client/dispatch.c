@@ -599,16 +599,15 @@ static bool may_be_overtaken_by_retry(const struct connection *connection)
  */
 static bool try_former_slot(struct connection *connection, struct execution *execution)
 {
-    uint16_t former = 0;
-    const size_t count = key_groups_former_slots(
-        connection->worker->groups.now, execution->argv[execution->command->first_key], &former);
-    const bool can_ask = count == 1 && connection->large_request.size == 0;
-    const bool is_retry = execution->write_name_age_ms > 0;
-    if (count == 0 || (!is_retry && !can_ask)) {
+    const struct key_groups *groups = connection->worker->groups.now;
+    const struct bytes key = execution->argv[execution->command->first_key];
+    const size_t count = key_groups_former_slots(groups, key, &execution->slot);
+    if (count == 0) {
         return false;
     }
-    execution->slot = former;
-    if (!can_ask) {
+    if (execution->write_name_age_ms == 0 && key_groups_find(groups, key) != NULL) {
+        execution->slot = slot_of_key(key); /* only the last move has held this first attempt */
+    } else if (count > 1) {
         refuse_execution(
             connection, execution,
             "UNCERTAIN the key has changed its key group since the write was first sent");

@@ -105,25 +105,32 @@ void once_overtaken_by_a_retry(struct client *client)
 {
     struct client first = {.name = "first attempt", .is_steady = true};
     struct client retry = {.name = "retry", .is_steady = true};
+    static const unsigned sizes[] = {1, 600 * 1024, 3 * 1024 * 1024}; /* each takes another way */
+    const unsigned size = sizes[draw(0, 2)];
     scenario.has_groups = true;
     client_connect_to(&first, host_at(0));
     client_connect_to(&retry, host_at(1));
     client_connect_to(client, host_at(0));
+    if (chance(0.5)) { /* so that the key has two former slots */
+        must(client, client_call(client, "TORC.GROUP ADD earlier PREFIXES late:"));
+        must(client, client_call(client, "TORC.GROUP REMOVE earlier"));
+    }
     client_queue(client, "TORC.GROUP ADD late PREFIXES late:");
     client_send(client);
     while (key_groups_step(host_at(0)->node->view->groups) != GROUPS_DRAIN) {
         fiber_sleep(MS / 4);
     }
     fiber_sleep(3 * MS); /* until the workers know */
-    client_queue(&first, "TORC.ONCE %032x 1 1 0 INCR late:0", 1u);
+    client_queue(&first, "TORC.ONCE %032x 1 1 0 RPUSH late:0 #%u", 1u, size);
     client_listen(&first, MS);
     client_close(&first);
-    const struct reply *reply = client_call(&retry, "TORC.ONCE %032x 1 1 1 INCR late:0", 1u);
+    const struct reply *reply =
+        client_call(&retry, "TORC.ONCE %032x 1 1 1 RPUSH late:0 #%u", 1u, size);
     (void)outcome_of(&retry, reply);
     client_close(&retry);
     must(client, client_read(client));
     scenario_end_load(client);
-    if (must(client, client_call(client, "GET late:0"))->number > 1) {
+    if (must(client, client_call(client, "LLEN late:0"))->number > 1) {
         fail("once", "a write is applied in the former slot of its key, and in the new one");
     }
 }
