@@ -453,7 +453,11 @@ REPLACE(ssize_t, send, int fd, const void *data, size_t size, int flags)
 
 REPLACE(ssize_t, recv, int fd, void *data, size_t size, int flags)
 {
-    (void)flags;
+    const struct buf *in = &socket_at(fd)->in;
+    if ((flags & MSG_PEEK) != 0 && size > 0 && buf_size(in) > 0) {
+        *(char *)data = *buf_head(in);
+        return 1;
+    }
     return socket_receive(fd, data, size);
 }
 

@@ -581,6 +581,7 @@ const struct script scripts[] = {
     {"time-limit-of-a-short-pause", with_three_nodes_and_no_fault, time_limit_of_a_short_pause},
     {"time-limit-of-a-setting", with_three_nodes, time_limit_of_a_setting},
     {"time-limit-behind-a-script", with_three_nodes_and_no_fault, time_limit_behind_a_script},
+    {"time-limit-of-a-long-pipeline", with_three_nodes_and_no_fault, time_limit_of_a_long_pipeline},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},

@@ -192,3 +192,40 @@ void time_limit_behind_a_script(struct client *client)
     }
     scenario_end_load(client);
 }
+
+/* Writes pairs of GET and SET, of 100 kB each, and reads nothing meanwhile. */
+static void write_whole_pipeline(struct client *client, unsigned pairs, uint64_t limit)
+{
+    const uint64_t began = world_now();
+    for (unsigned i = 0; i < pairs; i++) {
+        client_queue(client, "GET large");
+        client_queue(client, "SET large #100000");
+    }
+    for (client_send(client); buf_size(&client->out) > 0; client_send(client)) {
+        expect_within(began, limit, "writing a whole pipeline");
+        fiber_sleep(MS / 4);
+    }
+}
+
+/* The node reads ahead. Past a quarter of --memory it gives up, and says so. */
+void time_limit_of_a_long_pipeline(struct client *client)
+{
+    must(client, client_call(client, "CONFIG SET maxmemory 16mb"));
+    must(client, client_call(client, "SET large #100000"));
+    write_whole_pipeline(client, 35, 4 * SECOND);
+    for (unsigned i = 0; i < 2 * 35; i++) {
+        must(client, client_read(client));
+    }
+    client->may_be_closed = true;
+    write_whole_pipeline(client, 100, 15 * SECOND);
+    const struct reply *reply = client_read(client);
+    while (reply != NULL && reply->type != REPLY_FAILURE) {
+        reply = client_read(client);
+    }
+    if (reply == NULL || strstr(reply->text, "the pipeline is too long") == NULL ||
+        client_read(client) != NULL) {
+        fail("time limits", "a pipeline past the limit does not end with an error, and a close");
+    }
+    client_connect(client);
+    scenario_end_load(client);
+}

@@ -12,5 +12,6 @@ void time_limit_of_an_orderly_stop(struct client *client);
 void time_limit_of_a_setting(struct client *client);
 void time_limit_of_a_short_pause(struct client *client);
 void time_limit_behind_a_script(struct client *client);
+void time_limit_of_a_long_pipeline(struct client *client);
 
 #endif
