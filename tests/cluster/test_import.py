@@ -88,7 +88,7 @@ def assert_same(source, cluster):
 
 
 def saved(source):
-    ask(source, "SAVE")
+    wait_until(lambda: source.command("SAVE") == b"OK", what="the snapshot for an earlier import has ended")
     return pathlib.Path(ask(source, "CONFIG GET dir")[1].decode()) / "dump.rdb"
 
 

@@ -260,6 +260,7 @@ def assert_no_switch(target, source, message):
     assert source.command("SET", "free", 1) == b"OK"
 
 
+@pytest.mark.slow
 def test_a_switch_under_sentinel_needs_replicas_that_cannot_be_promoted(control_program, source, target,
                                                                         tmp_path):
     fill(source)
@@ -314,6 +315,7 @@ def test_a_replica_that_comes_while_the_import_follows_stops_the_switch(control_
     assert ask(source, "SET free 1") == b"OK"
 
 
+@pytest.mark.slow
 def test_a_switch_from_a_cluster_needs_replicas_that_cannot_be_promoted(control_program, target):
     with cluster_node(control_program) as primary, cluster_node(control_program) as replica:
         ask(primary, "CLUSTER ADDSLOTSRANGE 0 16383")
