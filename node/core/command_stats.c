@@ -5,12 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SLOW_NS 10000       /* for a call this slow, timing is cheap enough to do each time */
-#define CALLS_PER_WEIGHT 32 /* so the time lags behind the calls by 3 % at most */
-#define WEIGHT_MIN 65       /* in the long run a sample stands for this many calls, */
-#define WEIGHT_SPREAD_MASK                                                                         \
-    127 /* plus a random 0 to 127, so that no pipeline position is favored                         \
-         */
+#define SLOW_NS 10000          /* for a call this slow, timing is cheap enough to do each time */
+#define CALLS_PER_WEIGHT 32    /* so the time lags behind the calls by 3 % at most */
+#define WEIGHT_MIN 65          /* in the long run a sample stands for this many calls, */
+#define WEIGHT_SPREAD_MASK 127 /* plus a random 0 to 127: no place in a pipeline is favored */
 
 void command_stats_deinit(struct command_stats *stats)
 {
