@@ -61,8 +61,8 @@
 /* A request of so many bytes takes a millisecond and more: see requests/machine/long_command.h. */
 #define REQUEST_LARGE (512u * 1024)
 #define CONNECTION_BATCH_MAX 32 /* requests parsed, hashed and prefetched together */
-#define CONNECTION_PENDING_MAX                                                                     \
-    1024 /* replies a connection may wait for before it is read no further */
+/* Replies a connection may wait for before it is read no further. */
+#define CONNECTION_PENDING_MAX 1024
 /* Bytes of replies that a connection may wait for, estimated from the size of its recent
  * replies. */
 #define CONNECTION_PENDING_BYTES (2u * 1024 * 1024)
@@ -81,9 +81,8 @@
 #define CONNECTION_INVALIDATIONS_MAX (64u * 1024 * 1024)
 #define CONNECTION_READ_SIZE (16u * 1024)    /* bytes asked of the kernel at a time */
 #define CONNECTION_READ_TRUST (1024u * 1024) /* of a bulk's claimed size, allocated ahead */
-#define CONNECTION_INPUT_MAX                                                                       \
-    (1024u * 1024 * 1024) /* of one request; Redis's query buffer limit                            \
-                           */
+/* Of one request; Redis's query buffer limit. */
+#define CONNECTION_INPUT_MAX (1024u * 1024 * 1024)
 /* Unacknowledged bytes towards one replica. */
 #define STREAM_BACKLOG_SIZE_MAX (256u * 1024 * 1024)
 /* Bytes of a container's values with their sizes: its dump, which is a few bytes more, is one
@@ -145,11 +144,10 @@
 /* The largest request a client may send, and room for what is put around it. */
 #define BUS_FRAME_SIZE_MAX (CONNECTION_INPUT_MAX + 1024u * 1024)
 #define BUS_PROTOCOL_VERSION 2
-#define BUS_OUTPUT_PAUSE                                                                           \
-    (4u * 1024 * 1024) /* unsent replies at which a peer is read no further                        \
-                        */
-#define GOSSIP_DATAGRAM_SIZE_MAX                                                                   \
-    1400 /* under the usual path MTU of 1500 with IP, UDP and tunnel headers */
+/* Unsent replies at which a peer is read no further. */
+#define BUS_OUTPUT_PAUSE (4u * 1024 * 1024)
+/* Under the usual path MTU of 1500 with IP, UDP and tunnel headers. */
+#define GOSSIP_DATAGRAM_SIZE_MAX 1400
 
 static_assert(SLOT_COUNT % 8 == 0, "the moved bitmap is whole bytes");
 static_assert(NODES_MAX <= 0xffff - 1, "placement tables hold node indexes in 16 bits");

@@ -66,8 +66,8 @@
 #define SWEEP_TICK_SECONDS 0.00075 /* while expiry is behind, or compaction is urgent */
 #define FREEING_TICK_SECONDS 0.005 /* while big values wait to be freed */
 #define TICK_SECONDS 0.01 /* while there is regular work: held requests, keys that expire ... */
-#define SLOW_TICK_SECONDS                                                                          \
-    0.04 /* while keys expire, but none has lately; or transactions have ended */
+/* While keys expire, but none has lately; or transactions have ended. */
+#define SLOW_TICK_SECONDS 0.04
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
 #define REST_TICK_SECONDS 0.5 /* see rest.h */
 #define ACCEPTS_PER_EVENT 64

@@ -11,9 +11,8 @@
 #define BACKLOG_BLOCK_BYTES (64u * 1024)
 #endif
 
-#define BACKLOG_BLOCK_KEPT                                                                         \
-    (2 * BACKLOG_BLOCK_BYTES) /* a larger block is freed when it is empty                          \
-                               * \ */
+/* A larger block is freed when it is empty. */
+#define BACKLOG_BLOCK_KEPT (2 * BACKLOG_BLOCK_BYTES)
 
 struct backlog_block {
     struct backlog_block *next;

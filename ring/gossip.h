@@ -18,8 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GOSSIP_META_SIZE_MAX                                                                       \
-    420 /* bytes; a datagram has room for this node's update and one of another member */
+/* Bytes; a datagram has room for this node's update and one of another member. */
+#define GOSSIP_META_SIZE_MAX 420
 
 /* Where datagrams go: IPv6, or IPv4 mapped into it (::ffff:a.b.c.d). The port is in host byte
  * order. */

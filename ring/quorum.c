@@ -14,9 +14,8 @@
 #define REPORT_PERIOD_MS 50 /* while there is something to report */
 #define READY_AGAIN_MS 500  /* while the report only repeats slots that are ready to move */
 #define PROPOSAL_PERIOD_MS 200
-#define FINISH_DELAY_MS                                                                            \
-    100                  /* for whoever began a decision to end it; again for each lower voter     \
-                          */
+/* For whoever began a decision to end it; again for each lower voter. */
+#define FINISH_DELAY_MS 100
 #define WITHHOLD_MS 1000 /* after a refusal; whoever wants the view asks again sooner */
 #define AHEAD_MS 500     /* for which a node is asked for the newer view that it spoke of */
 #define DURABLE_VERSION 1

@@ -25,8 +25,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define QUORUM_MAGIC                                                                               \
-    "TORQ" /* begins every message, and tells datagrams from those of gossip on the same port */
+/* Begins every message, and tells datagrams from those of gossip on the same port. */
+#define QUORUM_MAGIC "TORQ"
 
 struct quorum;
 

@@ -12,8 +12,8 @@
 #include <stdio.h>
 
 #define WAIT_MS_MIN 4
-#define WAIT_MS_MAX                                                                                \
-    128 /* the delay doubles from MIN to MAX; half to all of it is used, at random */
+/* The delay doubles from MIN to MAX; half to all of it is used, at random. */
+#define WAIT_MS_MAX 128
 
 static_assert(sizeof(((struct torc_held_lock *)NULL)->owner) == NAME_ORIGIN_SIZE + 1,
               "it has room for what is drawn");

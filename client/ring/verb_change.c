@@ -9,9 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BEGIN_TIMEOUT_MS                                                                           \
-    8000 /* the node repeats the proposal for 5 s, and a view takes its time                       \
-          */
+/* The node repeats the proposal for 5 s, and a view takes its time. */
+#define BEGIN_TIMEOUT_MS 8000
 #define POLL_MS 50
 
 /* How a proposal came out. */

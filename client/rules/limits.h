@@ -40,8 +40,8 @@
 #define NEAR_NODES_MAX 1024        /* nodes that were ever asked to report changes */
 #define ABSENT_KEYS_MAX 16384      /* remembered by torc_get_or_load; 512 KiB */
 #define SUBSCRIPTION_PING_MS 15000 /* finds a node that is gone without closing the connection */
-#define SUBSCRIPTION_WAITING_MAX                                                                   \
-    ((size_t)32 * 1024 * 1024) /* bytes of messages that the program has not taken */
+/* Bytes of messages that the program has not taken. */
+#define SUBSCRIPTION_WAITING_MAX ((size_t)32 * 1024 * 1024)
 #define CONSUMER_STREAMS_MAX 1024
 #define CONSUMER_BATCH_DEFAULT 16 /* entries of one XREADGROUP */
 #define CONSUMER_BATCH_MAX 65536  /* their replies are in memory at one time */

@@ -8,9 +8,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#define BUCKET_RATE_MAX                                                                            \
-    10000000 /* rounding a token to whole nanoseconds then costs at most 1 %                       \
-              */
+/* Rounding a token to whole nanoseconds then costs at most 1 %. */
+#define BUCKET_RATE_MAX 10000000
 
 /* Both are 1 to BUCKET_RATE_MAX. */
 struct bucket_rate {

@@ -11,9 +11,8 @@
 struct MHD_Connection;
 struct node;
 
-#define HTTP_LOGIN_CHALLENGE                                                                       \
-    "Basic realm=\"Torc\", charset=\"UTF-8\"" /* send it with status 401                           \
-                                               */
+/* Send it with status 401. */
+#define HTTP_LOGIN_CHALLENGE "Basic realm=\"Torc\", charset=\"UTF-8\""
 
 #define HTTP_REFUSAL_SIZE (HOST_SIZE_MAX + 256)
 

@@ -4,9 +4,8 @@
 #include <string.h>
 
 #define TRANSACTIONS_MIN 100
-#define FRAMEWORK_TRANSACTIONS_MIN                                                                 \
-    3                         /* Sidekiq rarely crosses slots, but its pipelines wait too          \
-                               * \ */
+/* Sidekiq rarely crosses slots, but its pipelines wait too. */
+#define FRAMEWORK_TRANSACTIONS_MIN 3
 #define GROUP_PREFIXES_MAX 16 /* more prefixes are probably unrecognized ids */
 #define GROUPS_MAX 8
 #define NAME_SIZE_MAX 16

@@ -8,8 +8,8 @@
 #define SYNC_PERIOD_MS 1000 /* also while no cut is made */
 #define RETRY_MS_MIN 500    /* after a failure; the pause doubles */
 #define RETRY_MS_MAX 8000
-#define SEGMENTS_MAX                                                                               \
-    16 /* each start adds a segment; beyond so many, a new generation replaces them */
+/* Each start adds a segment; beyond so many, a new generation replaces them. */
+#define SEGMENTS_MAX 16
 #ifndef DISK_GENERATION_BYTES_MIN
 #define DISK_GENERATION_BYTES_MIN (32u * 1024 * 1024)
 #endif

@@ -24,8 +24,8 @@
 #define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define REST_FACTOR 45
 #define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
-#define CLIENTS_ACTIVE_US                                                                          \
-    50000 /* for so long after a command, the worker counts as having clients */
+/* For so long after a command, the worker counts as having clients. */
+#define CLIENTS_ACTIVE_US 50000
 #define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
 #define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */

@@ -14,9 +14,9 @@
 
 #define NUMBER_INT64_SIZE 24  /* enough for any int64 */
 #define NUMBER_DOUBLE_SIZE 32 /* enough for any double by format_double */
-#define NUMBER_LONG_DOUBLE_SIZE                                                                    \
-    5120u /* room for any long double written out in full; also the                                \
-             longest text that is read as a floating point number */
+/* Room for any long double written out in full; also the longest text that is read as a floating
+ * point number. */
+#define NUMBER_LONG_DOUBLE_SIZE 5120u
 
 /*
  * True, with the number in *out, if the whole text is a canonical decimal number of the type:

@@ -17,9 +17,8 @@
 #define ROUND_SLOTS 256
 #define BYTES_PER_US 48 /* the rate of the whole node while it has clients */
 #define EFFECT_FACTOR 6 /* further bytes of the checkpoint for each byte of effects */
-#define HAS_CLIENTS_US                                                                             \
-    50000              /* for so long after a command, the worker counts as having clients         \
-                        */
+/* For so long after a command, the worker counts as having clients. */
+#define HAS_CLIENTS_US 50000
 #define RETRY_US 10000 /* for slots that were busy */
 #define QUEUE_LOOK_NS 200000
 

@@ -10,8 +10,8 @@
 #include "node/core/worker.h"
 
 #ifndef CHECKPOINT_QUEUE_BYTES
-#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024) /* a checkpoint pauses while so much is queued   \
-                                                   */
+/* A checkpoint pauses while so much is queued. */
+#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024)
 #endif
 
 /* One worker's part. Only that worker touches it, unless said. */

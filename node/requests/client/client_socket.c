@@ -28,9 +28,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REPLY_SIZE_EXPECTED                                                                        \
-    CONNECTION_PENDING_BYTES /* the estimate until real replies are seen                           \
-                              */
+/* The estimate until real replies are seen. */
+#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES
 
 static const struct transport_owner client_owner;
 

@@ -8,8 +8,8 @@
  * looked at most to find them. More of either changes no miss ratio of our traces by 1 %. */
 #define SEEN_MIN 2u
 #define LOOKED_MAX 32u
-#define PASSED_MAX                                                                                 \
-    256u /* slots with keys; where few of them may go, what was found is good enough */
+/* Slots with keys; where few of them may go, what was found is good enough. */
+#define PASSED_MAX 256u
 #define SPARED_MAX 256u       /* protected keys that a round looks at in one slot */
 #define SMALL_WINDOW_MAX 1024 /* keys over which the small queue's share is counted */
 #define SHARE_ONE ((int64_t)1 << 32)

@@ -14,8 +14,8 @@
 #include "base/codec.h"
 #include "node/store/types/stream/stream.h"
 
-#define ENTRY_MS_SPAN                                                                              \
-    (UINT64_C(1) << 62) /* an entry's time is less than so much above its block's */
+/* An entry's time is less than so much above its block's. */
+#define ENTRY_MS_SPAN (UINT64_C(1) << 62)
 
 /* What all entries of a block share. */
 struct entry_frame {
