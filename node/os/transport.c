@@ -87,7 +87,7 @@ void transport_drop_ahead(struct transport *transport)
 bool transport_has_input(const struct transport *transport)
 {
     char first;
-    return recv(transport->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+    return transport->all != NULL && recv(transport->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
 /* ---- one transport ---- */

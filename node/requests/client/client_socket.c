@@ -125,7 +125,8 @@ void connection_close(struct connection *connection)
     unread_forget(connection);
     read_ahead_forget(connection);
     large_request_end(connection);
-    if (TORC_UNLIKELY(connection->refused)) {
+    if (connection->refused ||
+        (connection->session.close_after_reply && transport_has_input(&connection->transport))) {
         lingering_close_begin(worker, transport_release(&connection->transport));
     } else {
         transport_close(&connection->transport);

@@ -1,8 +1,8 @@
 /*
- * Closes a connection gracefully after a fatal error, such as a protocol error. The client may
- * still be sending. If the node closed the socket at once, the kernel would reset the connection,
- * and the client would never read the error. So the node reads on for a moment, and drops the
- * input.
+ * Closes a connection gracefully after a protocol error, or after a QUIT with input behind it. The
+ * client may still be sending. If the node closed the socket at once, the kernel would reset the
+ * connection, and the client would miss its last replies. So the node reads on for a moment, and
+ * drops the input.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_LINGERING_CLOSE_H
 #define TORC_NODE_REQUESTS_CLIENT_LINGERING_CLOSE_H
