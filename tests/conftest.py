@@ -1,7 +1,6 @@
 """Fixtures for tests against real nodes: tests/cluster and tests/clients."""
 
 import fcntl
-import fnmatch
 import pathlib
 import shutil
 import subprocess
@@ -11,7 +10,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster"))
 
-import torc_cluster  # noqa: E402 (found by the line above)
+import gate  # noqa: E402 (found by the line above)
+import torc_cluster  # noqa: E402
 from comparison import NODE_ARGUMENTS, Comparison  # noqa: E402
 from seeds import SEED  # noqa: E402
 
@@ -36,19 +36,13 @@ class EarlyFailures:
             terminal.write("\n".join(["", title, *errors[:3], ""]), flush=True)
 
 
-def gate_patterns():
-    lines = pathlib.Path(__file__).with_name("gate.txt").read_text().splitlines()
-    return [line for line in lines if line and not line.startswith("#")]
-
-
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
 def pytest_collection_modifyitems(items):
     """The quick tier has the tests of tests/cluster that run on the shared nodes alone. They start no
     cluster and wait for no lease. The marks `quick` and `slow` make exceptions.
     The mark `gate` comes from gate.txt."""
-    patterns = gate_patterns()
     for item in items:
-        if any(fnmatch.fnmatchcase(item.nodeid, pattern.replace("[", "[[]")) for pattern in patterns):
+        if gate.has(item.nodeid, item.get_closest_marker("failover") is not None):
             item.add_marker("gate")
         if (item.path.parent.name == "cluster" and "shared" in item.fixturenames
                 and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")

@@ -4,7 +4,7 @@
 #
 # Nobody lists tests here. The quick tier has the unit tests, the simulations that CMake labels `quick`, and the
 # tests in Python that tests/conftest.py marks `quick`. All others are in the slow tier. The gate is the quick tier
-# and a part of the slow one: the simulations with the label `gate`, and the tests in Python of tests/gate.txt.
+# and a part of the slow one: the simulations with the label `gate`, and the tests in Python by tests/gate.txt.
 
 # g++ and make: users' projects that link libtorc. xz and zstd: traces.
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}

@@ -110,6 +110,8 @@ if(NOT TORC_SANITIZE)
   #   sim_cluster --table 1500 | awk '/caught/ { print $1, $NF }' > tests/sim/variants.txt
   add_test(NAME sim/cluster_variants
            COMMAND sim_cluster --table 1500 ${CMAKE_CURRENT_SOURCE_DIR}/variants.txt)
+  set_tests_properties(sim/cluster_variants sim/cluster_compare sim/cluster_histories_compared
+                       PROPERTIES LABELS gate)
 endif()
 
 add_subdirectory(real)
