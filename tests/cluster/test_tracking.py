@@ -694,9 +694,22 @@ def test_a_change_that_overtakes_the_reply(quick):
         assert owner.ask("SET", key, "zeroth") == b"OK"
         if is_copied(key) == [0, 1, 1]:
             break
-    client, writer = resp3(asked.port, "ON"), owner.raw(direct=True)
-    change_before_the_reply(client, writer, key, owner, [replica])
-    writer.socket.close()
+    client = resp3(asked.port, "ON")
+    before = tracking_info(owner)["tracking_total_keys"]
+    # Another client writes first: a forwarded read would not leave its node before its own client's write.
+    with owner.raw(direct=True) as first, owner.raw(direct=True) as second:
+        pause(replica)
+        try:
+            first.send(encode("SET", key, "first"))
+            wait_until(lambda: b"wait=replicas" in owner.ask("DEBUG", "REQUESTS"))
+            client.send(encode("GET", key))
+            wait_until(lambda: tracking_info(owner)["tracking_total_keys"] > before)
+            second.send(encode("SET", key, "second"))
+            wait_until(lambda: tracking_info(owner)["tracking_total_keys"] == before)
+        finally:
+            replica.resume()
+        assert client.next()[0] == (b"$5", b"first\r\n")
+        assert client.next()[1] == [key]
 
 
 @pytest.mark.failover
