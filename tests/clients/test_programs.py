@@ -42,7 +42,6 @@ def port(request):
             yield seeded(lambda rng: forwarder.balance([node.port for node in nodes], rng))[0]
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_program(program, port):
     file, *words = program.split()

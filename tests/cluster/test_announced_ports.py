@@ -9,8 +9,6 @@ import ring_tool
 from forwarder import Forwarder
 from torc_cluster import Cluster, Node, parse_nodes, wait_until
 
-pytestmark = pytest.mark.failover
-
 
 class PublishedNode(Node):
     """Listens where nobody looks for it; what it announces leads there."""
@@ -92,6 +90,7 @@ def test_a_step_whose_reply_is_lost_counts_once(published):
     assert (client.get(far), len(cuts)) == (b"1000777", 1)
 
 
+@pytest.mark.failover
 def test_a_node_returns_behind_them(published):
     """It finds the others, and they it, by what was published."""
     published[2].kill()

@@ -74,7 +74,6 @@ def test_sort_over_hundreds_of_slots_and_its_limits(cluster):
     assert "use LIMIT" in str(node.ask("SORT", "ids", "LIMIT", 0, 1, *["GET", "{ids}*"] * 600))
 
 
-@pytest.mark.failover
 def test_libtorc_routes_them(users):
     with Shell(seeds_of(users)) as shell:
         for request in ("SORT ids BY weight:* STORE list", "SETBIT a 1 1", "BITOP NOT b a",

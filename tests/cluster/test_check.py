@@ -111,7 +111,6 @@ class Writer(threading.Thread):
         self.client.close()
 
 
-@pytest.mark.failover
 def test_copies_are_equal_under_writes(copied):
     with Writer(copied[0]) as first, Writer(copied[1]) as second:
         begun = first.rounds, second.rounds
@@ -146,7 +145,6 @@ def change_big(pipe, numbers):
     pipe.xadd("big:stream", {"field": n}, maxlen=8000, approximate=False)
 
 
-@pytest.mark.failover
 def test_big_values_are_compared_in_parts_while_they_change(copied):
     client = copied[0].client()
     client.hset("big:hash", mapping={f"field {i}": "x" * 50 for i in range(8000)})
@@ -230,7 +228,6 @@ def test_a_node_that_is_not_there_is_a_problem(new_cluster):
     assert "is not what" not in out
 
 
-@pytest.mark.failover
 def test_a_copy_is_compared_while_slots_move(new_cluster):
     """What is compared is equal, and in the end everything is."""
     cluster = new_cluster(2, room=3)

@@ -139,7 +139,6 @@ def test_the_quickstart_of_the_documentation_runs(cluster):
     assert body in documented, "docs/client.md does not show client/examples/quickstart.c as it is"
 
 
-@pytest.mark.failover
 def test_a_thousand_keys_written_are_read_anywhere(cluster):
     with Shell(seeds_of(cluster)) as shell:
         for i in range(1000):
@@ -150,7 +149,6 @@ def test_a_thousand_keys_written_are_read_anywhere(cluster):
     assert cluster[2].client().get("many:999") == b"999"
 
 
-@pytest.mark.failover
 def test_commands_go_straight_to_the_owner(cluster):
     def redirects():
         return sum(int(line.split(b":")[1]) for node in cluster.nodes
@@ -163,7 +161,6 @@ def test_commands_go_straight_to_the_owner(cluster):
     assert redirects() == before
 
 
-@pytest.mark.failover
 def test_helpers(cluster):
     words = [f"h:{i}" for i in range(300)]
     with Shell(seeds_of(cluster)) as shell:
@@ -180,7 +177,6 @@ def test_helpers(cluster):
         assert shell.ask("DBSIZE") == "(0)"
 
 
-@pytest.mark.failover
 def test_keys_in_several_slots_and_no_keys_go_to_some_node(cluster):
     with Shell(seeds_of(cluster)) as shell:
         assert shell.ask("MSET a 1 b 2 c 3 d 4") == "OK"
@@ -190,7 +186,6 @@ def test_keys_in_several_slots_and_no_keys_go_to_some_node(cluster):
         assert shell.ask("OBJECT ENCODING a") == "(nil)"
 
 
-@pytest.mark.failover
 def test_a_pipeline_keeps_the_order_of_what_was_appended(cluster):
     lines, want = [], []
     for i in range(300):
@@ -203,7 +198,6 @@ def test_a_pipeline_keeps_the_order_of_what_was_appended(cluster):
         assert shell.pipeline() == (0, "", [])
 
 
-@pytest.mark.failover
 def test_a_large_pipeline_of_large_values(cluster):
     value = "v" * 60000
     lines = [f"SET large:{i} {value}" for i in range(200)]
@@ -213,7 +207,6 @@ def test_a_large_pipeline_of_large_values(cluster):
         assert error == 0 and all(reply == value for reply in replies)
 
 
-@pytest.mark.failover
 def test_refused_commands_leave_the_handle_usable(cluster):
     with Shell(seeds_of(cluster)) as shell:
         for line in ("MULTI", "SUBSCRIBE x", "CLIENT REPLY OFF", "HELLO 3"):
@@ -266,7 +259,6 @@ def test_an_installed_library_builds_a_program(tmp_path, compiler, static):
 
 # ------------------------------------------------------------------------------------ failures
 
-@pytest.mark.failover
 def test_seeds_that_fail_are_passed_over(cluster):
     with listening_socket() as closed:
         dead = f"127.0.0.1:{closed.getsockname()[1]}"
@@ -288,7 +280,6 @@ def test_errors_name_every_seed_and_the_handle_connects_later(new_cluster):
         assert shell.ask("SET x 1") == "OK"
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("serve, code", [
     (after_request(b"HTTP/1.1 400 Bad Request\r\n\r\n"), EPROTOCOL),
     (after_request(b"*1000000000\r\n*1000000000\r\n$-7\r\n"), EPROTOCOL),
@@ -313,7 +304,6 @@ def test_a_peer_that_misbehaves_is_an_error_by_the_deadline(cluster, serve, code
             assert shell.ask("PING") == "PONG"
 
 
-@pytest.mark.failover
 def test_a_peer_that_answers_drop_by_drop_does_not_stretch_the_deadline():
     def drip(connection):
         connection.recv(65536)
@@ -370,7 +360,6 @@ def test_a_paused_node_is_an_error_by_the_deadline_and_good_again_later(new_clus
         assert wait_until(lambda: shell.ask("GET a") in ("1", "2"), what="the node answers again")
 
 
-@pytest.mark.failover
 def test_a_cluster_that_has_changed_is_followed(new_cluster):
     """A view that is out of date: MOVED is followed, and the view taken up."""
     cluster = new_cluster(1)

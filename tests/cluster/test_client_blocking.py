@@ -24,7 +24,6 @@ def servers(kind, tmp_path, new_cluster):
             yield ports
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("kind", ["redis", "torc"])
 def test_what_waits_at_the_server_holds_nobody_up(kind, tmp_path, new_cluster):
     with servers(kind, tmp_path, new_cluster) as ports:

@@ -140,7 +140,6 @@ def test_info_counts_each_key_once(cluster):
                "the direct ports have each node's own")
 
 
-@pytest.mark.failover
 def test_a_client_that_waits_at_another_node_is_released(cluster):
     waiting = cluster[1].client()
     number = waiting.client_id()

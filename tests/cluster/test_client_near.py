@@ -47,13 +47,11 @@ def missing(reply):
     return error_code(reply) == ENOTFOUND
 
 
-@pytest.mark.failover
 def test_what_is_read_is_kept_until_it_changes(tmp_path):
     with redis_servers(1, tmp_path) as (ports, _):
         keep_until_it_changes(ports[0])
 
 
-@pytest.mark.failover
 def test_what_is_read_from_torc_is_kept_until_it_changes(new_cluster):
     cluster = new_cluster(1, ["--threads", "2"])
     cluster.wait_formed()
@@ -88,7 +86,6 @@ def keep_until_it_changes(port):
         assert not near.is_hit("list")
 
 
-@pytest.mark.failover
 def test_what_is_written_with_the_handle_is_read_at_once(tmp_path):
     with redis_servers(1, tmp_path) as (ports, _), Near(f"127.0.0.1:{ports[0]}") as near:
         near.wait_for_hits("k", "l")
@@ -115,7 +112,6 @@ def test_the_example(tmp_path):
             0, "100000 reads, most of them near: yes\nthe change has come: yes\n")
 
 
-@pytest.mark.failover
 def test_get_or_load_is_kept_too(tmp_path):
     with redis_servers(1, tmp_path) as (ports, _), Near(f"127.0.0.1:{ports[0]}") as near:
         other = redis.Redis(port=ports[0])
@@ -134,7 +130,6 @@ def test_get_or_load_is_kept_too(tmp_path):
         wait_until(lambda: near.ask(".load k again") == "again", what="the loader is asked again")
 
 
-@pytest.mark.failover
 def test_a_lost_connection_voids_what_was_read(tmp_path):
     with redis_servers(1, tmp_path) as (ports, _), \
             Near(f"127.0.0.1:{ports[0]}", near=(1_000_000, 3_600_000)) as near:
@@ -174,7 +169,6 @@ def test_a_silent_server_is_believed_for_a_while_only(tmp_path):
         near.wait_for_hits("k")
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("speaks_resp3", (True, False))
 def test_changes_have_a_connection_of_their_own_only_without_resp3(tmp_path, speaks_resp3):
     """The example notices a change, and a value that comes back is what it was, in either form."""
@@ -194,7 +188,6 @@ def test_changes_have_a_connection_of_their_own_only_without_resp3(tmp_path, spe
         assert missing(near.get("absent"))
 
 
-@pytest.mark.failover
 def test_a_server_that_does_not_track_is_read_as_ever(tmp_path):
     with redis_servers(1, tmp_path, "--rename-command", "CLIENT", "") as (ports, _), \
             Near(f"127.0.0.1:{ports[0]}") as near:
@@ -203,7 +196,6 @@ def test_a_server_that_does_not_track_is_read_as_ever(tmp_path):
         assert near.stats() == {"hits": 0, "misses": 20, "invalidations": 0, "nodes": 0}
 
 
-@pytest.mark.failover
 def test_values_never_go_back(tmp_path):
     """Counters go up while they are read from near, and while connections are lost."""
     with redis_cluster(tmp_path) as (ports, admins), Near(f"127.0.0.1:{ports[0]}") as near:

@@ -7,8 +7,6 @@ from test_client import Shell, error_code, pause, seeds_of
 from test_client_shared import redis_servers
 from torc_cluster import key_for, parse_info, slot_of, wait_until
 
-pytestmark = pytest.mark.failover
-
 PRIMARY, REPLICA, NEAREST, LEAST, ROBIN, IN_SYNC = 1, 2, 3, 4, 5, 6
 READS = 30
 
@@ -28,6 +26,7 @@ def spread(shell, nodes, key, policy):
     return [after - old for after, old in zip(hits(nodes), before)]
 
 
+@pytest.mark.failover
 def test_reads_go_where_they_are_told_to(new_cluster):
     cluster = new_cluster(1, ["--copies", 2, "--replica-reads", "yes"], room=3)
     zones = ["", "b", "c"]
@@ -67,6 +66,7 @@ def test_reads_go_where_they_are_told_to(new_cluster):
         wait_until(lambda: spread(shell, pair, key, IN_SYNC) == [READS // 2, READS // 2])
 
 
+@pytest.mark.failover
 def test_replicas_of_a_redis_cluster_are_read(tmp_path):
     arguments = ["--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf",
                  "--repl-diskless-sync-delay", "0", "--cluster-node-timeout", "2000"]

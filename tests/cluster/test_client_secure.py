@@ -168,7 +168,6 @@ def test_redis_with_tls_and_a_password(files, protocol):
             server.kill()
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("certificate, words, cause", [
     ("expired.crt", f"127.0.0.1:%d {CA}", "certificate has expired"),
     ("nameless.crt", f"127.0.0.1:%d {CA}", "IP address mismatch"),
@@ -187,7 +186,6 @@ def test_a_server_with_a_bad_certificate_gets_no_password(files, certificate, wo
     assert received == []
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("answer", [b"", b"-ERR unknown command\r\n", b"\x16\x03\x03\x00\x7a\x02"])
 def test_a_broken_handshake(files, answer):
     with peer(lambda connection: connection.recv(4096) and connection.sendall(answer)) as port:
@@ -200,7 +198,6 @@ def test_a_handshake_without_an_answer_ends(files):
     assert code == 3 and "no answer to the TLS handshake" in text
 
 
-@pytest.mark.failover
 def test_no_command_is_sent_before_the_login_is_accepted(files):
     received = []
 

@@ -187,7 +187,6 @@ def use_everything(shell):
     assert error_code(shell.ask("MULTI")) == -2
 
 
-@pytest.mark.failover
 def test_a_lock_that_is_lost_is_noticed(cluster):
     seed = f"127.0.0.1:{cluster[0].port}"
     with Shell(seed) as one, Shell(seed) as two:
@@ -230,7 +229,6 @@ def test_a_plain_redis_is_served(tmp_path):
             assert error_code(reply) in (-10, -12) and f"127.0.0.1:{ports[0]}: SET: " in reply
 
 
-@pytest.mark.failover
 def test_a_redis_cluster_is_served_and_followed(tmp_path):
     with redis_cluster(tmp_path) as (ports, clients):
         with Shell(f"127.0.0.1:{ports[1]}") as shell:

@@ -134,7 +134,6 @@ def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, c
     assert_all_freed(cluster.nodes)
 
 
-@pytest.mark.failover
 def test_the_sum_of_a_bank_holds(cluster, control_program, tmp_path):
     accounts = [f"account:{i}" for i in range(50)]
     stop, failures, rounds = threading.Event(), [], [0, 0, 0]

@@ -8,8 +8,6 @@ from seeds import random_bytes
 from test_memory import wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
-pytestmark = pytest.mark.failover
-
 MEGABYTE = 1 << 20
 MEMORY = 64 * MEGABYTE
 OPTIONS = ["--memory", MEMORY, "--threads", 1]
@@ -54,6 +52,7 @@ def ring(node, *words):
     return done.stdout + done.stderr
 
 
+@pytest.mark.failover
 def test_restarts_evict_nothing(new_cluster):
     cluster = new_cluster(3, OPTIONS)
     fill(cluster)
@@ -67,6 +66,7 @@ def test_restarts_evict_nothing(new_cluster):
     assert cluster[0].ask("DBSIZE") == before
 
 
+@pytest.mark.failover
 def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
     cluster = new_cluster(4, OPTIONS)
     fill(cluster)
@@ -78,6 +78,7 @@ def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
     assert max(peaks) <= 1.10
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("eviction, kept", [("none", 1), ("s3fifo", 0.97)])
 def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
     """The others gain slots and lose as many, and have no room for both at once."""
@@ -96,6 +97,7 @@ def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
     assert max(peaks) <= 1.10
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("unasked", [False, True], ids=["forget", "replace-after"])
 def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     cluster = new_cluster(4, [*OPTIONS, "--eviction", "none", "--replace-after", int(unasked)], room=5)
@@ -116,6 +118,7 @@ def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     wait_until(lambda: "memory" not in ring(cluster[0], "status").partition("warning")[2])
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("eviction", ["none", "s3fifo"])
 def test_a_node_that_restarts_with_less_memory_takes_what_fits(new_cluster, eviction):
     cluster = new_cluster(2, ["--memory", MEMORY + MEMORY // 2, "--threads", 1, "--eviction", eviction])
@@ -149,6 +152,7 @@ def fill_one_slot(node, megabytes):
             assert all(raw.reply() == b"OK" for _ in range(100))
 
 
+@pytest.mark.failover
 def test_a_large_slot_is_refilled_in_the_place_of_its_old_copy(new_cluster):
     cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1])
     primary = cluster.primary("{big}")
@@ -164,6 +168,7 @@ def test_a_large_slot_is_refilled_in_the_place_of_its_old_copy(new_cluster):
     assert peaks[0] <= 1.10
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("behind", [0, 1])
 def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster, behind):
     """One of the two is the next primary, and has to fetch the slot."""

@@ -69,7 +69,6 @@ def test_functions_work_on_keys_like_scripts(functions):
         assert client.fcall("long", 1, key_of(functions, owner, "list")) == 2, number
 
 
-@pytest.mark.failover
 def test_of_libraries_that_exclude_each_other_one_is_loaded(functions):
     for turn in range(10):
         results = []
@@ -90,7 +89,6 @@ def test_of_libraries_that_exclude_each_other_one_is_loaded(functions):
         assert len(functions[turn % 3].client().function_list()) == turn + 1
 
 
-@pytest.mark.failover
 def test_many_programs_may_load_the_same_library_at_once(functions):
     results = []
 
@@ -188,7 +186,6 @@ def test_what_functions_keep_is_bounded(functions):
     assert 10 < max(counts) < 55  # at least a quarter of them are in one thread
 
 
-@pytest.mark.failover
 def test_a_function_that_never_ends_can_be_killed(functions):
     for node in functions.nodes:
         node.client().config_set("busy-reply-threshold", 100)

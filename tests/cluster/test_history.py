@@ -113,7 +113,6 @@ def exchange(client, words, made, value=None):
     client.exchange([Operation(words, made, value)])
 
 
-@pytest.mark.failover
 def test_a_read_that_goes_back_is_found_at_once():
     """A reply that does not show what was acknowledged before its request was sent is a violation."""
     made, writer, reader = scripted([b"1:"])
@@ -126,7 +125,6 @@ def test_a_read_that_goes_back_is_found_at_once():
         made.check_running()
 
 
-@pytest.mark.failover
 def test_a_read_of_what_nobody_wrote_is_found_at_once():
     """A value above everything that was sent is a violation."""
     made, writer, reader = scripted([b"9:"])
@@ -134,7 +132,6 @@ def test_a_read_of_what_nobody_wrote_is_found_at_once():
     assert "read 9" in made.violations[0]
 
 
-@pytest.mark.failover
 def test_an_increment_answered_twice_is_found_at_once():
     """INCR after an INCR answered 5 must be answered above 5."""
     made, writer, _ = scripted([5])
@@ -144,7 +141,6 @@ def test_an_increment_answered_twice_is_found_at_once():
     assert "answered with 5, after 5 was known" in made.violations[0]
 
 
-@pytest.mark.failover
 def test_an_unknown_set_retires_its_key():
     """A SET without an answer may still be made after later ones, so that its key is left alone."""
     made, writer, _ = scripted([ConnectionResetError("gone")])
@@ -155,7 +151,6 @@ def test_an_unknown_set_retires_its_key():
     assert made.errors and key.problems(None) == key.problems(1) == []
 
 
-@pytest.mark.failover
 def test_an_unexpected_error_is_a_violation():
     """Errors of an unknown kind are not taken for an outcome in silence."""
     made, writer, _ = scripted([redis.ResponseError("ERR internal")])

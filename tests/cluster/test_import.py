@@ -513,7 +513,6 @@ def test_follow_stops_where_the_source_cannot_resume(source, target):
     assert code == UNFINISHED and "cannot resume" in err and "NOT FINISHED" in out
 
 
-@pytest.mark.failover
 def test_a_switch_under_load_loses_no_write(source, target):
     fill(source)
     answered = []

@@ -176,7 +176,6 @@ def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_clus
             assert {b"q:stream", b"q:once"} <= set(seen)
 
 
-@pytest.mark.failover
 def test_libtorc_follows_and_goes_straight_to_the_group(new_cluster):
     cluster = new_cluster(3)
     keys = [f"q:{i}" for i in range(30)]

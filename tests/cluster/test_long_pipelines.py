@@ -105,7 +105,6 @@ def test_past_the_limit_an_error_follows_the_replies(new_cluster):
     wait_until(lambda: reserved(node) == 0)
 
 
-@pytest.mark.failover
 def test_a_client_that_reads_meanwhile_has_no_limit(new_cluster):
     node = new_cluster(1, ["--memory", "96mb", "--threads", 2])[0]
     with node.raw(limit=60) as raw:

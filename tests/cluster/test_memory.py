@@ -65,7 +65,6 @@ def full_node(new_cluster):
     return node
 
 
-@pytest.mark.failover
 def test_large_values_find_room(full_node):
     node = full_node
     client = node.client(socket_timeout=60)
@@ -83,7 +82,6 @@ def test_large_values_find_room(full_node):
 HALF = len(LARGE) // 2
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("writes, read", [
     ([("APPEND", LARGE[:HALF]), ("APPEND", LARGE[HALF:])], ("GET",)),
     ([("SETRANGE", 0, LARGE)], ("GETRANGE", 0, -1)),
@@ -104,7 +102,6 @@ def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read)
     assert client.dbsize() > 10_000, "no more is evicted than the copy needs"
 
 
-@pytest.mark.failover
 def test_small_requests_that_need_much_memory_wait_for_room(full_node):
     client = full_node.client(socket_timeout=60)
     size = 20 * MEGABYTE
@@ -116,7 +113,6 @@ def test_small_requests_that_need_much_memory_wait_for_room(full_node):
     assert client.strlen("bits") == size + 1
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("verb", [("SUNIONSTORE", "{a}all"), ("ZUNIONSTORE", "{a}all", 2)],
                          ids=lambda verb: verb[0])
 def test_a_union_waits_for_room(full_node, verb):
@@ -140,7 +136,6 @@ def last_reply(node, commands):
 FIFTH = LARGE[:MEMORY // 5]
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("value, writes, reads", [
     (LARGE, [("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
     (LARGE, [("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
@@ -169,7 +164,6 @@ def full_pair(new_cluster):
     return nodes
 
 
-@pytest.mark.failover
 def test_they_find_room_at_every_node_that_they_pass(full_pair):
     """From any node to the one that leads the slot, and from there to its replica."""
 
@@ -188,7 +182,6 @@ def test_they_find_room_at_every_node_that_they_pass(full_pair):
     wait_resident(full_pair, 1.02)
 
 
-@pytest.mark.failover
 def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
     value = LARGE[:16 * MEGABYTE]
     clients = [node.client(socket_timeout=60) for node in full_pair]
@@ -198,7 +191,6 @@ def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
     assert max(peaks) <= 1.10
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("read", [("GET",), ("DUMP",), ("MGET", "other")], ids=lambda read: read[0])
 def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_cluster, read):
     """Half of the node's data are copies, and most of the other half is the value itself."""
@@ -216,7 +208,6 @@ def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_c
     assert client.exists("large") and client.dbsize() > 10_000, "no more is evicted than the reply needs"
 
 
-@pytest.mark.failover
 def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
     """Each primary keeps to its part, but one node leads a large value and copies two more."""
     cluster = new_cluster(3, ["--memory", "96mb", "--threads", 2])
@@ -239,7 +230,6 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
     wait_resident(cluster.nodes, 1.02)
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("eviction", ["none", "s3fifo"])
 def test_small_values_that_gather_at_one_replica_do_not_overfill_it(new_cluster, eviction):
     """Each node leads one hash tag, which fills its part, and one node has all three."""
@@ -287,7 +277,6 @@ def copying_writes(value, near, far):
     ]
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("size, fits", [(4 * MEGABYTE, True), (len(LARGE), False)])
 def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, fits):
     cluster = new_cluster(2, ["--memory", "96mb", "--threads", 2])
@@ -324,7 +313,6 @@ def test_a_script_does_not_keep_its_arguments(new_cluster):
     wait_until(lambda: node.resident_bytes() < before + len(LARGE))
 
 
-@pytest.mark.failover
 def test_without_eviction_they_are_refused_and_nothing_is_lost(full_node):
     node = full_node
     client = node.client(socket_timeout=60)
@@ -338,7 +326,6 @@ def test_without_eviction_they_are_refused_and_nothing_is_lost(full_node):
     assert client.dbsize() == before
 
 
-@pytest.mark.failover
 def test_a_full_node_refuses_what_another_passes_on(new_cluster):
     """It does so while the value arrives, and the link between the two serves what follows."""
     cluster = new_cluster(2, ["--copies", 1, "--memory", "96mb", "--eviction", "none"])

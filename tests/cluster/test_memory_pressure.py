@@ -8,8 +8,6 @@ import pytest
 from test_memory import MEGABYTE, MEMORY, wait_resident, watched
 from torc_cluster import encode, key_for, wait_until
 
-pytestmark = pytest.mark.failover
-
 OPTIONS = ["--memory", MEMORY, "--threads", 2]
 
 

@@ -85,7 +85,6 @@ def test_who_listens(cluster):
         assert channels == [2, 3, 0]
 
 
-@pytest.mark.failover
 def test_messages_of_one_publisher_keep_their_order(cluster):
     count = 3000
     with cluster[0].raw(limit=30) as raw:

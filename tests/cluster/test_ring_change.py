@@ -45,6 +45,8 @@ def settle(cluster):
     set_rate(cluster, AT_ONCE)
     run(cluster, "watch")
     cluster.wait_formed()
+    # A slot would move back in no time to a node that still has its old copy.
+    cluster.wait_copied(list(KEYS)[:100], limit=60)
 
 
 def expect_keys(cluster):
@@ -112,7 +114,6 @@ def slow_cluster(cluster):
     settle(cluster)
 
 
-@pytest.mark.failover
 def test_a_change_goes_on_without_the_tool_and_is_the_only_one(slow_cluster):
     cluster = slow_cluster
     watcher = begin(cluster, "weight", address(cluster[0]), 2, "--yes", "--watch")
@@ -178,7 +179,6 @@ def test_bytes_are_evened_out(cluster):
         cluster[0].client().mset(KEYS)
 
 
-@pytest.mark.failover
 def test_drain_and_remove(cluster):
     well(cluster, "drain", address(cluster[3]), "--yes")
     settle(cluster)

@@ -32,7 +32,6 @@ def test_the_metamethods_of_an_error_are_part_of_the_script(cluster):
         assert node.client().get(key) == b"1"
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("script", [
     "error(setmetatable({}, {__index = function() while true do end end}))",
     "table.insert({}, -2 ^ 31, 1)",
@@ -51,7 +50,6 @@ def test_work_without_instructions_can_be_killed(impatient, script):  # noqa: F8
     assert client.get(key) is None
 
 
-@pytest.mark.failover
 def test_a_script_can_be_killed_while_a_table_grows(cluster):
     """The keys are spread well until the table is full. In the next size they collide, for minutes."""
     script = ("local t = {} for i = 0, 8191 do for j = 0, 31 do "

@@ -188,7 +188,6 @@ def test_scripts_are_whole_and_made_once_when_their_primary_is_killed(new_cluste
         assert set(made[key]) <= set(names) and len(names) <= len(made[key]) + uncertain[key]
 
 
-@pytest.mark.failover
 def test_a_long_script_is_executed_once(cluster):
     for owner in cluster.nodes:
         key = key_of(cluster, owner, "long")
@@ -242,7 +241,6 @@ def is_busy(client, key):
         return "Redis is busy running a script" in str(error)
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("script", [
     "while true do end",
     "while true do pcall(function() while true do end end) end",
@@ -265,7 +263,6 @@ def test_a_script_that_never_ends_can_be_killed(impatient, script):
     assert "No scripts in execution" in error_of(client.script_kill)
 
 
-@pytest.mark.failover
 def test_endless_scripts_leave_room_for_other_long_commands(impatient):
     node = impatient[1]
     client = node.client(socket_timeout=60)
@@ -288,7 +285,6 @@ def test_endless_scripts_leave_room_for_other_long_commands(impatient):
     assert client.eval(LONG, 1, keys[0]) == 2
 
 
-@pytest.mark.failover
 def test_a_script_that_has_written_cannot_be_killed(impatient):
     key = key_of(impatient, impatient[1], "written")
     client = impatient[0].client()
@@ -359,7 +355,6 @@ def test_large_values_pass_through_a_script(cluster):
     assert client.get(key) == value + b"x"
 
 
-@pytest.mark.failover
 def test_a_script_wakes_who_waits_for_its_values(cluster):
     key = key_of(cluster, cluster[1], "queue")
     results = []

@@ -100,6 +100,7 @@ def test_subscribers_hear_nothing_of_applications(nodes):
         assert [raw.command("RESET"), raw.command("PING")] == [b"RESET", b"PONG"]
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("how", ["kill", "terminate"])
 def test_subscribers_hear_of_the_next_master(new_cluster, how):
     cluster = new_cluster(3, OPTIONS)

@@ -140,7 +140,6 @@ class Bank:
         wait_until(lambda: len(self.answered) >= before + count, 60)
 
 
-@pytest.mark.failover
 def test_transfers_among_many_clients(cluster):
     Bank(cluster).run(6, lambda bank: bank.wait_transfers(200))
 
@@ -259,7 +258,6 @@ def test_what_follows_a_script_sees_its_writes(cluster):
         assert pipeline.execute() == [b"OK", str(node.port).encode()] * 30
 
 
-@pytest.mark.failover
 def test_scripts_that_transfer(cluster):
     """Many at a time, each in all slots or in none."""
     client = cluster[0].client()
@@ -298,7 +296,6 @@ def patient():
         yield cluster
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("command, expected, left", [
     ("DBSIZE", 2, 2), ("KEYS *", 2, 2), ("SCAN 0 COUNT 1000", 2, 2), ("FLUSHALL", True, 0)])
 def test_commands_on_all_keys_wait_for_transactions(patient, command, expected, left):

@@ -56,7 +56,6 @@ def test_systemd_learns_when_a_node_serves_and_how_long_it_may_need_to_stop(empt
     assert stopping["STOPPING"] == "1" and int(stopping["EXTEND_TIMEOUT_USEC"]) > 86400 * 10**6
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("rebalance, copies", [("yes", 2), ("no", 1)])
 def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager, rebalance, copies):
     cluster = new_cluster(1, room=2)
@@ -69,7 +68,6 @@ def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager,
     assert len(cluster.copies(slot_of("key"))) == copies
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("name, cause", [
     ("{}/missing", "No such file"), ("relative", "not supported"), ("{}/" + "x" * 200, "too long"),
 ], ids=["missing", "relative", "long"])
@@ -92,7 +90,6 @@ def test_equal_nodes_found_one_cluster_and_a_founder_without_state_joins_it(empt
     assert [node.log().count(FOUNDING) for node in nodes] == [1, 0, 0]
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("bootstrap, first, answer", [
     ("yes", True, b""),
     ("yes", True, b"-CLUSTERDOWN the node is starting\r\n"),
@@ -112,7 +109,6 @@ def test_no_cluster_is_founded_if(empty, bootstrap, first, answer):
     assert FOUNDING not in node.log()
 
 
-@pytest.mark.failover
 def test_bootstrap_with_tls_ports_a_secret_and_a_password(empty):
     keys = Keys(empty.folder)
     ports = (empty.base, empty.base + 1)

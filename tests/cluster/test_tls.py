@@ -321,7 +321,6 @@ def test_a_redis_conf_requires_client_certificates_as_in_redis(keys, tmp_path):
         assert not is_served(cluster[0].tls_port, keys.context())
 
 
-@pytest.mark.failover
 def test_the_secret_alone_lets_a_node_join_a_cluster_with_passwords_and_certificates(keys, other_keys):
     arguments = ["--secret-file", keys.secret, "--tls-clients", "required"]
     with TlsCluster(keys, 1, arguments, room=2, password=PASSWORD) as cluster:

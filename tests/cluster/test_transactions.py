@@ -242,7 +242,6 @@ def test_a_watched_key(cluster):
         assert executes(lambda: client.set("watched", "3", px=1)) is None
 
 
-@pytest.mark.failover
 def test_transfers_among_many_clients(cluster):
     """With WATCH, and without: the sum stays, and everybody sees it whole."""
     accounts = [f"{{bank}}{number}" for number in range(3)]

@@ -82,7 +82,6 @@ def upgrade(helm, tmp_path):
         server.shutdown()
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("states, named", [
     ("down up up", 0), ("up stopping up", 1), ("missing up down", 0), ("up pending up", 1)])
 def test_an_upgrade_that_could_stop_a_second_node_is_refused(upgrade, states, named):
@@ -90,7 +89,6 @@ def test_an_upgrade_that_could_stop_a_second_node_is_refused(upgrade, states, na
     assert done.returncode != 0 and f"not ready: cache-torc-{named}. " in done.stderr, done.stderr
 
 
-@pytest.mark.failover
 @pytest.mark.parametrize("states, values", [
     ("up up up", "replicas=3"), ("up up up", "replicas=5"), ("up up up down", "replicas=3"),
     ("up up down", "replicas=3"), ("down down down", "replicas=3"),
