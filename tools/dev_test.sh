@@ -59,8 +59,9 @@ with_fixed_addresses() {
 run_ctest() {
     local preset=$1
     shift
-    # Check's own limit for one test, 4 s, is no measure on a busy machine or under a sanitizer.
-    CK_DEFAULT_TIMEOUT=120 with_fixed_addresses ctest --test-dir "$(build_dir "$preset")" -j "$JOBS" \
+    # Check's limits for one test only end a hang, so they are long enough for a busy machine and a sanitizer.
+    CK_DEFAULT_TIMEOUT=30 CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-4} \
+        with_fixed_addresses ctest --test-dir "$(build_dir "$preset")" -j "$JOBS" \
         --timeout "${CTEST_SECONDS:-600}" --output-on-failure --no-tests=ignore --test-output-size-passed 1000000 \
         --output-junit "$ROOT/build-results/${STAGES[-1]}.xml" "$@" |
         grep --line-buffered -vE '^ *[0-9]+/[0-9]+ Test .* Passed|^ *Start +[0-9]+:|^Internal ctest'

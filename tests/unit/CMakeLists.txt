@@ -41,5 +41,5 @@ foreach(library base ring replication os resp store rdb config security commands
   endforeach()
 endforeach()
 
-# Two threads take turns by spinning. On shared cores each turn costs a time slice.
+# Two threads take turns by spinning, and race only while each has a core.
 set_tests_properties(core/test_streams PROPERTIES RUN_SERIAL ON)

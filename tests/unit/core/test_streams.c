@@ -3,8 +3,8 @@
 
 #include <check.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define STREAMS 9
 
@@ -293,6 +293,12 @@ struct handshake {
     _Atomic bool woken;
 };
 
+/* Not sched_yield: after that, a busy process would keep the core for its whole time slice. */
+static void give_core_away(void)
+{
+    nanosleep(&(struct timespec){.tv_nsec = 1000}, NULL);
+}
+
 /* Acknowledges what is there and then wakes who asked, as the sender does. */
 static void *acknowledger(void *context)
 {
@@ -303,7 +309,7 @@ static void *acknowledger(void *context)
         uint64_t appended = atomic_load(&handshake->appended);
         if (appended == acked) {
             if (++spins % SPINS == 0) {
-                sched_yield();
+                give_core_away();
             }
             continue;
         }
@@ -338,7 +344,7 @@ START_TEST(test_handshake)
             slept++;
             for (unsigned spins = 1; !atomic_load(&handshake.woken); spins++) {
                 if (spins % SPINS == 0) {
-                    sched_yield();
+                    give_core_away();
                 }
             }
             atomic_store(&handshake.woken, false);
