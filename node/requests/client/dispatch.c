@@ -599,6 +599,9 @@ static bool may_be_overtaken_by_retry(const struct connection *connection)
  */
 static bool try_former_slot(struct connection *connection, struct execution *execution)
 {
+    if (execution->write_name_age_ms == 0 && !may_be_overtaken_by_retry(connection)) {
+        return false;
+    }
     const struct key_groups *groups = connection->worker->groups.now;
     const struct bytes key = execution->argv[execution->command->first_key];
     const size_t count = key_groups_former_slots(groups, key, &execution->slot);
@@ -642,9 +645,7 @@ static inline __attribute__((always_inline)) void carry_out_valid(struct connect
         execution->write_name = &write_name;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
-    if (TORC_LIKELY(!prepared->named) ||
-        (execution->write_name_age_ms == 0 && !may_be_overtaken_by_retry(connection)) ||
-        !try_former_slot(connection, execution)) {
+    if (TORC_LIKELY(!prepared->named) || !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }
     execution->write_name = NULL;
