@@ -519,33 +519,27 @@ def test_what_is_kept_is_never_stale(quick):
         cache.close()
 
 
-def change_before_the_reply(client, writer, key, noted_at, stopped):
-    """Has the client write and read a key, and the writer change it once the read is noted, while these nodes
-    stand still, for which the reply waits. The client is told of the change behind what it has read."""
-    before = tracking_info(noted_at)["tracking_total_keys"]
-    for node in stopped:
-        pause(node)
-    try:
-        client.send(encode("SET", key, "first") + encode("GET", key))
-        wait_until(lambda: tracking_info(noted_at)["tracking_total_keys"] > before)
-        writer.send(encode("SET", key, "second"))
-        wait_until(lambda: tracking_info(noted_at)["tracking_total_keys"] == before)
-    finally:
-        for node in stopped:
-            node.resume()
-    assert client.next()[0] == b"+OK"
-    assert client.next()[0] == (b"$5", b"first\r\n")
-    assert client.next()[1] == [key]
-
-
 def test_a_reply_comes_before_what_it_says_has_changed(quick):
-    """On one connection; also when the reply has to wait for the replicas."""
+    """On one connection; also when the reply has to wait for the replicas, which stand still meanwhile."""
     wait_recovered(quick)
-    node = quick[0]
+    node, *stopped = quick.nodes
     key = led_by(quick, node, "order")[0]
-    client, writer = resp3(node.direct_port, "ON"), node.raw(direct=True)
-    change_before_the_reply(client, writer, key, node, [quick[1], quick[2]])
-    writer.socket.close()
+    client = resp3(node.direct_port, "ON")
+    before = tracking_info(node)["tracking_total_keys"]
+    with node.raw(direct=True) as writer:
+        for replica in stopped:
+            pause(replica)
+        try:
+            client.send(encode("SET", key, "first") + encode("GET", key))
+            wait_until(lambda: tracking_info(node)["tracking_total_keys"] > before)
+            writer.send(encode("SET", key, "second"))
+            wait_until(lambda: tracking_info(node)["tracking_total_keys"] == before)
+        finally:
+            for replica in stopped:
+                replica.resume()
+        assert client.next()[0] == b"+OK"
+        assert client.next()[0] == (b"$5", b"first\r\n")
+        assert client.next()[1] == [key]
 
 
 def test_keys_with_one_prefix_share_a_message(alone):

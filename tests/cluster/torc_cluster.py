@@ -493,15 +493,17 @@ class Cluster:
                 continue
             node.resume()
             node.signal(signal.SIGTERM)
+        # A node that misses the goodbye of another one waits for that node's lease to end.
+        limit = 10 * PATIENCE + (3 * STEADY_LEASE_MS / 1000 if self.steady else 0)
         for node in self.nodes:
             if node.process is None:
                 continue
             try:
-                code = node.process.wait(timeout=10 * PATIENCE)
+                code = node.process.wait(timeout=limit)
                 if code != 0 and not node.expected_to_end:
                     problems.append(f"node {node.index} ended with {code} after SIGTERM")
             except subprocess.TimeoutExpired:
-                problems.append(f"node {node.index} did not end within 10 s of SIGTERM")
+                problems.append(f"node {node.index} did not end within {limit:g} s of SIGTERM")
                 node.process.kill()
                 node.process.wait(timeout=10)
             if SANITIZER_MARKS.search(node.log()):
