@@ -5,7 +5,7 @@
  * level (view.level), which rises once every member supports the higher one.
  *
  * Levels 0 to 2 are released, and frozen. A new feature gets a value in the enum and a row with
- * level 3 in the table; the first such feature also raises FEATURE_LEVEL. Describe the feature in
+ * level 3 in the table. Describe the feature in
  * docs/internals/protocol.md, "Feature levels". A command has its level in its row in node/table.
  *
  * Only this module compares levels: tools/check_levels.py refuses any other comparison.
@@ -18,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FEATURE_LEVEL 2 /* of this software; fits 16 bits */
+#define FEATURE_LEVEL 3 /* of this software; fits 16 bits */
 
 /* The values are never sent or stored. */
 enum feature {
@@ -82,6 +82,8 @@ enum feature {
     FEATURE_MORE_BIT_OPERATIONS, /* BITOP DIFF, DIFF1, ANDOR and ONE */
     FEATURE_STREAM_REFERENCES,   /* XDELEX, XACKDEL, and trimming with DELREF or ACKED */
     FEATURE_AGGREGATE_COUNT,     /* AGGREGATE COUNT of ZUNION and ZINTER */
+
+    FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
 
     FEATURE_COUNT
 };
@@ -148,6 +150,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_MORE_BIT_OPERATIONS] = 2,
     [FEATURE_STREAM_REFERENCES] = 2,
     [FEATURE_AGGREGATE_COUNT] = 2,
+
+    [FEATURE_SWITCHES_SEEN] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

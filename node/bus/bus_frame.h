@@ -124,10 +124,13 @@ struct key_terms {
     bool no_touch;
     uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
     uint64_t repeat_epoch;   /* see request_repeat_epoch */
+    uint16_t switches_seen;  /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
 };
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {
-    return (terms->database | terms->groups_version | terms->repeat_epoch) == 0 && !terms->no_touch;
+    return (terms->database | terms->groups_version | terms->repeat_epoch | terms->switches_seen) ==
+               0 &&
+           !terms->no_touch;
 }
 void key_terms_encode(struct buf *out, const struct key_terms *terms);
 /* Removes the terms from the front of a payload. 0 or TORC_ECORRUPT. */

@@ -52,7 +52,7 @@ class Programs:
         return done.stdout
 
 
-NEW = Programs("new", BUILD, level=2)
+NEW = Programs("new", BUILD, level=3)
 
 
 def released(commit):

@@ -11,6 +11,7 @@
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/inner_command.h"
+#include "node/requests/execute/key_check.h"
 #include "node/requests/fanout/gather.h"
 #include "node/requests/fanout/large_copy.h"
 #include "node/requests/fanout/large_route.h"
@@ -106,6 +107,7 @@ static struct request *make_empty_request(struct connection *connection,
             atomic_load_explicit(&connection->session.no_touch, memory_order_relaxed);
         if (execution->write_name != NULL) {
             request_set_name(request, execution->write_name, execution->write_name_age_ms);
+            request->switches_seen = key_check_switches_seen(request->groups, false);
         }
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
@@ -611,9 +613,7 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
     if (execution->write_name_age_ms == 0 && key_groups_find(groups, key) != NULL) {
         execution->slot = slot_of_key(key); /* only the last move has held this first attempt */
     } else if (count > 1) {
-        refuse_execution(
-            connection, execution,
-            "UNCERTAIN the key has changed its key group since the write was first sent");
+        refuse_execution(connection, execution, GROUP_CHANGED_ERROR);
         return true;
     }
     struct request *request = make_request(connection, execution);
@@ -622,6 +622,7 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
         return true;
     }
     request->reroute = REROUTE_AT_ONCE;
+    request->switches_seen = key_check_switches_seen(groups, true);
     request->is_routed = false;
     replies_push(connection, request);
     order_fence(connection, FRAME_NO_SLOT);

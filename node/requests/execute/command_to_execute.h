@@ -44,10 +44,11 @@ struct execution {
     const struct asker *asker;  /* gets the reply instead of the client; or NULL */
     struct read_keys *reads;    /* gets the keys that were read; may be NULL */
     uint16_t database;
-    uint8_t rank;    /* of a client's request: see order.h */
-    bool deferred;   /* see order.h */
-    bool no_touch;   /* CLIENT NO-TOUCH; the client may be on another node */
-    uint8_t attempt; /* enum call_attempt */
+    uint16_t switches_seen; /* see key_check_switches_seen */
+    uint8_t rank;           /* of a client's request: see order.h */
+    bool deferred;          /* see order.h */
+    bool no_touch;          /* CLIENT NO-TOUCH; the client may be on another node */
+    uint8_t attempt;        /* enum call_attempt */
 };
 
 #endif

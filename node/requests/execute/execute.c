@@ -454,9 +454,14 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
         return false;
     }
     const struct key_groups *groups = node_groups(call->worker->node);
-    if (TORC_UNLIKELY(groups != execution->routed_by) && !key_check_command(groups, execution)) {
-        reply_error(call->reply, KEYS_MOVED_ERROR);
-        return false;
+    if (TORC_UNLIKELY(groups != execution->routed_by)) {
+        const char *error = !key_check_command(groups, execution)         ? KEYS_MOVED_ERROR
+                            : key_check_may_miss_retry(groups, execution) ? GROUP_CHANGED_ERROR
+                                                                          : NULL;
+        if (error != NULL) {
+            reply_error(call->reply, "%s", error);
+            return false;
+        }
     }
     const bool refused = is_new && refuse_write(slot, call, run.no_memory);
     if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {

@@ -2,6 +2,9 @@
 
 #include "node/commands/command.h"
 
+#define SWITCHES_KNOWN 0x8000u
+#define SWITCHES_MASK 0x7fffu
+
 bool key_check_one(const struct key_groups *groups, struct bytes key, uint16_t slot)
 {
     return key_groups_slot(groups, key) == slot &&
@@ -25,4 +28,22 @@ bool key_check_command(const struct key_groups *groups, const struct execution *
         }
     }
     return true;
+}
+
+uint16_t key_check_switches_seen(const struct key_groups *groups, bool is_for_former_slot)
+{
+    const uint32_t switches = groups == NULL ? 0 : groups->switches - is_for_former_slot;
+    return (uint16_t)(SWITCHES_KNOWN | (switches & SWITCHES_MASK));
+}
+
+bool key_check_may_miss_retry(const struct key_groups *groups, const struct execution *execution)
+{
+    if (groups == NULL || execution->switches_seen == 0) {
+        return false;
+    }
+    /* A difference in the upper half is negative: the sender has the newer groups. */
+    const uint32_t since = (groups->switches - execution->switches_seen) & SWITCHES_MASK;
+    const struct bytes key = execution->argv[execution->command->first_key];
+    return since >= 2 && since <= SWITCHES_MASK / 2 &&
+           key_groups_former_slots(groups, key, &(uint16_t){0}) > 0;
 }

@@ -85,6 +85,9 @@ static uint8_t write_key_terms(const struct request *request, struct buf *before
         terms.groups_version = request->is_routed ? request->groups->version : 0;
         terms.repeat_epoch = request_repeat_epoch(request);
     }
+    if (node_may_use(request->worker->node, FEATURE_SWITCHES_SEEN)) {
+        terms.switches_seen = request->switches_seen;
+    }
     if (key_terms_are_usual(&terms)) {
         return 0;
     }
@@ -115,7 +118,7 @@ static uint8_t write_head(struct request *request, struct buf *before)
         flags |= FRAME_FLAG_WRITER;
     }
     if (TORC_UNLIKELY(request->database != 0 || request->no_touch || request->is_routed ||
-                      request->uncertain || request->is_repeated)) {
+                      request->uncertain || request->is_repeated || request->switches_seen != 0)) {
         flags |= write_key_terms(request, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&

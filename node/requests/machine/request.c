@@ -215,6 +215,7 @@ struct execution request_execution(struct request *request, struct session *sess
                                   request->write_name.id != 0 ? &request->write_name : NULL,
                               .answer = &request->answer,
                               .writer = request->writer,
+                              .switches_seen = request->switches_seen,
                               .no_touch = request->no_touch};
 }
 

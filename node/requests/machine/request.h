@@ -154,6 +154,7 @@ struct request {
     uint64_t named_epoch;         /* the view's epoch at that time, or a lower one */
     struct request *named_next, *named_previous; /* in the worker's list, by id */
     uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
+    uint16_t switches_seen;                      /* see key_check_switches_seen */
     uint16_t target_sent;                        /* the peer to which it was last sent */
     uint8_t reroute;                             /* enum reroute */
     bool listed;                                 /* this worker assigned the request ID */

@@ -321,6 +321,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     if (execution->write_name != NULL) {
         request->write_name = *execution->write_name;
         request->named_epoch = execution->repeat_epoch;
+        request->switches_seen = execution->switches_seen;
         request->is_repeated = execution->repeat_epoch != 0;
     }
     LIST_PREPEND(bus->first, request, next, previous);
@@ -519,6 +520,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
                          ? steady_groups(worker, fields->keys.groups_version)
                          : NULL,
         .repeat_epoch = fields->keys.repeat_epoch,
+        .switches_seen = fields->keys.switches_seen,
         .session = &bus->session,
         .protocol = bus->session.protocol,
         .write_name = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->write_name : NULL,

@@ -134,3 +134,27 @@ void once_overtaken_by_a_retry(struct client *client)
         fail("once", "a write is applied in the former slot of its key, and in the new one");
     }
 }
+
+/* A first attempt lies in a cut link while its key joins a group and leaves it again. A retry is
+ * applied in between. The first attempt was once applied too, back in the key's own slot. */
+void once_delayed_past_two_moves(struct client *client)
+{
+    struct client first = {.name = "first attempt", .is_steady = true};
+    const unsigned key = draw_index(100);
+    scenario.has_groups = true;
+    client_connect_to(&first, host_at(0));
+    client_connect_to(client, host_at(1));
+    must(&first, client_call(&first, "DEL late:%u", key)); /* so that the link is open */
+    faults_set_apart(host_at(0), true);
+    client_queue(&first, "TORC.ONCE %032x 1 1 0 INCR late:%u", 1u, key);
+    client_listen(&first, LEASE + 100 * MS);
+    client_close(&first);
+    (void)outcome_of(client, client_call(client, "TORC.GROUP ADD late PREFIXES late:"));
+    (void)outcome_of(client, client_call(client, "TORC.ONCE %032x 1 1 500 INCR late:%u", 1u, key));
+    (void)outcome_of(client, client_call(client, "TORC.GROUP REMOVE late"));
+    faults_set_apart(host_at(0), false);
+    scenario_end_load(client);
+    if (must(client, client_call(client, "GET late:%u", key))->number > 1) {
+        fail("once", "a write is applied in a group's slot, and again in its key's own slot");
+    }
+}

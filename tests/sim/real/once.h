@@ -13,5 +13,6 @@ void once_set_up_groups(void);
 void once_beside_groups(struct client *client);
 /* For three nodes. */
 void once_overtaken_by_a_retry(struct client *client);
+void once_delayed_past_two_moves(struct client *client);
 
 #endif

@@ -90,6 +90,7 @@ enum {
     SWITCH_UNTOLD,     /* subscribers of a sentinel hear of each new master */
     CLIENTS_KEPT,      /* a node with a Sentinel port drops its clients when it is cut off */
     MADE_AGAIN,        /* a write that is sent again gets its first reply */
+    MOVES_UNCOUNTED,   /* a delayed write is refused if its key has moved twice since */
     FORMER_UNASKED,    /* a write that is sent again asks the former slot of its key first */
     REPLY_FIRST,       /* a reply waits for the replicas that are in sync */
     OLDER_UNASKED,     /* a slot goes on from an older copy only with --last-copy-lost older */
@@ -156,6 +157,7 @@ const struct planted_fault planted_faults[] = {
     [SWITCH_UNTOLD] = {"switch-untold", "master-is-cut-off"},
     [CLIENTS_KEPT] = {"clients-kept", "master-is-cut-off"},
     [MADE_AGAIN] = {"made-again", "once-beside-groups"},
+    [MOVES_UNCOUNTED] = {"moves-uncounted", "once-delayed-past-two-moves"},
     [FORMER_UNASKED] = {"former-unasked", "once-beside-groups"},
     [REPLY_FIRST] = {"reply-first", "overlapping-faults"},
     [OLDER_UNASKED] = {"older-unasked", "overlapping-faults"},
@@ -603,6 +605,14 @@ REPLACE(size_t, key_groups_former_slots, const struct key_groups *groups, struct
         uint16_t *slot)
 {
     return is_planted(FORMER_UNASKED) ? 0 : __real_key_groups_former_slots(groups, key, slot);
+}
+
+bool __real_key_check_may_miss_retry(const struct key_groups *groups,
+                                     const struct execution *execution);
+REPLACE(bool, key_check_may_miss_retry, const struct key_groups *groups,
+        const struct execution *execution)
+{
+    return !is_planted(MOVES_UNCOUNTED) && __real_key_check_may_miss_retry(groups, execution);
 }
 
 /* ---- lost copies ---- */

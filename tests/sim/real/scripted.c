@@ -596,6 +596,7 @@ const struct script scripts[] = {
     {"master-is-cut-off", ports_set_up_sentinels, ports_cut_off_the_master},
     {"once-beside-groups", once_set_up_groups, once_beside_groups},
     {"once-overtaken-by-a-retry", with_three_nodes, once_overtaken_by_a_retry},
+    {"once-delayed-past-two-moves", with_three_nodes, once_delayed_past_two_moves},
     {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
     {"forget-the-last-copy", with_one_copy, losses_after_forget},
     {"accept-loss", losses_set_up_damage, losses_after_damage},
