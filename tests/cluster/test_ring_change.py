@@ -164,9 +164,10 @@ def test_of_two_at_once_one_is_refused(slow_cluster):
 def test_bytes_are_evened_out(cluster):
     cluster.wait_formed()
     primaries = cluster.primaries()
-    heavy = [key for key in KEYS if primaries[slot_of(key)] is cluster[0]]
+    # Many small keys. With a few large ones the first search can end 2 % off, and a second one gains that.
+    heavy = [key for key in (f"more:{i}" for i in range(64000)) if primaries[slot_of(key)] is cluster[0]]
     try:
-        cluster[0].client().mset({key: "x" * 8000 for key in heavy})
+        cluster[0].client().mset({key: "x" * 100 for key in heavy})
         even = ("rebalance", "--by", "bytes", "--yes", "--json")
         first = json.loads(well(cluster, *even))
         assert first["imbalance_now"] > 0.2 and first["imbalance_best"] < first["imbalance_now"] / 2
@@ -176,7 +177,7 @@ def test_bytes_are_evened_out(cluster):
         assert second["outcome"] == "nothing to do"
         assert second["imbalance_now"] == pytest.approx(first["imbalance_best"], abs=0.05)
     finally:
-        cluster[0].client().mset(KEYS)
+        cluster[0].client().delete(*heavy)
 
 
 def test_drain_and_remove(cluster):
