@@ -84,6 +84,7 @@ enum feature {
     FEATURE_AGGREGATE_COUNT,     /* AGGREGATE COUNT of ZUNION and ZINTER */
 
     FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
+    FEATURE_MARKED_EVENTS, /* torc.messages tells keyspace events from published messages */
 
     FEATURE_COUNT
 };
@@ -152,6 +153,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_AGGREGATE_COUNT] = 2,
 
     [FEATURE_SWITCHES_SEEN] = 3,
+    [FEATURE_MARKED_EVENTS] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -6,6 +6,7 @@
 #include "node/config/config_options.h"
 #include "node/config/config_shared.h"
 #include "node/config/persist_names.h"
+#include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
 #include "node/memory/memory.h"
 #include "node/os/file_limit.h"
@@ -36,6 +37,9 @@ static void collect(void *context, const char *name, const char *value)
         if (glob_match(collection->call->argv[i], bytes_of(name), true)) {
             return;
         }
+    }
+    if (strcmp(name, "cluster-enabled") == 0 && cluster_is_hidden(collection->call)) {
+        value = "no";
     }
     reply_bulk_text(&collection->writer, name);
     reply_bulk_text(&collection->writer, value);
@@ -122,6 +126,19 @@ static int make_room(struct node *node, struct bytes name, struct bytes value, s
     return TORC_EINVAL;
 }
 
+/* Older nodes would store an option that they do not know, and ignore it. TORC_EINVAL while the
+ * cluster has such nodes. */
+static int check_level(const struct node *node, struct bytes name, struct buf *reason)
+{
+    const struct config_option *option = config_option_find(name);
+    if (option == NULL || level_supports(node_feature_level(node), option->level) ||
+        settings_are_unknown(node)) {
+        return TORC_OK; /* a node that has not joined refuses all options of the cluster */
+    }
+    buf_append_text(reason, "it can be set once all nodes of the cluster run this release");
+    return TORC_EINVAL;
+}
+
 /* Checks the pair at `index`. Otherwise replies with an error. */
 static bool check_pair(struct call *call, size_t index, struct persist_words *persist)
 {
@@ -131,6 +148,9 @@ static bool check_pair(struct call *call, size_t index, struct persist_words *pe
         chooses_persistence(worker_node(call->worker), name)
             ? persist_words_add(persist, persist_name_find(name), call->argv[index + 1], &reason)
             : config_check(name, call->argv[index + 1], &reason);
+    if (status == TORC_OK) {
+        status = check_level(worker_node(call->worker), name, &reason);
+    }
     if (status == TORC_OK) {
         status = make_room(worker_node(call->worker), name, call->argv[index + 1], &reason);
     }

@@ -17,6 +17,7 @@ bool message_next(struct reader *messages, struct message *out)
         return false;
     }
     out->kind = (enum listen_kind)read_u8(messages);
+    out->source = MESSAGE_PUBLISHED;
     out->channel = read_bytes32(messages, UINT32_MAX);
     out->payload = read_bytes32(messages, UINT32_MAX);
     return !messages->failed && (out->kind == LISTEN_CHANNEL || out->kind == LISTEN_SHARD);

@@ -16,8 +16,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+enum message_source {
+    MESSAGE_PUBLISHED,   /* by a client */
+    MESSAGE_OWN_EVENT,   /* a keyspace event of this node */
+    MESSAGE_OTHER_EVENT, /* a keyspace event of another node */
+};
+
 struct message {
-    enum listen_kind kind; /* a channel or a shard channel */
+    enum listen_kind kind;      /* a channel or a shard channel */
+    enum message_source source; /* message_write leaves the source out */
     struct bytes channel, payload;
 };
 

@@ -35,6 +35,7 @@ enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 #define CONFIG_OFF UINT64_MAX /* of an option that a negative number turns off */
 
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
+enum direct_port_events { DIRECT_EVENTS_ALL, DIRECT_EVENTS_OWN };
 enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
 /* Only a connection can have ORDER_DEFAULT: it then follows the cluster's option. */
 enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
@@ -135,8 +136,10 @@ struct config {
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
     _Atomic uint64_t trim_step_max;           /* stream-node-max-entries; 0 = no limit */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
-    _Atomic int info_scope;                   /* enum info_scope */
-    _Atomic int pipeline_order;               /* enum pipeline_order; default ORDER_RANKED */
+    _Atomic int cluster_commands;   /* 0 = the client port hides the cluster; default yes */
+    _Atomic int direct_port_events; /* enum direct_port_events */
+    _Atomic int info_scope;         /* enum info_scope */
+    _Atomic int pipeline_order;     /* enum pipeline_order; default ORDER_RANKED */
     _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
     _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
     _Atomic uint64_t helper_stuck_after_ms; /* default 60000; CONFIG_OFF = never */

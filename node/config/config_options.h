@@ -70,6 +70,7 @@ struct config_option {
     bool changeable; /* CONFIG SET may change it, */
     bool shared;     /* and does so at every node of the cluster */
     bool may_be_off; /* CONFIG_INTEGER: a negative number stands for CONFIG_OFF */
+    uint16_t level;  /* the feature level that a cluster needs before CONFIG SET may change it */
     size_t offset;   /* into struct config */
     uint64_t min, max;
     const struct config_choice *choices; /* CONFIG_CHOICE */

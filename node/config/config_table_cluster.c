@@ -16,6 +16,9 @@ static const struct config_choice tls_clients_choices[] = {{"no", TLS_CLIENTS_NO
                                                            {"required", TLS_CLIENTS_REQUIRED},
                                                            {NULL, 0}};
 
+static const struct config_choice direct_events_choices[] = {
+    {"all", DIRECT_EVENTS_ALL}, {"own", DIRECT_EVENTS_OWN}, {NULL, 0}};
+
 static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older", 1}, {NULL, 0}};
 
 #define CREDENTIALS_FILE                                                                           \
@@ -247,6 +250,32 @@ static const struct config_option options[] = {
      .initial = "no",
      .help = "yes: a node that has a replica of a key answers reads of it, which stay "
              "linearizable; no: it asks the primary (default no)"},
+    {.name = "cluster-commands",
+     .argument = "YES",
+     .group = CONFIG_GROUP_CLUSTER,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(cluster_commands),
+     .choices = config_yes_choices,
+     .changeable = true,
+     .shared = true,
+     .level = 3,
+     .initial = "yes",
+     .help = "no: the client port refuses CLUSTER SLOTS, SHARDS, NODES and INFO, so that clients "
+             "take it for a standalone server (default yes)"},
+    {.name = "direct-port-events",
+     .argument = "WHICH",
+     .group = CONFIG_GROUP_CLUSTER,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(direct_port_events),
+     .choices = direct_events_choices,
+     .changeable = true,
+     .shared = true,
+     .level = 3,
+     .initial = "all",
+     .help = "keyspace events for subscribers on the direct port: all, or own for only those of "
+             "this node, as in Redis Cluster (default all)"},
     {.name = "weight",
      .argument = "W",
      .group = CONFIG_GROUP_CLUSTER,

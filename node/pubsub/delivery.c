@@ -62,6 +62,7 @@ static struct shared_text *copy_text(const struct message *message)
     }
     atomic_init(&text->references, 1);
     text->message = (struct message){.kind = message->kind,
+                                     .source = message->source,
                                      .channel = {text->bytes, channel.size},
                                      .payload = {text->bytes + channel.size, payload.size}};
     return text;
@@ -109,6 +110,14 @@ static void write_message(struct reply_writer *writer, const struct message *mes
     reply_bulk(writer, message->payload);
 }
 
+/* A cluster client subscribes to keyspace events at every primary, and expects each event once. */
+static bool skips_direct_port(const struct node *node, const struct message *message)
+{
+    return message->source == MESSAGE_OTHER_EVENT &&
+           atomic_load_explicit(&node->config.direct_port_events, memory_order_relaxed) ==
+               DIRECT_EVENTS_OWN;
+}
+
 /* To the clients of this worker that have subscribed to the channel, or to a pattern. */
 static void deliver_to(struct worker *worker, const struct channel *channel,
                        const struct message *message)
@@ -116,9 +125,13 @@ static void deliver_to(struct worker *worker, const struct channel *channel,
     struct pubsub *pubsub = worker->node->pubsub;
     struct buf *texts = pubsub_worker_of(worker)->texts;
     const struct bytes name = channel_name(pubsub->channels, channel);
+    const bool skips_direct = skips_direct_port(worker->node, message);
     for (const struct subscription *at = channel->first[worker->index]; at != NULL; at = at->next) {
         struct connection *connection = at->connection;
         struct buf *text = &texts[connection->session.protocol == 3];
+        if (skips_direct && connection->session.access == ACCESS_DIRECT) {
+            continue;
+        }
         if (!unread_has_room(connection, message->payload.size)) {
             continue; /* before a message is made that nobody may get */
         }
@@ -169,6 +182,7 @@ static void deliver_own(struct worker *worker, const struct message *message)
         return;
     }
     message_write(&own->withheld, message);
+    write_u8(&own->withheld, (uint8_t)message->source);
     buf_reset(&own->audience.own, KEPT_BYTES);
     if (own->withheld.failed) {
         stop_without_memory(worker);
@@ -185,6 +199,7 @@ void deliver_withheld(struct worker *worker)
     }
     reader_init(&reader, buf_bytes(&own->withheld));
     while (message_next(&reader, &message)) {
+        message.source = (enum message_source)read_u8(&reader);
         channels_hear(worker->node->pubsub->channels, worker->index, message.kind, message.channel,
                       &own->audience);
         deliver_to_audience(worker, &message);

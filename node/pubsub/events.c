@@ -67,6 +67,7 @@ static bool finish(struct worker *worker, struct event_batch *batch, uint64_t no
     struct reader reader;
     reader_init(&reader, buf_bytes(&batch->answer.messages));
     while (message_next(&reader, &message)) {
+        message.source = MESSAGE_OWN_EVENT;
         publish_message(worker, &message, NULL);
     }
     return true;

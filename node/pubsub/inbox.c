@@ -5,6 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/peers.h"
 #include "node/pubsub/delivery.h"
+#include "node/pubsub/outbox.h"
 #include "node/pubsub/pubsub.h"
 #include "node/resp/number.h"
 #include "node/resp/reply.h"
@@ -59,7 +60,10 @@ static void deliver_batch(struct call *call, size_t first, struct last_batch *la
     for (size_t i = 0; i < count; i++) {
         const struct bytes *parts = call->argv + first + 3 * i;
         const bool is_shard = bytes_equal(parts[0], BYTES_LITERAL("2"));
+        const bool is_event = bytes_equal(parts[0], BYTES_LITERAL(OUTBOX_KIND_EVENT));
         const struct message message = {.kind = is_shard ? LISTEN_SHARD : LISTEN_CHANNEL,
+                                        .source =
+                                            is_event ? MESSAGE_OTHER_EVENT : MESSAGE_PUBLISHED,
                                         .channel = parts[1],
                                         .payload = parts[2]};
         reply_integer(&writer, (int64_t)deliver_here(call->worker, &message));

@@ -195,15 +195,19 @@ static struct batch *open_batch(struct outbox *outbox)
 
 static void add(struct outbox *outbox, const struct message *message, struct publishing *publishing)
 {
+    struct worker *worker = outbox->recipient.broadcast->owner;
     struct batch *batch = open_batch(outbox);
     struct reply_writer writer = {.out = &batch->messages, .protocol = 2};
-    reply_bulk_integer(&writer, message->kind);
+    const bool is_marked =
+        message->source == MESSAGE_OWN_EVENT && node_may_use(worker->node, FEATURE_MARKED_EVENTS);
+    is_marked ? reply_bulk_text(&writer, OUTBOX_KIND_EVENT)
+              : reply_bulk_integer(&writer, message->kind);
     reply_bulk(&writer, message->channel);
     reply_bulk(&writer, message->payload);
     buf_append(&batch->publishers, &publishing, sizeof(struct publishing *));
     batch->count++;
     if (batch->messages.failed || batch->publishers.failed) {
-        stop_without_memory(outbox->recipient.broadcast->owner);
+        stop_without_memory(worker);
     }
 }
 

@@ -19,6 +19,9 @@
 
 struct worker;
 
+/* In torc.messages, a keyspace event has this KIND instead of LISTEN_CHANNEL. */
+#define OUTBOX_KIND_EVENT "3"
+
 /* A publisher that waits until its messages have arrived. */
 struct publishing {
     void (*done)(struct publishing *publishing); /* when `missing` has become 0 */

@@ -2,6 +2,7 @@
 
 import redis
 
+from released import NEW
 from torc_cluster import encode, key_for, slot_of
 
 
@@ -80,3 +81,23 @@ def test_only_the_direct_port_looks_like_a_cluster(cluster):
         assert section == b"# Cluster\r\ncluster_enabled:%d\r\n" % direct
         assert (b"cluster_enabled:1" in cluster[0].ask("INFO", direct=direct)) == direct
         assert b"cluster_state:ok" in cluster[0].ask("CLUSTER", "INFO", direct=direct)
+
+
+def test_the_client_port_can_hide_the_cluster(cluster):
+    """Clients compare the exact text of the error."""
+    commands = [("CLUSTER", word) for word in ("SLOTS", "SHARDS", "NODES", "INFO")]
+    assert cluster[0].ask("MSET", *(word for number in range(30) for word in (number, 1))) == b"OK"
+    assert cluster[0].ask("CONFIG", "SET", "cluster-commands", "no") == b"OK"
+    try:
+        for node in cluster.nodes:
+            with node.raw() as raw:
+                for words in commands:
+                    assert str(raw.command(*words)) == "ERR This instance has cluster support disabled"
+                    assert not isinstance(node.ask(*words, direct=True), Exception)
+                assert raw.command("DBSIZE") == 30  # after a CLUSTER NODES it would count one node
+            assert node.ask("CONFIG", "GET", "cluster-enabled")[1] == b"no"
+            assert node.ask("CONFIG", "GET", "cluster-enabled", direct=True)[1] == b"yes"
+        assert NEW.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
+    finally:
+        assert cluster[1].ask("CONFIG", "SET", "cluster-commands", "yes") == b"OK"
+    assert not any(isinstance(cluster[0].ask(*words), Exception) for words in commands)

@@ -420,3 +420,27 @@ def test_the_events_of_several_workers_are_in_the_order_of_the_changes(new_clust
                 raw.send(encode("EVAL", script, 1, "k"))
         for raw in subscribers:
             assert [raw.reply()[2] for _ in range(1200)] == [b"rpush", b"del"] * 600
+
+
+@pytest.mark.parametrize("setting", ["all", "own"])
+def test_which_events_the_direct_port_gets(events, setting):
+    """A message that a client publishes is no event, whatever its channel. Each node's message follows its
+    event, so it shows that the event will not come any more."""
+    table = events.primaries()
+    keys = [key_for(lambda slot: table[slot] is node).encode() for node in events.nodes]
+    channel = "__keyevent@0__:set"
+    with contextlib.ExitStack() as stack:
+        stack.callback(events[0].ask, "CONFIG", "SET", "direct-port-events", "all")
+        assert events[1].ask("CONFIG", "SET", "direct-port-events", setting) == b"OK"
+        plain = [stack.enter_context(node.raw()) for node in events.nodes]
+        direct = [stack.enter_context(node.raw(direct=True)) for node in events.nodes]
+        for subscriber in plain + direct:
+            assert subscriber.command("SUBSCRIBE", channel)[0] == b"subscribe"
+        for owner, key in enumerate(keys):
+            assert events[0].ask("SET", key, 1) == b"OK"
+            assert [subscriber.reply()[2] for subscriber in plain] == [key] * 3
+            assert events[owner].ask("PUBLISH", channel, "end") == 6
+            assert [subscriber.reply()[2] for subscriber in plain] == [b"end"] * 3
+            for index, subscriber in enumerate(direct):
+                heard = list(iter(lambda: subscriber.reply()[2], b"end"))
+                assert heard == ([key] if setting == "all" or index == owner else [])

@@ -143,6 +143,12 @@ def expect_level_2_works(cluster):
             assert transaction(raw, ("DBSIZE",)) == [count]
 
 
+def expect_level_3_settings(node, allowed):
+    for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own")):
+        reply = node.ask("CONFIG", "SET", name, value)
+        assert reply == b"OK" if allowed else "once all nodes" in str(reply)
+
+
 @each_of(LATER)
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
@@ -150,6 +156,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     for node in cluster.nodes:
         upgrade(cluster, node)
         expect_features(cluster)
+        expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
         if old.level >= 2:
             expect_level_2_works(cluster)
         elif node is not cluster.nodes[-1]:

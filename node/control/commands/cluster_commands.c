@@ -68,6 +68,23 @@ void cluster_state_release(struct cluster_state *state)
     view_release(state->view);
 }
 
+bool cluster_is_hidden(const struct call *call)
+{
+    const struct config *config = &worker_node(call->worker)->config;
+    return call->session->access == ACCESS_ANY &&
+           atomic_load_explicit(&config->cluster_commands, memory_order_relaxed) == 0;
+}
+
+/* True after replying with the error of a standalone Redis. Clients compare its exact text. */
+static bool refuse_if_hidden(struct call *call)
+{
+    const bool hidden = cluster_is_hidden(call);
+    if (hidden) {
+        reply_error(call->reply, "ERR This instance has cluster support disabled");
+    }
+    return hidden;
+}
+
 /* Gets the state of the cluster. False, after replying with an error, if the node has not joined
  * one. */
 static bool take_joined(struct call *call, struct cluster_state *out)
@@ -92,6 +109,9 @@ void cluster_myid_command(struct call *call)
 
 void cluster_slots_command(struct call *call)
 {
+    if (refuse_if_hidden(call)) {
+        return;
+    }
     struct node *node = worker_node(call->worker);
     const struct view *view = node_view(node);
     if (view == NULL) {
@@ -108,7 +128,7 @@ void cluster_shards_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
     struct cluster_state state;
-    if (!take_joined(call, &state)) {
+    if (refuse_if_hidden(call) || !take_joined(call, &state)) {
         return;
     }
     if (cluster_text_shards(node->cluster_text, state.view, call->session->tls, state.members,
@@ -128,7 +148,7 @@ void cluster_nodes_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
     struct cluster_state state;
-    if (!take_joined(call, &state)) {
+    if (refuse_if_hidden(call) || !take_joined(call, &state)) {
         return;
     }
     struct buf text = {0};
@@ -221,6 +241,9 @@ void cluster_info_write(struct buf *out, struct node *node)
 
 void cluster_info_command(struct call *call)
 {
+    if (refuse_if_hidden(call)) {
+        return;
+    }
     struct buf text = {0};
     cluster_info_write(&text, worker_node(call->worker));
     call_reply_text(call, &text);

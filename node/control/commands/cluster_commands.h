@@ -27,4 +27,8 @@ void cluster_info_write(struct buf *out, struct node *node);
 /* Reads the slot at argument `index`. False if it is not a valid slot. */
 bool cluster_read_slot(const struct call *call, size_t index, uint16_t *slot);
 
+/* True if the client is to take this node for a standalone server: it uses the client port, and
+ * cluster-commands is no. */
+bool cluster_is_hidden(const struct call *call);
+
 #endif
