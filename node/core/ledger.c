@@ -1,6 +1,7 @@
 #include "node/core/ledger.h"
 
 #include "base/list.h"
+#include "node/core/excess.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
@@ -9,6 +10,7 @@
 
 #define REQUESTS_PERCENT 30 /* of --memory, for each account of requests */
 #define BUFFERS_PERCENT 15
+#define ALLOWANCE_PERCENT 2
 #define SMALL_SHARE 64    /* of --memory: before a larger allocation, always measure */
 #define MEASURE_SHARE 256 /* measure again after so small a part of --memory was filled, */
 #define MEASURE_US 2000   /* or after so long */
@@ -97,6 +99,16 @@ bool ledger_has_room(struct node *node, uint64_t bytes)
 uint64_t ledger_buffers_max(const struct node *node)
 {
     return ledger_mark(node, MARK_LIMIT) / 100 * BUFFERS_PERCENT;
+}
+
+uint64_t ledger_allowance(const struct node *node)
+{
+    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    if (limit == 0) {
+        return UINT64_MAX;
+    }
+    const int64_t excess = excess_of_all(node, limit);
+    return (excess < 0 ? (uint64_t)-excess : 0) + limit / 100 * ALLOWANCE_PERCENT;
 }
 
 /* Nothing is evicted for a size that a client merely announces. So buffers get only memory that is

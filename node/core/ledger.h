@@ -60,6 +60,9 @@ enum account {
     ACCOUNT_READ_AHEAD,      /* input of clients that do not read their replies yet */
     ACCOUNT_OUTGOING,        /* replies on their way from a helper, or to another node */
     ACCOUNT_SNAPSHOT, /* old values that an export has yet to read: see replicas/snapshot.h */
+    /* The node never evicts for the next two accounts, and ledger_allowance bounds them. */
+    ACCOUNT_LOG,     /* the queue of the write-ahead log: see core/disk.h */
+    ACCOUNT_BACKLOG, /* operations that replicas have not acknowledged: see core/streams.h */
     ACCOUNTS
 };
 
@@ -219,6 +222,10 @@ void ledger_release(struct node *node, struct reservation *reservation);
 
 /* The most that all reservations in ACCOUNT_CLIENT_BUFFERS may have. One of them may overdraw. */
 uint64_t ledger_buffers_max(const struct node *node);
+
+/* What ACCOUNT_LOG or ACCOUNT_BACKLOG may hold now: the memory that is free under --memory without
+ * these two accounts, plus a small part of the overshoot. UINT64_MAX: there is no limit. Cheap. */
+uint64_t ledger_allowance(const struct node *node);
 
 /* Measures the resident size, and returns it. */
 uint64_t ledger_measure(struct node *node);

@@ -417,7 +417,8 @@ static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
         resident - (int64_t)node_memory(node) -
         (int64_t)(atomic_load(&ledger->filled) + ledger_balance(ledger, ACCOUNT_REPLIES) +
                   ledger_balance(ledger, ACCOUNT_READ_AHEAD) +
-                  ledger_balance(ledger, ACCOUNT_SNAPSHOT));
+                  ledger_balance(ledger, ACCOUNT_SNAPSHOT) + ledger_balance(ledger, ACCOUNT_LOG) +
+                  ledger_balance(ledger, ACCOUNT_BACKLOG));
     int64_t overhead = atomic_load_explicit(&ledger->overhead, memory_order_relaxed);
     if (stats != NULL) {
         /* Do not count unused pages as overhead, because more evictions would only create more of
