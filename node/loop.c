@@ -44,9 +44,9 @@
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
 #include "node/scripts/script_worker.h"
+#include "node/sentinel/events.h"
 #include "node/sentinel/moving.h"
 #include "node/sentinel/sentinel.h"
-#include "node/sentinel/subscribers.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
 #include "node/tracking/tracking.h"
@@ -719,7 +719,7 @@ void worker_follow_view(struct worker *worker)
         remote_reads_follow_view(worker);
         remote_changes_tick(worker, clock_monotonic_ms());
         pubsub_follow_view(worker);
-        subscribers_follow_view(worker);
+        sentinel_events_follow_view(worker);
         moving_tick(worker, clock_monotonic_ms());
     }
 }

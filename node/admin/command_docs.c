@@ -10,6 +10,7 @@
 #include "node/core/node.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
+#include "node/sentinel/sentinel.h"
 
 #include <stdio.h>
 
@@ -18,17 +19,26 @@ static const struct command_table *table_of(const struct call *call)
     return worker_node(call->worker)->commands;
 }
 
-/* Commands between nodes are not shown. */
-static bool is_hidden(const struct command *command)
+/* Commands between nodes are not shown, and a sentinel shows only its own. */
+static bool is_hidden(const struct call *call, const struct command *command)
 {
-    return (command->flags & COMMAND_INTERNAL) != 0;
+    return (command->flags & COMMAND_INTERNAL) != 0 ||
+           (call->session != NULL && call->session->is_sentinel && !sentinel_has_command(command));
 }
 
-static size_t count_shown(const struct command_table *table)
+/* NULL if the command is unknown or hidden. */
+static const struct command *find_shown(const struct call *call, struct bytes name)
 {
+    const struct command *command = command_find_public(table_of(call), name);
+    return command == NULL || is_hidden(call, command) ? NULL : command;
+}
+
+static size_t count_shown(const struct call *call)
+{
+    const struct command_table *table = table_of(call);
     size_t count = 0;
     for (size_t i = 0; i < command_table_count(table); i++) {
-        count += is_hidden(command_table_at(table, i)) ? 0 : 1;
+        count += is_hidden(call, command_table_at(table, i)) ? 0 : 1;
     }
     return count;
 }
@@ -245,9 +255,9 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
 void command_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
-    reply_array(call->reply, count_shown(table));
+    reply_array(call->reply, count_shown(call));
     for (size_t i = 0; i < command_table_count(table); i++) {
-        if (!is_hidden(command_table_at(table, i))) {
+        if (!is_hidden(call, command_table_at(table, i))) {
             reply_command(call->reply, command_table_at(table, i));
         }
     }
@@ -255,7 +265,7 @@ void command_command(struct call *call)
 
 void command_count_command(struct call *call)
 {
-    reply_integer(call->reply, (int64_t)count_shown(table_of(call)));
+    reply_integer(call->reply, (int64_t)count_shown(call));
 }
 
 void command_info_command(struct call *call)
@@ -266,7 +276,7 @@ void command_info_command(struct call *call)
     }
     reply_array(call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
-        const struct command *command = command_find_public(table_of(call), call->argv[i]);
+        const struct command *command = find_shown(call, call->argv[i]);
         if (command == NULL) {
             reply_null_array(call->reply);
         } else {
@@ -306,9 +316,9 @@ void command_docs_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
     if (call->argc == 2) {
-        reply_map(call->reply, count_shown(table));
+        reply_map(call->reply, count_shown(call));
         for (size_t i = 0; i < command_table_count(table); i++) {
-            if (!is_hidden(command_table_at(table, i))) {
+            if (!is_hidden(call, command_table_at(table, i))) {
                 reply_docs(call->reply, command_table_at(table, i));
             }
         }
@@ -316,11 +326,11 @@ void command_docs_command(struct call *call)
     }
     size_t known = 0;
     for (size_t i = 2; i < call->argc; i++) {
-        known += command_find_public(table, call->argv[i]) != NULL ? 1 : 0;
+        known += find_shown(call, call->argv[i]) != NULL ? 1 : 0;
     }
     reply_map(call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
-        const struct command *command = command_find_public(table, call->argv[i]);
+        const struct command *command = find_shown(call, call->argv[i]);
         if (command != NULL) {
             reply_docs(call->reply, command);
         }
@@ -341,13 +351,14 @@ static bool passes(const struct command *command, enum list_filter filter, struc
 }
 
 /* Counts the names that pass the filter, or writes them if `reply` is not NULL. */
-static size_t list_names(const struct command_table *table, enum list_filter filter,
-                         struct bytes value, struct reply_writer *reply)
+static size_t list_names(const struct call *call, enum list_filter filter, struct bytes value,
+                         struct reply_writer *reply)
 {
+    const struct command_table *table = table_of(call);
     size_t count = 0;
     for (size_t i = 0; i < command_table_count(table); i++) {
         const struct command *command = command_table_at(table, i);
-        if (is_hidden(command)) {
+        if (is_hidden(call, command)) {
             continue;
         }
         size_t subcommands = command_subcommand_count(command);
@@ -379,8 +390,8 @@ void command_list_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    reply_array(call->reply, list_names(table_of(call), filter, value, NULL));
-    list_names(table_of(call), filter, value, call->reply);
+    reply_array(call->reply, list_names(call, filter, value, NULL));
+    list_names(call, filter, value, call->reply);
 }
 
 /* False if the command has a numkeys argument whose value is impossible. */
@@ -405,7 +416,7 @@ static const struct command *read_keyed(struct call *call, size_t *keys_end)
     if (command != NULL) {
         command = command_resolve(command, argv, argc);
     }
-    if (command == NULL || is_hidden(command)) {
+    if (command == NULL || is_hidden(call, command)) {
         reply_error(call->reply, "ERR Invalid command specified");
     } else if (command->first_key == 0) {
         reply_error(call->reply, "ERR The command has no key arguments");

@@ -37,6 +37,11 @@ typedef void section_writer(struct buf *out, struct node *node, const struct cal
 
 #define STAT(node, field) ((unsigned long long)NODE_STAT_SHOWN(node, field))
 
+static uint16_t port_shown(const struct node *node, const struct session *session)
+{
+    return session->is_sentinel ? node->config.sentinel_port : config_main_port(&node->config);
+}
+
 static void write_server(struct buf *out, struct node *node, const struct call *call)
 {
     struct utsname system = {0};
@@ -62,7 +67,7 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       "config_file:%s\r\n",
                       session_mode_shown(call->session), system.sysname, system.release,
                       system.machine, 8 * sizeof(void *), (long)getpid(), id,
-                      (unsigned long long)node->incarnation, config_main_port(&node->config),
+                      (unsigned long long)node->incarnation, port_shown(node, call->session),
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
                       atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
@@ -553,9 +558,14 @@ void info_write_sections(struct buf *out, const struct call *call, bool keyspace
 /* A sentinel has no keys, and few sections. */
 static void write_for_sentinel(struct buf *out, const struct call *call)
 {
-    if (section_wanted(call, "server", false)) {
-        write_title(out, "Server");
-        write_server(out, worker_node(call->worker), call);
+    for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
+        section_writer *write = sections[i].write;
+        if ((write == write_server || write == write_clients || write == write_stats ||
+             write == write_cpu) &&
+            section_wanted(call, sections[i].name, false)) {
+            write_title(out, sections[i].title);
+            write(out, worker_node(call->worker), call);
+        }
     }
     if (section_wanted(call, "sentinel", false)) {
         write_title(out, "Sentinel");

@@ -397,6 +397,13 @@
     X(torc_export_read)                                                                            \
     X(torc_export_end)                                                                             \
     X(replicaof)                                                                                   \
+    X(sentinel_ckquorum)                                                                           \
+    X(sentinel_config)                                                                             \
+    X(sentinel_flushconfig)                                                                        \
+    X(sentinel_info_cache)                                                                         \
+    X(sentinel_is_master_down)                                                                     \
+    X(sentinel_pending_scripts)                                                                    \
+    X(sentinel_reset)                                                                              \
     X(sentinel_get_master_addr)                                                                    \
     X(sentinel_master)                                                                             \
     X(sentinel_masters)                                                                            \

@@ -28,6 +28,9 @@ int sentinel_create(struct node *node)
 void sentinel_destroy(struct node *node)
 {
     if (node->sentinel != NULL) {
+        for (size_t i = 0; i < WORKERS_MAX; i++) {
+            sentinel_events_deinit(&node->sentinel->events[i]);
+        }
         pthread_mutex_destroy(&node->sentinel->lock);
         free(node->sentinel);
     }
@@ -44,6 +47,20 @@ void sentinel_note_name(struct sentinel *sentinel, struct bytes name)
     memmove(sentinel->names + 1, sentinel->names, at * sizeof(*sentinel->names));
     memcpy(sentinel->names[0], name.data, name.size);
     sentinel->names[0][name.size] = '\0';
+    pthread_mutex_unlock(&sentinel->lock);
+}
+
+void sentinel_get_names(const struct node *node, struct master_names *out)
+{
+    struct sentinel *sentinel = node->sentinel;
+    memcpy(out->items[0], node->config.sentinel_name, sizeof(out->items[0]));
+    out->count = 1;
+    pthread_mutex_lock(&sentinel->lock);
+    for (size_t i = 0; i < SENTINEL_NAMES_MAX && sentinel->names[i][0] != '\0'; i++) {
+        if (strcmp(sentinel->names[i], out->items[0]) != 0) {
+            memcpy(out->items[out->count++], sentinel->names[i], sizeof(out->items[0]));
+        }
+    }
     pthread_mutex_unlock(&sentinel->lock);
 }
 
@@ -72,6 +89,7 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
     if (worker->node->sentinel == NULL) {
         return;
     }
+    sentinel_events_tick(worker, now_ms);
     uint64_t *lapsed_ms = &worker->node->sentinel->lapsed_ms[worker->index];
     *lapsed_ms = !is_cut_off(worker) ? 0 : *lapsed_ms == 0 ? now_ms : *lapsed_ms;
     /* After a quarter of a lease more, the others have replaced the node. */
@@ -104,25 +122,57 @@ static void began(struct worker *worker, struct session *session)
     }
 }
 
-static bool is_served(const struct command *command)
+bool sentinel_has_command(const struct command *command)
 {
-    return command_is_among(command,
-                            "acl|whoami auth client|getname client|id client|info client|setinfo "
-                            "client|setname echo hello info ping quit reset role") ||
-           strncmp(command->name, "sentinel", strlen("sentinel")) == 0;
+    const char *name = command->name;
+    return command_is_among(command, "acl auth client command echo hello info ping psubscribe "
+                                     "publish punsubscribe quit reset role sentinel shutdown "
+                                     "subscribe unsubscribe") ||
+           strncmp(name, "acl|", 4) == 0 || strncmp(name, "client|", 7) == 0 ||
+           strncmp(name, "command|", 8) == 0 || strncmp(name, "sentinel|", 9) == 0;
+}
+
+/* Answers the commands that mean something else to a sentinel than to a node. */
+static bool answer(struct connection *connection, const struct prepared *prepared,
+                   struct reply_writer *writer)
+{
+    const struct command *command = prepared->command;
+    if (!sentinel_has_command(command)) {
+        reply_unknown_command(writer, prepared->argv, prepared->request.count);
+    } else if (command_is_among(command, "client|maint_notifications")) {
+        /* MOVING would send the client to a client port. */
+        reply_unknown_subcommand(
+            writer, command_find(connection->worker->node->commands, prepared->argv[0]),
+            prepared->argv, prepared->request.count);
+    } else if (command_is_among(command, "client|caching client|tracking")) {
+        reply_ok(writer); /* a sentinel has no keys to track */
+    } else if (command_is_among(command, "publish")) {
+        reply_error(writer, "ERR Only HELLO messages are accepted by Sentinel instances.");
+    } else if (command_is_among(command, "acl|deluser acl|load acl|save acl|setuser client|kill "
+                                         "client|pause client|unblock client|unpause shutdown")) {
+        /* Whoever sends these to a sentinel does not expect them to affect the data servers. */
+        reply_error(writer, "ERR '%s' would affect more than the sentinel; use the client port",
+                    command->name);
+    } else {
+        return subscribers_execute(connection, prepared, writer);
+    }
+    return true;
 }
 
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
-    if (!connection->session.is_sentinel || !prepared_is_valid(prepared) ||
-        is_served(prepared->command)) {
+    if (!connection->session.is_sentinel || !prepared_is_valid(prepared)) {
         return FILTER_PASS;
     }
-    if (!subscribers_execute(connection, prepared, writer)) {
-        reply_unknown_command(writer, prepared->argv, prepared->request.count);
+    /* An error reply would keep some clients from trying the next sentinel. Operators and probes
+     * can still ask what is wrong. */
+    if ((!connection->worker->has_lease || worker_view(connection->worker) == NULL) &&
+        !command_is_among(prepared->command, "auth info sentinel|ckquorum")) {
+        session_end(&connection->session);
+        return FILTER_ANSWERED;
     }
-    return FILTER_ANSWERED;
+    return answer(connection, prepared, writer) ? FILTER_ANSWERED : FILTER_PASS;
 }
 
 static void ended(struct node *node, struct session *session)

@@ -1,14 +1,20 @@
-/* SENTINEL: the subcommands that clients use. The subcommands with which operators configure a
- * sentinel have no meaning here. */
+/* SENTINEL, with the fields and texts of Redis Sentinel. */
 #include "node/sentinel/sentinel_commands.h"
 
-#include "base/error.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/config/config_checks.h"
-#include "node/control/views/member_meta.h"
+#include "node/resp/glob.h"
+#include "node/sentinel/instances.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define COMMON_FIELDS 11 /* that reply_common_fields writes */
+#define ROLE_FIELDS 3    /* that reply_role_fields writes */
 
 /* False if the client is not at the Sentinel port. The reply is then that of a server that is no
  * sentinel, which some clients test for. */
@@ -44,24 +50,30 @@ static const struct view_node *find_master(const struct call *call)
     return call->worker->has_lease ? sentinel_master_of(call->worker, call->session) : NULL;
 }
 
-/* ---- the other sentinels ---- */
-
-/* The Sentinel port of another node that is up; 0 if the client cannot use one. */
-static uint16_t port_of_other(const struct call *call, const struct view_node *other)
+static struct instances instances_of(const struct call *call, enum instance_role role)
 {
-    struct node *node = call->worker->node;
-    struct member_meta meta;
-    if (other->status != NODE_UP || node_id_equal(&other->id, &node->id) ||
-        master_port(other, call->session->tls) == 0) {
-        return 0;
-    }
-    pthread_mutex_lock(&node->gossip_lock);
-    const struct gossip_member *member =
-        node->gossip == NULL ? NULL : gossip_find(node->gossip, &other->id);
-    const bool is_known = member != NULL && member_meta_decode(&meta, member->meta) == TORC_OK;
-    pthread_mutex_unlock(&node->gossip_lock);
-    return is_known ? meta.sentinel_port : 0;
+    return (struct instances){.node = call->worker->node,
+                              .view = worker_view(call->worker),
+                              .role = role,
+                              .tls = call->session->tls};
 }
+
+/* Describes the client's master. Without a master, describes this node's client port, and returns
+ * false. */
+static bool describe_master(const struct call *call, struct bytes name, struct instance *out)
+{
+    const struct node *node = call->worker->node;
+    const struct view_node *master = find_master(call);
+    out->role = "master";
+    out->host = master != NULL ? master->host : node->announce;
+    out->port =
+        master != NULL ? master_port(master, call->session->tls) : node->config.announce_port;
+    node_id_format(master != NULL ? &master->id : &node->id, out->id);
+    snprintf(out->name, sizeof(out->name), "%.*s", (int)name.size, name.data);
+    return master != NULL;
+}
+
+/* ---- instances ---- */
 
 static void reply_field(struct reply_writer *writer, const char *name, const char *value)
 {
@@ -75,26 +87,43 @@ static void reply_number_field(struct reply_writer *writer, const char *name, ui
     reply_bulk_integer(writer, (int64_t)value);
 }
 
-/* Writes a map for each other sentinel, unless `writer` is NULL. Returns how many there are. */
-static size_t list_others(const struct call *call, struct reply_writer *writer)
+/* Only instances that hold a lease are listed, so the times since their last reply are 0. */
+static void reply_common_fields(const struct call *call, struct reply_writer *writer,
+                                const struct instance *instance, const char *flags)
 {
     const struct view *view = worker_view(call->worker);
-    size_t count = 0;
-    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
-        const uint16_t port = port_of_other(call, &view->nodes[i]);
-        count += port != 0;
-        if (port != 0 && writer != NULL) {
-            char id[NODE_ID_TEXT_SIZE];
-            node_id_format(&view->nodes[i].id, id);
-            reply_map(writer, 5);
-            reply_field(writer, "name", id);
-            reply_field(writer, "ip", view->nodes[i].host);
-            reply_number_field(writer, "port", port);
-            reply_field(writer, "runid", id);
-            reply_field(writer, "flags", "sentinel");
-        }
-    }
-    return count;
+    assert(view != NULL); /* the node has a lease */
+    reply_field(writer, "name", instance->name);
+    reply_field(writer, "ip", instance->host);
+    reply_number_field(writer, "port", instance->port);
+    reply_field(writer, "runid", instance->id);
+    reply_field(writer, "flags", flags);
+    reply_field(writer, "link-pending-commands", "0");
+    reply_field(writer, "link-refcount", "1");
+    reply_field(writer, "last-ping-sent", "0");
+    reply_field(writer, "last-ok-ping-reply", "0");
+    reply_field(writer, "last-ping-reply", "0");
+    reply_number_field(writer, "down-after-milliseconds", view->lease_ms);
+}
+
+static void reply_role_fields(const struct call *call, struct reply_writer *writer,
+                              const struct instance *instance)
+{
+    const uint64_t started_ms = call->worker->node->started_ms;
+    reply_field(writer, "info-refresh", "0");
+    reply_field(writer, "role-reported", instance->role);
+    reply_number_field(writer, "role-reported-time",
+                       call->now_ms > started_ms ? call->now_ms - started_ms : 0);
+}
+
+static void reply_sentinel(const struct call *call, struct reply_writer *writer,
+                           const struct instance *sentinel)
+{
+    reply_map(writer, COMMON_FIELDS + 3);
+    reply_common_fields(call, writer, sentinel, "sentinel");
+    reply_field(writer, "last-hello-message", "0");
+    reply_field(writer, "voted-leader", "?");
+    reply_field(writer, "voted-leader-epoch", "0");
 }
 
 void sentinel_sentinels_command(struct call *call)
@@ -102,10 +131,14 @@ void sentinel_sentinels_command(struct call *call)
     if (!accept_name(call)) {
         return;
     }
-    /* Gossip may change, so they are counted while they are written. */
+    /* Gossip may change, so the sentinels are counted while they are written. */
     struct buf maps = {0};
-    const size_t count =
-        list_others(call, &(struct reply_writer){.out = &maps, .protocol = call->reply->protocol});
+    struct reply_writer writer = {.out = &maps, .protocol = call->reply->protocol};
+    size_t count = 0;
+    for (struct instances all = instances_of(call, INSTANCE_SENTINEL); instances_next(&all);) {
+        reply_sentinel(call, &writer, &all.at);
+        count++;
+    }
     if (maps.failed) {
         call_reply_no_memory(call);
     } else {
@@ -117,28 +150,24 @@ void sentinel_sentinels_command(struct call *call)
 
 /* ---- the master ---- */
 
-/* If there is no master, the reply names this node, as down. An error would keep redis-py from
- * asking the next sentinel. */
+/* If no node has a port that suits the client, the reply names this node, as down. An error would
+ * keep redis-py from asking the next sentinel. The quorum is 1, because any sentinel with a lease
+ * has the decision of a majority. */
 static void reply_master(struct call *call, struct bytes name)
 {
-    const struct node *node = call->worker->node;
-    const struct view_node *master = find_master(call);
-    char id[NODE_ID_TEXT_SIZE];
-    node_id_format(master != NULL ? &master->id : &node->id, id);
-    reply_map(call->reply, 10);
-    reply_bulk_text(call->reply, "name");
-    reply_bulk(call->reply, name);
-    reply_field(call->reply, "ip", master != NULL ? master->host : node->announce);
-    reply_number_field(call->reply, "port",
-                       master != NULL ? master_port(master, call->session->tls)
-                                      : node->config.announce_port);
-    reply_field(call->reply, "runid", id);
-    reply_field(call->reply, "flags", master != NULL ? "master" : "s_down,o_down,master");
-    reply_field(call->reply, "role-reported", "master");
-    reply_number_field(call->reply, "config-epoch", call->worker->view_epoch);
-    reply_number_field(call->reply, "num-slaves", 0);
-    reply_number_field(call->reply, "num-other-sentinels", list_others(call, NULL));
-    reply_number_field(call->reply, "quorum", 1);
+    struct reply_writer *writer = call->reply;
+    struct instance master;
+    const bool is_up = describe_master(call, name, &master);
+    reply_map(writer, COMMON_FIELDS + ROLE_FIELDS + 6);
+    reply_common_fields(call, writer, &master, is_up ? "master" : "s_down,o_down,master");
+    reply_role_fields(call, writer, &master);
+    reply_number_field(writer, "config-epoch", call->worker->view_epoch);
+    reply_number_field(writer, "num-slaves", 0);
+    reply_number_field(writer, "num-other-sentinels",
+                       instances_count(instances_of(call, INSTANCE_SENTINEL)));
+    reply_field(writer, "quorum", "1");
+    reply_field(writer, "failover-timeout", "180000"); /* Sentinel's defaults */
+    reply_field(writer, "parallel-syncs", "1");
 }
 
 void sentinel_master_command(struct call *call)
@@ -179,7 +208,149 @@ void sentinel_replicas_command(struct call *call)
     }
 }
 
+/* Sentinels ask each other this before a failover. The reply never has a vote. */
+void sentinel_is_master_down_command(struct call *call)
+{
+    int64_t port;
+    int64_t epoch;
+    if (!is_at_sentinel(call) || !call_argument_int64(call, 3, &port) ||
+        !call_argument_int64(call, 4, &epoch)) {
+        return;
+    }
+    const struct view *view = worker_view(call->worker);
+    bool is_down = false;
+    for (const struct view_node *at = view->nodes; at < view->nodes + view->node_count; at++) {
+        if (bytes_equal(call->argv[2], bytes_of(at->host)) &&
+            port == view_node_client_port(at, call->session->tls)) {
+            is_down = at->status != NODE_UP;
+        }
+    }
+    reply_array(call->reply, 3);
+    reply_integer(call->reply, is_down);
+    reply_bulk_text(call->reply, "*");
+    reply_integer(call->reply, 0);
+}
+
+/* The part of an instance's INFO that says what the instance is, and the age of that text. */
+static void reply_cached_info(struct reply_writer *writer, const struct instance *instance)
+{
+    reply_array(writer, 2);
+    reply_integer(writer, 0);
+    reply_bulk_format(writer, "# Server\r\ntcp_port:%u\r\n\r\n# Replication\r\nrole:%s\r\n",
+                      instance->port, instance->role);
+}
+
+void sentinel_info_cache_command(struct call *call)
+{
+    if (!is_at_sentinel(call)) {
+        return;
+    }
+    const struct bytes configured = bytes_of(call->worker->node->config.sentinel_name);
+    const struct bytes *names = call->argc > 2 ? call->argv + 2 : &configured;
+    const size_t count = call->argc > 2 ? call->argc - 2 : 1;
+    reply_array(call->reply, 2 * count);
+    for (size_t i = 0; i < count; i++) {
+        struct instance master;
+        (void)describe_master(call, names[i], &master);
+        reply_bulk(call->reply, names[i]);
+        reply_array(call->reply, 1);
+        reply_cached_info(call->reply, &master);
+    }
+}
+
 /* ---- the sentinel itself ---- */
+
+/* A lease proves that a majority of the voters is there, which is what a failover needs. */
+void sentinel_ckquorum_command(struct call *call)
+{
+    if (!accept_name(call)) {
+        return;
+    }
+    if (!call->worker->has_lease) {
+        reply_error(call->reply, "NOQUORUM 1 usable Sentinels. Not enough available Sentinels to "
+                                 "reach the majority and authorize a failover");
+        return;
+    }
+    char text[128];
+    snprintf(text, sizeof(text),
+             "OK %zu usable Sentinels. Quorum and failover authorization can be reached",
+             instances_count(instances_of(call, INSTANCE_SENTINEL)) + 1);
+    reply_simple(call->reply, text);
+}
+
+static bool matches_any(const struct call *call, size_t first, const char *name)
+{
+    for (size_t i = first; i < call->argc; i++) {
+        if (glob_match(call->argv[i], bytes_of(name), true)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+#define LOG_LEVEL_SIZE 16
+
+static void copy_log_level(void *context, const char *name, const char *value)
+{
+    (void)name;
+    snprintf(context, LOG_LEVEL_SIZE, "%s", value);
+}
+
+void sentinel_config_command(struct call *call)
+{
+    if (!is_at_sentinel(call)) {
+        return;
+    }
+    if (!call_argument_is(call, 2, "get")) {
+        reply_error(call->reply, "ERR only SENTINEL CONFIG GET is supported: the options of the "
+                                 "node configure its sentinel");
+        return;
+    }
+    const struct node *node = call->worker->node;
+    char port[sizeof("65535")];
+    snprintf(port, sizeof(port), "%u", node->config.announce_sentinel_port);
+    char log_level[LOG_LEVEL_SIZE] = "";
+    config_get(&node->config, bytes_of("loglevel"), copy_log_level, log_level);
+    const char *const parameters[][2] = {
+        {"resolve-hostnames", "yes"},    {"announce-hostnames", "yes"},
+        {"announce-ip", node->announce}, {"announce-port", port},
+        {"sentinel-user", ""},           {"sentinel-pass", ""},
+        {"loglevel", log_level}};
+    const size_t total = sizeof(parameters) / sizeof(parameters[0]);
+    size_t count = 0;
+    for (size_t i = 0; i < total; i++) {
+        count += matches_any(call, 3, parameters[i][0]);
+    }
+    reply_map(call->reply, count);
+    for (size_t i = 0; i < total; i++) {
+        if (matches_any(call, 3, parameters[i][0])) {
+            reply_field(call->reply, parameters[i][0], parameters[i][1]);
+        }
+    }
+}
+
+/* Sentinel would forget the instances that have gone. The view has none to forget. */
+void sentinel_reset_command(struct call *call)
+{
+    if (is_at_sentinel(call)) {
+        reply_integer(call->reply, matches_any(call, 2, call->worker->node->config.sentinel_name));
+    }
+}
+
+/* The state file has the view already. */
+void sentinel_flushconfig_command(struct call *call)
+{
+    if (is_at_sentinel(call)) {
+        reply_ok(call->reply);
+    }
+}
+
+void sentinel_pending_scripts_command(struct call *call)
+{
+    if (is_at_sentinel(call)) {
+        reply_array(call->reply, 0);
+    }
+}
 
 void sentinel_myid_command(struct call *call)
 {
@@ -192,17 +363,20 @@ void sentinel_myid_command(struct call *call)
 
 void sentinel_write_info(struct buf *out, const struct call *call)
 {
-    const struct node *node = call->worker->node;
-    const struct view_node *master = find_master(call);
+    struct instance master;
+    const bool is_up =
+        describe_master(call, bytes_of(call->worker->node->config.sentinel_name), &master);
     buf_append_format(out,
                       "sentinel_masters:1\r\n"
                       "sentinel_tilt:0\r\n"
+                      "sentinel_tilt_since_seconds:-1\r\n"
+                      "sentinel_total_tilt:0\r\n"
+                      "sentinel_running_scripts:0\r\n"
+                      "sentinel_scripts_queue_length:0\r\n"
+                      "sentinel_simulate_failure_flags:0\r\n"
                       "master0:name=%s,status=%s,address=%s:%u,slaves=0,sentinels=%zu\r\n",
-                      node->config.sentinel_name, master != NULL ? "ok" : "odown",
-                      master != NULL ? master->host : node->announce,
-                      master != NULL ? master_port(master, call->session->tls)
-                                     : node->config.announce_port,
-                      list_others(call, NULL) + 1);
+                      master.name, is_up ? "ok" : "odown", master.host, master.port,
+                      instances_count(instances_of(call, INSTANCE_SENTINEL)) + 1);
 }
 
 void sentinel_reply_role(struct call *call)

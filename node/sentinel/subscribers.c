@@ -2,7 +2,6 @@
 
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/prepared.h"
-#include "node/requests/replies/replies.h"
 #include "node/resp/glob.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
@@ -11,10 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHANNEL "+switch-master"
 #define TOPICS_MAX 64     /* Redis's Sentinel has about 40 channels */
 #define TOPIC_SIZE_MAX 64 /* and their names are half as long */
-#define ADDRESS_SIZE (HOST_SIZE_MAX + sizeof(" 65535"))
 
 /* A channel or a pattern. */
 struct topic {
@@ -24,7 +21,7 @@ struct topic {
 };
 
 struct sentinel_subscriber {
-    char master[ADDRESS_SIZE]; /* "host port", as the client knows it */
+    char master[SUBSCRIBER_MASTER_SIZE];
     size_t count;
     struct topic topics[TOPICS_MAX];
 };
@@ -32,17 +29,6 @@ struct sentinel_subscriber {
 static struct bytes name_of(const struct topic *topic)
 {
     return (struct bytes){topic->name, topic->size};
-}
-
-/* False if the client has no master. */
-static bool format_master(struct connection *connection, char out[ADDRESS_SIZE])
-{
-    const struct view_node *master = sentinel_master_of(connection->worker, &connection->session);
-    if (master != NULL) {
-        snprintf(out, ADDRESS_SIZE, "%s %u", master->host,
-                 master_port(master, connection->session.tls));
-    }
-    return master != NULL;
 }
 
 /* ---- commands ---- */
@@ -132,9 +118,8 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
             reply_error(writer, "ERR out of memory");
             return true;
         }
-        if (!format_master(connection, session->sentinel_subscriber->master)) {
-            snprintf(session->sentinel_subscriber->master, ADDRESS_SIZE, "0.0.0.0 0");
-        }
+        const struct view_node *master = sentinel_master_of(connection->worker, session);
+        subscribers_format_master(session->sentinel_subscriber->master, master, session->tls);
         atomic_fetch_or(&session->modes, SESSION_SUBSCRIBED);
     }
     const bool is_pattern = prepared->command->name[0] == 'p';
@@ -154,14 +139,27 @@ void subscribers_forget(struct session *session)
     }
 }
 
-/* ---- +switch-master ---- */
+/* ---- events ---- */
 
-static void write_messages(struct reply_writer *writer, const struct sentinel_subscriber *self,
-                           const char *name, const char *new_master)
+char *subscribers_master(struct session *session)
 {
+    return session->sentinel_subscriber->master;
+}
+
+void subscribers_format_master(char out[SUBSCRIBER_MASTER_SIZE], const struct view_node *master,
+                               bool tls)
+{
+    snprintf(out, SUBSCRIBER_MASTER_SIZE, "%s %u", master == NULL ? "0.0.0.0" : master->host,
+             master == NULL ? 0 : master_port(master, tls));
+}
+
+void subscribers_write(struct reply_writer *writer, const struct session *session,
+                       const char *channel, const char *text)
+{
+    const struct sentinel_subscriber *self = session->sentinel_subscriber;
     for (const struct topic *at = self->topics; at < self->topics + self->count; at++) {
-        if (at->is_pattern ? !glob_match(name_of(at), BYTES_LITERAL(CHANNEL), false)
-                           : !bytes_equal(name_of(at), BYTES_LITERAL(CHANNEL))) {
+        if (at->is_pattern ? !glob_match(name_of(at), bytes_of(channel), false)
+                           : !bytes_equal(name_of(at), bytes_of(channel))) {
             continue;
         }
         reply_push(writer, at->is_pattern ? 4 : 3);
@@ -169,43 +167,7 @@ static void write_messages(struct reply_writer *writer, const struct sentinel_su
         if (at->is_pattern) {
             reply_bulk(writer, name_of(at));
         }
-        reply_bulk_text(writer, CHANNEL);
-        reply_bulk_format(writer, "%s %s %s", name, self->master, new_master);
-    }
-}
-
-static void notify(struct connection *connection, const char *new_master)
-{
-    const struct node *node = connection->worker->node;
-    const struct sentinel_subscriber *self = connection->session.sentinel_subscriber;
-    struct sentinel *sentinel = node->sentinel;
-    struct buf messages = {0};
-    struct reply_writer writer = {.out = &messages, .protocol = connection->session.protocol};
-    write_messages(&writer, self, node->config.sentinel_name, new_master);
-    pthread_mutex_lock(&sentinel->lock);
-    for (size_t i = 0; i < SENTINEL_NAMES_MAX && sentinel->names[i][0] != '\0'; i++) {
-        if (strcmp(sentinel->names[i], node->config.sentinel_name) != 0) {
-            write_messages(&writer, self, sentinel->names[i], new_master);
-        }
-    }
-    pthread_mutex_unlock(&sentinel->lock);
-    if (!messages.failed && buf_size(&messages) > 0) {
-        replies_tell_bytes(connection, buf_bytes(&messages));
-    }
-    buf_deinit(&messages);
-}
-
-void subscribers_follow_view(struct worker *worker)
-{
-    if (worker->node->sentinel == NULL) {
-        return;
-    }
-    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
-        struct sentinel_subscriber *self = at->session.sentinel_subscriber;
-        char master[ADDRESS_SIZE];
-        if (self != NULL && format_master(at, master) && strcmp(master, self->master) != 0) {
-            notify(at, master);
-            memcpy(self->master, master, strlen(master) + 1);
-        }
+        reply_bulk_text(writer, channel);
+        reply_bulk_text(writer, text);
     }
 }

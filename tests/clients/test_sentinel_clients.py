@@ -12,7 +12,7 @@ import sys
 
 import pytest
 
-from torc_cluster import PATIENCE, SENTINEL_PORT
+from torc_cluster import PATIENCE, SENTINEL_PORT, Raw, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -41,11 +41,26 @@ def write_with(programs, text):
     return {int(program.stdout.readline()) for program in programs}
 
 
-def test_clients_survive_their_node(new_cluster):
+@pytest.fixture
+def useless_sentinel(new_cluster):
+    """The address of a sentinel that runs, but has no lease."""
+    node, *others = new_cluster(3, ["--sentinel-port", SENTINEL_PORT]).nodes
+    for other in others:
+        other.kill()
+    wait_until(lambda: str(ask_once(node, "SENTINEL", "CKQUORUM", "any")).startswith("NOQUORUM"))
+    return f"{node.host}:{node.sentinel_port}"
+
+
+def ask_once(node, *words):
+    with Raw(node.sentinel_port) as raw:
+        return raw.command(*words)
+
+
+def test_clients_survive_their_node(new_cluster, useless_sentinel):
     cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
     faults = ["kill", "terminate", "pause"]
     with contextlib.ExitStack() as stack:
-        sentinels = [f"{node.host}:{node.sentinel_port}" for node in cluster.nodes]
+        sentinels = [useless_sentinel, *(f"{node.host}:{node.sentinel_port}" for node in cluster.nodes)]
         programs = [stack.enter_context(running(words, sentinels)) for words in PROGRAMS]
         for fault in faults:
             port = min(write_with(programs, f"before {fault}"))
@@ -61,6 +76,22 @@ def test_clients_survive_their_node(new_cluster):
     assert {json.loads(job)["args"][0].encode() for job in client.lrange("queue:default", 0, -1)} == written
     assert {json.loads(job)["headers"]["argsrepr"][2:-2].encode()
             for job in client.lrange("celery", 0, -1)} == written
+
+
+def test_a_subscriber_of_node_redis_follows_its_master(new_cluster, useless_sentinel):
+    cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
+    port = int(wait_until(lambda: ask_once(cluster[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any"))[1])
+    master, other, _ = sorted(cluster.nodes, key=lambda node: node.port != port)
+    with running(["node", FOLDER / "sentinel_node_redis.mjs"],
+                 [useless_sentinel, f"{other.host}:{other.sentinel_port}"]) as program:
+        def hears(text):
+            other.ask("PUBLISH", "news", text)
+            is_ready = select.select([program.stdout], [], [], 0.2)[0]
+            return is_ready and program.stdout.readline() == text + b"\n"
+
+        wait_until(lambda: hears(b"before"), 30)
+        master.kill()
+        wait_until(lambda: hears(b"after"), 30)
 
 
 def test_node_redis_is_told_to_move(new_cluster):

@@ -144,7 +144,8 @@ void reset_command(struct call *call)
 static void reply_hello(struct call *call)
 {
     struct reply_writer *reply = call->reply;
-    reply_map(reply, 8);
+    const bool has_role = !call->session->is_sentinel;
+    reply_map(reply, 7u + has_role);
     reply_bulk_text(reply, "server");
     reply_bulk_text(reply, "redis");
     reply_bulk_text(reply, "version");
@@ -154,8 +155,10 @@ static void reply_hello(struct call *call)
     reply_named_count(reply, "id", call->session->id);
     reply_bulk_text(reply, "mode");
     reply_bulk_text(reply, session_mode_shown(call->session));
-    reply_bulk_text(reply, "role");
-    reply_bulk_text(reply, "master");
+    if (has_role) {
+        reply_bulk_text(reply, "role");
+        reply_bulk_text(reply, "master");
+    }
     reply_bulk_text(reply, "modules");
     reply_array(reply, 0);
     reply_bulk_text(reply, "torc_version");

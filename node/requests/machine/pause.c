@@ -105,9 +105,9 @@ enum client_hold hold_of_command(const struct connection *connection,
     if (command == NULL || connection->session.anonymous) {
         return HOLD_NONE;
     }
-    /* A client of the direct port is not held: it should try another node instead. */
+    /* A client of the direct port or the Sentinel port is not held: it should try another node. */
     if (is_starting(worker) && connection->session.access == ACCESS_ANY &&
-        waits_for_start(command)) {
+        !connection->session.is_sentinel && waits_for_start(command)) {
         return HOLD_START;
     }
     return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared)

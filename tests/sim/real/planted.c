@@ -19,7 +19,6 @@
 #include "node/requests/machine/redirect.h"
 #include "node/scripts/engine.h"
 #include "node/sentinel/sentinel.h"
-#include "node/sentinel/subscribers.h"
 #include "node/transactions/rpc.h"
 #include "node/transactions/settling.h"
 #include "node/transactions/slot_query.h"
@@ -575,11 +574,11 @@ REPLACE(bool, redirect_moved, struct worker *worker, uint16_t slot, bool tls,
     return __real_redirect_moved(worker, slot, tls, writer);
 }
 
-void __real_subscribers_follow_view(struct worker *worker);
-REPLACE(void, subscribers_follow_view, struct worker *worker)
+void __real_sentinel_events_follow_view(struct worker *worker);
+REPLACE(void, sentinel_events_follow_view, struct worker *worker)
 {
     if (!is_planted(SWITCH_UNTOLD)) {
-        __real_subscribers_follow_view(worker);
+        __real_sentinel_events_follow_view(worker);
     }
 }
 

@@ -530,7 +530,7 @@ START_TEST(test_command_all)
     EXPECT("COMMAND LIST FILTERBY ACLCAT nothing", "*0\r\n");
     expect_part(fixture, "COMMAND LIST FILTERBY ACLCAT list", "*24\r\n");
     expect_part(fixture, "COMMAND LIST FILTERBY ACLCAT Connection", "client|kill\r\n");
-    ck_assert_ptr_null(strstr(ask(fixture, "COMMAND LIST FILTERBY ACLCAT connection"), "config"));
+    ck_assert_ptr_null(strstr(ask(fixture, "COMMAND LIST FILTERBY ACLCAT connection"), "\nconfig"));
     EXPECT("COMMAND LIST FILTERBY foo bar", SYNTAX);
     EXPECT("COMMAND LIST foo", SYNTAX);
     fixture_destroy(fixture);
