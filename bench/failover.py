@@ -1,21 +1,27 @@
 #!/usr/bin/python3
-"""How long a cluster takes to form and to fail over, by its size.
+"""How long a failover takes, by the kind of failure and by the cluster's size.
 
 The nodes have one worker each and two copies, and are started one after the
-other. In each round a random node gets SIGKILL, while clients write 60 of its
-keys through the others. A key's failover lasts until the first write after that
-is acknowledged. Then the node is started again.
+other. In each round a random node fails, while clients write 60 of its keys
+through the others. A key's failover lasts until the first write after that is
+acknowledged. Then the node is started again. "Errors" counts error replies, and
+keys whose value is not the number of their acknowledged increments.
+
+In the first table three nodes hold --megabytes of values. In the second, an
+empty node gets SIGKILL.
 
 Last comes the CPU that each node of a far larger cluster needs for a ring change.
 """
 
 import contextlib
 import itertools
+import math
 import random
 import selectors
 import statistics
 import subprocess
 import time
+from collections.abc import Callable
 
 import harness
 import servers
@@ -27,6 +33,16 @@ BEFORE_SECONDS = 0.3  # of writing before the kill
 PAUSE_SECONDS = 0.005  # between two writes of a key
 LIMIT_SECONDS = 60
 POLL_SECONDS = 0.1
+VALUE_SIZE = 1000
+
+Fault = Callable[[torc_cluster.Node], None]
+# Each with the value of --persist.
+FAILURES: dict[str, tuple[Fault, str]] = {
+    "`kill -9`": (torc_cluster.Node.kill_process, "off"),
+    "`kill -9`, with `--persist everysec`": (torc_cluster.Node.kill_process, "everysec"),
+    "`kill -9` of the node and its watcher": (torc_cluster.Node.kill, "off"),
+    "frozen, or its machine dies": (torc_cluster.Node.pause, "off"),
+}
 
 
 class Probe:
@@ -34,7 +50,8 @@ class Probe:
 
     def __init__(self, key: str, raw: torc_cluster.Raw) -> None:
         self.raw = raw
-        self.request = torc_cluster.encode("SET", key, "x")
+        self.request = torc_cluster.encode("INCR", key)
+        self.count = int(raw.command("GET", key) or 0)
         self.due = 0.0
         self.sent: float | None = None  # of the write under way
         self.waited: float | None = None  # from the kill to the first write after it
@@ -45,30 +62,33 @@ class Probe:
             self.sent = time.monotonic()
             self.raw.send(self.request)
 
-    def receive(self, killed: float | None) -> None:
-        if isinstance(self.raw.reply(), Exception):
-            self.errors += 1
-        elif killed is not None and self.sent is not None and self.sent >= killed:
-            self.waited = time.monotonic() - killed
+    def receive(self, failed: float | None, counts: bool) -> None:
+        """`counts`: the write was sent when the node could no longer answer it."""
+        reply = self.raw.reply()
+        self.errors += reply != self.count + 1
+        if not isinstance(reply, Exception):
+            self.count = reply
+            self.waited = time.monotonic() - failed if failed is not None and counts else None
         self.sent = None
         self.due = time.monotonic() + PAUSE_SECONDS
 
 
-def write_and_kill(probes: list[Probe], victim: torc_cluster.Node) -> None:
-    killed, began = None, time.monotonic()
+def write_and_fail(probes: list[Probe], victim: torc_cluster.Node, fault: Fault) -> None:
+    failed, silent, began = None, math.inf, time.monotonic()
     with selectors.DefaultSelector() as selector:
         for probe in probes:
             selector.register(probe.raw.socket, selectors.EVENT_READ, probe)
         while any(probe.waited is None for probe in probes):
-            if killed is None and time.monotonic() - began >= BEFORE_SECONDS:
-                victim.kill()
-                killed = time.monotonic()
+            if failed is None and time.monotonic() - began >= BEFORE_SECONDS:
+                failed = time.monotonic()
+                fault(victim)
+                silent = time.monotonic()
             if time.monotonic() - began > LIMIT_SECONDS:
                 raise servers.Failed(f"some keys take no writes after {LIMIT_SECONDS} s")
             for probe in probes:
                 probe.send_if_due()
             for key, _ in selector.select(PAUSE_SECONDS):
-                key.data.receive(killed)
+                key.data.receive(failed, key.data.sent >= silent)
 
 
 def wait_formed(cluster: torc_cluster.Cluster, after_epoch: int = 0) -> int:
@@ -86,7 +106,7 @@ def wait_formed(cluster: torc_cluster.Cluster, after_epoch: int = 0) -> int:
     return int(cluster.info(cluster[0])["cluster_current_epoch"])
 
 
-def fail_over(cluster: torc_cluster.Cluster) -> list[Probe]:
+def fail_over(cluster: torc_cluster.Cluster, fault: Fault) -> list[Probe]:
     epoch = wait_formed(cluster)
     victim = random.choice(cluster.nodes)
     primaries = cluster.primaries()
@@ -95,7 +115,9 @@ def fail_over(cluster: torc_cluster.Cluster) -> list[Probe]:
     survivors = itertools.cycle(node for node in cluster.nodes if node is not victim)
     with contextlib.ExitStack() as stack:
         probes = [Probe(next(keys), stack.enter_context(next(survivors).raw())) for _ in range(KEYS)]
-        write_and_kill(probes, victim)
+        write_and_fail(probes, victim, fault)
+    if victim.alive():
+        victim.kill()
     victim.start().wait_answers()
     wait_formed(cluster, epoch)
     return probes
@@ -107,6 +129,22 @@ def kill_all(cluster: torc_cluster.Cluster) -> None:
         node.pause()
     for node in cluster.running():
         node.kill()
+
+
+def fail_over_often(cluster: torc_cluster.Cluster, fault: Fault, rounds: int) -> dict[str, float]:
+    probes = [probe for _ in range(rounds) for probe in fail_over(cluster, fault)]
+    waits = [probe.waited for probe in probes if probe.waited is not None]
+    return {"failover, median, s": statistics.median(waits), "longest, s": max(waits),
+            "errors": sum(probe.errors for probe in probes)}
+
+
+def measure_failure(options: harness.Options, fault: Fault, persist: str) -> dict[str, float]:
+    words = [*servers.cluster_options(), "--lease-ms", options.lease_ms, "--persist", persist]
+    with torc_cluster.Cluster(3, words) as cluster, contextlib.ExitStack() as stack:
+        stack.callback(kill_all, cluster)
+        servers.cluster_target(cluster).fill(options.megabytes * 10**6 // VALUE_SIZE, VALUE_SIZE)
+        figures = fail_over_often(cluster, fault, options.rounds)
+    return figures
 
 
 def measure_size(options: harness.Options, count: int) -> dict[str, float]:
@@ -123,21 +161,25 @@ def measure_size(options: harness.Options, count: int) -> dict[str, float]:
         before = target.cpu_ns()
         time.sleep(options.seconds)
         idle = (target.cpu_ns() - before) / 1e9 / options.seconds / count
-        probes = [probe for _ in range(options.rounds) for probe in fail_over(cluster)]
-    waits = [probe.waited for probe in probes if probe.waited is not None]
-    return {"formed after, s": formed, "an idle node, % of a core": 100 * idle,
-            "failover, median, s": statistics.median(waits), "longest, s": max(waits),
-            "errors": sum(probe.errors for probe in probes)}
+        figures = fail_over_often(cluster, torc_cluster.Node.kill_process, options.rounds)
+    return {"formed after, s": formed, "an idle node, % of a core": 100 * idle, **figures}
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     if min(options.nodes) < 3:
         raise servers.Failed("--nodes: a failover needs 3 or more")
     torc_cluster.raise_file_limit()
-    for count in options.nodes:
+    for label, (fault, persist) in FAILURES.items():
+        if report.wants(label):
+            figures = measure_failure(options, fault, persist)
+            report.table(f"one of 3 nodes, with a lease of {options.lease_ms} ms", figures)
+            report.row(label, figures)
+    for count in filter(lambda count: report.wants(f"{count} nodes"), options.nodes):
         figures = measure_size(options, count)
-        report.table(f"nodes, with a lease of {options.lease_ms} ms", figures)
-        report.row(str(count), figures)
+        report.table(f"size, with a lease of {options.lease_ms} ms", figures)
+        report.row(f"{count} nodes", figures)
+    if not report.wants("on 1 000 nodes"):
+        return
     placing_ms = float(subprocess.check_output([torc_cluster.BUILD / "bench" / "placement-speed"]))
     report.table("placing all slots", ["CPU"])
     report.row("on 1 000 nodes", {"CPU": placing_ms}, "ms")
@@ -147,6 +189,8 @@ if __name__ == "__main__":
     benchmark = harness.Benchmark(__doc__)
     benchmark.size("nodes", "sizes of the cluster", [3, 10], [3, 10], [3], nargs="+")
     benchmark.size("lease-ms", "length of a lease", 2000, 2000, 1000)
-    benchmark.size("rounds", "failovers", 10, 2, 1)
+    benchmark.size("megabytes", "of values in the first table", 100, 100, 1)
+    benchmark.size("rounds", "failovers", 20, 2, 1)
     benchmark.size("seconds", "to settle, and again to measure idle nodes", 10, 3, 0.05, harness.seconds)
+    benchmark.only()
     benchmark.run(measure)

@@ -78,7 +78,7 @@ def pauses(fault: str) -> list[float]:
         for each in writers:
             each.longest = 0
         node.expected_to_end = True
-        {"killed": node.kill, "frozen": node.pause, "cut off": lambda: network.isolate(node.index),
+        {"killed": node.kill_process, "frozen": node.pause, "cut off": lambda: network.isolate(node.index),
          "stopped in order": node.process.terminate}[fault]()
         write(writers, WATCHED_SECONDS, node.port)
     return [each.longest for each in writers]

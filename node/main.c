@@ -3,9 +3,12 @@
 #include "node/os/thread.h"
 #include "node/persistence/files/check_data.h"
 #include "node/process.h"
+#include "node/watcher/watcher_process.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* jemalloc reads this when it starts. Unused pages go back to the system after one second (the
  * default is ten), so that the resident size is close to what is in use. A background thread
@@ -17,6 +20,7 @@ const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_deca
 struct program {
     int argc;
     char **argv;
+    struct watcher *watcher;
     int exit_code;
 };
 
@@ -24,7 +28,7 @@ static void *run(void *context)
 {
     static struct node node;
     struct program *program = context;
-    program->exit_code = process_run(&node, program->argc, program->argv);
+    program->exit_code = process_run(&node, program->watcher, program->argc, program->argv);
     return NULL;
 }
 
@@ -34,7 +38,15 @@ int main(int argc, char **argv)
     if (argc > 1 && strncmp(argv[1], CHECK_DATA_OPTION, strlen(CHECK_DATA_OPTION)) == 0) {
         return (int)check_data_main(argv + 1);
     }
+    program.watcher = watcher_start(argc, argv);
+    if (program.watcher == NULL) {
+        fprintf(stderr, "torc-node: cannot start the process torc-watcher: %s\n", strerror(errno));
+    }
+    if (getpid() == 1) {
+        return 1; /* without a watcher as its parent, the node would hang after a crash */
+    }
     const int error = thread_run_main(run, &program);
+    watcher_stop(program.watcher);
     if (error != 0) {
         fprintf(stderr, "torc-node: cannot start a thread: %s\n", strerror(error));
         return 1;

@@ -113,6 +113,7 @@ static void destroy_parts(struct node *node)
     disk_destroy(node);
     credentials_destroy(node->credentials);
     view_release(node->view);
+    node->view = NULL;
     node_release_groups(node, UINT64_MAX);
     settings_release(node->settings);
     peers_destroy(node->peers);
@@ -397,7 +398,7 @@ static void fit_machine(struct node *node)
     buf_deinit(&text);
 }
 
-static int run_once(struct node *node, int argc, char **argv, bool *again)
+static int run_once(struct node *node, struct watcher *watcher, int argc, char **argv, bool *again)
 {
     node->listeners = node_listeners;
     node->filters = node_filters;
@@ -423,6 +424,7 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
     raise_file_limit(node);
     int result = create_parts(node);
     if (result == TORC_OK) {
+        node->control->watcher.watcher = watcher;
         const struct signal_hooks hooks = crash_notice_hooks(&node->control->crash_notice);
         void *signal_stack = signals_stack_create();
         signals_catch_crashes(&hooks);
@@ -437,11 +439,11 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
     return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;
 }
 
-int process_run(struct node *node, int argc, char **argv)
+int process_run(struct node *node, struct watcher *watcher, int argc, char **argv)
 {
     for (;;) {
         bool again = false; /* as a new node: see control/membership/lone_node.h */
-        const int code = run_once(node, argc, argv, &again);
+        const int code = run_once(node, watcher, argc, argv, &again);
         if (!again) {
             return code;
         }

@@ -6,9 +6,10 @@
 #define TORC_NODE_PROCESS_H
 
 struct node;
+struct watcher;
 
 /* Runs a node with this command line until it ends, and returns its exit code. `node` is zeroed.
- * The calling thread becomes the control thread. */
-int process_run(struct node *node, int argc, char **argv);
+ * `watcher` is borrowed; NULL = none. The calling thread becomes the control thread. */
+int process_run(struct node *node, struct watcher *watcher, int argc, char **argv);
 
 #endif

@@ -85,6 +85,7 @@ enum feature {
 
     FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
     FEATURE_MARKED_EVENTS, /* torc.messages tells keyspace events from published messages */
+    FEATURE_WATCHER,       /* a farewell with an unknown epoch, for a process that has ended */
 
     FEATURE_COUNT
 };
@@ -153,6 +154,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_AGGREGATE_COUNT] = 2,
 
     [FEATURE_SWITCHES_SEEN] = 3,
+    [FEATURE_WATCHER] = 3,
     [FEATURE_MARKED_EVENTS] = 3,
 };
 

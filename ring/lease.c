@@ -93,6 +93,7 @@ int supports_note(struct supports *supports, const struct node_id *id, uint64_t 
         support->first_heard_ms = now_ms;
         support->until_ms = 0;
         support->ended = false;
+        support->died_ms = 0;
     }
     support->heard_ms = now_ms;
     if (length_ms > 0) {
@@ -130,6 +131,19 @@ void supports_end(struct supports *supports, const struct node_id *id, uint64_t 
         support->left_incarnation = incarnation;
         support->left_epoch = epoch;
     }
+}
+
+bool supports_note_death(struct supports *supports, const struct node_id *id, uint64_t incarnation,
+                         uint64_t now_ms)
+{
+    struct support *support = find(supports, id);
+    if (support == NULL || support->incarnation != incarnation || support->ended) {
+        return false;
+    }
+    support->until_ms = 0;
+    support->ended = true;
+    support->died_ms = now_ms;
+    return true;
 }
 
 /* That incarnation is known to serve nothing any more. */

@@ -39,12 +39,14 @@ static_assert(LEASE_HOLDER_PERMILLE * UINT64_C(1000) * (1000000 + CLOCK_DRIFT_PP
 struct support {
     struct node_id id;
     uint64_t incarnation;
-    uint64_t until_ms;         /* the voter supports the node until then */
-    uint64_t heard_ms;         /* when the node last asked */
-    uint64_t first_heard_ms;   /* when this incarnation asked first */
-    bool ended;                /* the node has said that this incarnation serves nothing any more */
-    uint64_t left_incarnation; /* the last that said so; 0 = none */
+    uint64_t until_ms;       /* the voter supports the node until then */
+    uint64_t heard_ms;       /* when the node last asked */
+    uint64_t first_heard_ms; /* when this incarnation asked first */
+    bool ended;              /* a farewell has said that this incarnation serves nothing any more */
+    uint64_t left_incarnation; /* the last that sent such a farewell itself; 0 = none */
     uint64_t left_epoch; /* of the newest view that it knew then: it served under no later one */
+    uint64_t
+        died_ms; /* when a watcher, not the node, said that this incarnation has ended; 0 = no */
 };
 
 struct supports {
@@ -72,6 +74,10 @@ void supports_expect(struct supports *supports, const struct view *view, uint64_
  * of the newest view that the node knew when it said so. */
 void supports_end(struct supports *supports, const struct node_id *id, uint64_t incarnation,
                   uint64_t epoch);
+/* The same, when the node's watcher says that the incarnation's process has ended. The watcher does
+ * not know which views the node knew. True if the voter did not know of that end before. */
+bool supports_note_death(struct supports *supports, const struct node_id *id, uint64_t incarnation,
+                         uint64_t now_ms);
 /* True if the node was not heard for `length_ms`, or is known to be gone. During a grace (see
  * supports_grace) only the latter counts. */
 bool supports_silent(const struct supports *supports, const struct node_id *id,

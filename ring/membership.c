@@ -111,7 +111,6 @@ static bool restart(const struct membership_input *input, struct view_node *node
                     const struct member_state *state)
 {
     const struct member_fact *fact = fact_of(input, &node->id);
-    uint64_t epoch = input->view->epoch;
     bool described = fact != NULL && fact->node.incarnation > node->incarnation &&
                      level_supports(fact->level, input->view->level) && is_valid(fact);
     if (!described && state->incarnation <= node->incarnation) {
@@ -119,7 +118,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
     }
     const bool lost = node->lost || !persistence_is_on(&input->view->persistence);
     bool changed = node->status != NODE_DOWN || node->lost != lost || described;
-    take_down(node, state, epoch);
+    take_down(node, state, input->view->epoch);
     node->lost = lost;
     if (described) {
         describe(node, fact, input->view->level);
@@ -232,19 +231,21 @@ static uint64_t restart_ms(const struct membership_input *input, size_t index)
     return is_told && !input->states[index].silent ? UINT64_MAX : 0;
 }
 
-/* True if a node has restarted, and another node has not been heard since, so that it may have
- * crashed at the same time. With persistence, one view must take both down. Otherwise the second
- * node would seem to have outlived the first, and only its files would count. */
+/* True if a node has restarted or died, and another node has not been heard since, so that it may
+ * have crashed at the same time. With persistence, one view must take both down. Otherwise the
+ * second node would seem to have outlived the first, and only its files would count. */
 static bool awaits_other_ends(const struct membership_input *input)
 {
     uint64_t first_restart_ms = UINT64_MAX;
     uint64_t least_heard_ms = UINT64_MAX;
+    uint64_t last_died_ms = 0;
     bool any_restart = false;
     for (size_t i = 0; i < input->view->node_count; i++) {
         const struct member_state *state = &input->states[i];
         if (input->view->nodes[i].status != NODE_UP) {
             continue;
         }
+        last_died_ms = state->died_ms > last_died_ms ? state->died_ms : last_died_ms;
         const uint64_t since_ms = restart_ms(input, i);
         if (since_ms != 0) {
             any_restart = true;
@@ -253,7 +254,8 @@ static bool awaits_other_ends(const struct membership_input *input)
             least_heard_ms = state->heard_ms;
         }
     }
-    return any_restart && least_heard_ms != UINT64_MAX && least_heard_ms <= first_restart_ms;
+    return least_heard_ms < last_died_ms ||
+           (any_restart && least_heard_ms != UINT64_MAX && least_heard_ms <= first_restart_ms);
 }
 
 static bool update_nodes(const struct membership_input *input, struct view *next)

@@ -42,8 +42,10 @@ struct member_state {
     uint64_t down_ms;        /* for how long it has been down */
     uint64_t left_epoch;     /* the view's incarnation has left in an orderly way, and this is the
                                 newest view that it knew; 0 = it has not */
-    const uint8_t *ready;    /* bitmap of slots that it leads and that may move, as reported under
-                                the present epoch; NULL = none */
+    uint64_t died_ms; /* when a watcher reported the end of the view's incarnation; 0 = none has, or
+                         long ago */
+    const uint8_t *ready; /* bitmap of slots that it leads and that may move, as reported under
+                             the present epoch; NULL = none */
     struct capacity capacity;
 };
 

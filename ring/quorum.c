@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #define LEASE_ASKS 8        /* requests in the time of a lease: some may be lost */
 #define REPORT_PERIOD_MS 50 /* while there is something to report */
@@ -59,15 +58,10 @@ static bool queue_take(struct quorum_queue *queue, struct quorum_message *out)
     return true;
 }
 
-static uint64_t cluster_tag(const struct view *view)
-{
-    return XXH3_64bits(view->cluster_id.bytes, NODE_ID_SIZE);
-}
-
 struct quorum_wire quorum_wire_begin(const struct quorum *quorum, enum quorum_kind kind)
 {
     return (struct quorum_wire){.kind = (uint8_t)kind,
-                                .cluster_tag = cluster_tag(quorum->view),
+                                .cluster_tag = quorum_cluster_tag(&quorum->view->cluster_id),
                                 .sender = quorum->options.self,
                                 .incarnation = quorum->options.incarnation,
                                 .epoch = quorum->view->epoch};
@@ -556,8 +550,8 @@ int quorum_receive(struct quorum *quorum, struct bytes message, uint64_t now_ms)
     const struct view *known = quorum->proposal != NULL ? quorum->proposal : quorum->view;
     int result = quorum_wire_decode(&wire, message, known);
     if (result == TORC_OK) {
-        result =
-            wire.cluster_tag == cluster_tag(quorum->view) ? handle(quorum, &wire) : TORC_EINVAL;
+        const bool ours = wire.cluster_tag == quorum_cluster_tag(&quorum->view->cluster_id);
+        result = ours ? handle(quorum, &wire) : TORC_EINVAL;
         quorum_wire_deinit(&wire);
     }
     quorum->counters.refused += result != TORC_OK && result != TORC_ENOMEM;

@@ -116,6 +116,18 @@ void quorum_propose_persistence(struct quorum *quorum, struct persistence_propos
  * end. */
 void quorum_leave(struct quorum *quorum, uint64_t now_ms);
 
+/* One run of a node's process. */
+struct quorum_run {
+    struct node_id cluster, node;
+    uint64_t incarnation;
+};
+/* Appends the farewell that a watcher sends to the voters when the run has ended. It needs
+ * FEATURE_WATCHER. Out of memory shows in out->failed. */
+void quorum_encode_end(const struct quorum_run *run, struct buf *out);
+/* True if a watcher has just reported the end of a node that the view still counts on. Clients then
+ * wait for the next view, so the caller should call quorum_tick and quorum_consider at once. */
+bool quorum_is_urgent(const struct quorum *quorum);
+
 /* True if votes must be written to disk. The caller then calls quorum_encode, writes the bytes and
  * the view of quorum_view together, and calls quorum_written; nothing else may come in between.
  * Otherwise a node might start again with votes that belong to another view. */

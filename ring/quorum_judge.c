@@ -107,6 +107,35 @@ static bool known_gone(const struct quorum *quorum, const struct view_node *node
     return support != NULL && support->incarnation == node->incarnation && support->ended;
 }
 
+/* Within two leases, a node that ended at the same time is silent. After that a voter that cannot
+ * hear some live node must not hold the view back any longer: see awaits_other_ends. */
+static bool is_recent_death(const struct quorum *quorum, uint64_t died_ms)
+{
+    return died_ms != 0 && quorum->now_ms < died_ms + 2 * (uint64_t)quorum->view->lease_ms;
+}
+
+/* See member_state.died_ms. */
+static uint64_t died_ms_of(const struct quorum *quorum, const struct view_node *node)
+{
+    if (node->status == NODE_DOWN || !known_gone(quorum, node)) {
+        return 0;
+    }
+    const uint64_t died_ms = supports_find(&quorum->supports, &node->id)->died_ms;
+    return is_recent_death(quorum, died_ms) ? died_ms : 0;
+}
+
+bool quorum_is_urgent(const struct quorum *quorum)
+{
+    if (!is_recent_death(quorum, quorum->died_ms)) {
+        return false; /* the usual case; this runs for each datagram */
+    }
+    bool urgent = false;
+    for (size_t i = 0; i < quorum->view->node_count && !urgent; i++) {
+        urgent = died_ms_of(quorum, &quorum->view->nodes[i]) != 0;
+    }
+    return urgent;
+}
+
 /* Long before silence takes a node down. */
 static bool is_late(const struct quorum *quorum, uint64_t heard_ms)
 {
@@ -127,6 +156,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
             is_late(quorum, support->heard_ms) && !node_id_equal(&node->id, &quorum->options.self);
         state.left_epoch = support->left_incarnation == node->incarnation ? support->left_epoch : 0;
     }
+    state.died_ms = died_ms_of(quorum, node);
     bool differs = majority_differs(quorum, node);
     state.silent = known_gone(quorum, node) || (differs && node->status != NODE_DOWN);
     state.heard = node->status == NODE_DOWN ? differs : state.heard;

@@ -68,6 +68,35 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     }
 }
 
+void quorum_encode_end(const struct quorum_run *run, struct buf *out)
+{
+    /* The node may have served under any view. An epoch that is too low would make a copy that was
+     * already behind look like the newest. */
+    const struct quorum_wire wire = {.kind = QUORUM_LEASE_REQUEST,
+                                     .cluster_tag = quorum_cluster_tag(&run->cluster),
+                                     .sender = run->node,
+                                     .incarnation = run->incarnation,
+                                     .epoch = QUORUM_EPOCH_UNKNOWN,
+                                     .farewell = true};
+    quorum_wire_encode(&wire, out);
+}
+
+static void handle_farewell(struct quorum *quorum, const struct quorum_wire *wire)
+{
+    if (wire->epoch != QUORUM_EPOCH_UNKNOWN) {
+        supports_end(&quorum->supports, &wire->sender, wire->incarnation, wire->epoch);
+        return;
+    }
+    if (supports_note_death(&quorum->supports, &wire->sender, wire->incarnation, quorum->now_ms)) {
+        quorum->died_ms = quorum->now_ms;
+    }
+    /* With persistence, the proposer waits to hear this node after the farewell. This node's first
+     * request may overtake the farewell, so each repetition causes another request. */
+    if (persistence_is_on(&quorum->view->persistence) && quorum_is_urgent(quorum)) {
+        quorum->lease_at_ms = quorum->now_ms;
+    }
+}
+
 /* May this node be supported for another lease, as far as this voter is concerned? */
 static bool may_support(const struct quorum *quorum, const struct quorum_wire *wire)
 {
@@ -109,7 +138,7 @@ int quorum_handle_request(struct quorum *quorum, const struct quorum_wire *wire)
         return TORC_OK; /* not of this view: it will hear of the newer one through gossip */
     }
     if (wire->farewell) {
-        supports_end(&quorum->supports, &wire->sender, wire->incarnation, wire->epoch);
+        handle_farewell(quorum, wire);
         return TORC_OK;
     }
     /* Who does not hear this voter cannot hold a lease of it, and counts as silent: or one that

@@ -5,6 +5,7 @@
 #include "ring/quorum.h"
 
 #include <string.h>
+#include <xxhash.h>
 
 #define QUORUM_VERSION 2
 #define VIEW_BYTES_MAX (4u * 1024 * 1024)
@@ -18,6 +19,11 @@
 #define FLAGS 127
 
 #define MAGIC_SIZE 4
+
+uint64_t quorum_cluster_tag(const struct node_id *cluster_id)
+{
+    return XXH3_64bits(cluster_id->bytes, NODE_ID_SIZE);
+}
 
 static void write_id(struct buf *out, const struct node_id *id)
 {

@@ -17,8 +17,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define QUORUM_SILENT_MAX 40 /* ids in a lease request: the datagram stays under 1400 bytes */
-#define QUORUM_SLOW_MAX 32   /* ids in one report */
+#define QUORUM_SILENT_MAX 40   /* ids in a lease request: the datagram stays under 1400 bytes */
+#define QUORUM_SLOW_MAX 32     /* ids in one report */
+#define QUORUM_EPOCH_UNKNOWN 0 /* in a watcher's farewell; no view has this epoch */
 
 enum quorum_kind {
     QUORUM_LEASE_REQUEST = 1, /* datagram */
@@ -71,6 +72,8 @@ struct quorum_wire {
     struct persistence_proposal persistence;
 };
 
+/* What messages of the cluster with this id have as their `cluster_tag`. */
+uint64_t quorum_cluster_tag(const struct node_id *cluster_id);
 /* Appends the encoding; out of memory shows in out->failed. */
 void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out);
 /* Decodes a message. `known` is the view that view_decode compares with. 0, and then the caller

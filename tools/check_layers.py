@@ -10,7 +10,7 @@ import re
 import sys
 from pathlib import Path
 
-NODE = ("node/os node/resp node/store node/config node/security "
+NODE = ("node/os node/resp node/store node/config node/security node/watcher "
         "node/commands node/core node/bus node/replicas "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"

@@ -57,6 +57,7 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       "os:%s %s %s\r\n"
                       "arch_bits:%zu\r\n"
                       "process_id:%ld\r\n"
+                      "watcher_process_id:%d\r\n"
                       "run_id:%.24s%016llx\r\n"
                       "tcp_port:%u\r\n"
                       "server_time_usec:%llu\r\n"
@@ -66,7 +67,8 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       "io_transport:%s\r\n"
                       "config_file:%s\r\n",
                       session_mode_shown(call->session), system.sysname, system.release,
-                      system.machine, 8 * sizeof(void *), (long)getpid(), id,
+                      system.machine, 8 * sizeof(void *), (long)getpid(),
+                      watcher_driver_pid(&node->control->watcher), id,
                       (unsigned long long)node->incarnation, port_shown(node, call->session),
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,

@@ -13,6 +13,8 @@ const struct plain_metric plain_metrics[] = {
     /* Server and clients */
     {"uptime_in_seconds", "redis_uptime_in_seconds", GAUGE, "Time since the node started."},
     {"process_id", "redis_process_id", GAUGE, "Process id."},
+    {"watcher_process_id", "torc_watcher_process_id", GAUGE,
+     "Process id of torc-watcher; 0 if it has died."},
     {"used_cpu_sys", "redis_cpu_sys_seconds_total", COUNTER, "CPU time in the kernel."},
     {"used_cpu_user", "redis_cpu_user_seconds_total", COUNTER, "CPU time in user space."},
     {"threads", "torc_threads", GAUGE, "Worker threads."},

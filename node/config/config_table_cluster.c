@@ -306,8 +306,8 @@ static const struct config_option options[] = {
      .min = 100,
      .max = 60000,
      .initial = "2000",
-     .help = "silence after which a node has failed and its replicas take over; the founder's "
-             "value holds (default 2000)"},
+     .help = "silence after which a node has failed and its replicas take over, unless "
+             "torc-watcher reports its death sooner; the founder's value holds (default 2000)"},
     {.name = "replace-after",
      .argument = "SECONDS",
      .group = CONFIG_GROUP_CLUSTER,

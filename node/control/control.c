@@ -228,6 +228,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
                       control->thread.peers_of_view);
     takeover_driver_tick(control->takeover, now_ms);
     leave_tick(&control->leave, now_ms);
+    watcher_driver_tick(&control->watcher, now_ms);
     if (now_ms >= control->catch_up_at_ms) {
         control->catch_up_at_ms = now_ms + CATCH_UP_PERIOD_MS;
         catch_up(control);
@@ -334,6 +335,8 @@ static void connect_modules(struct control *control)
         .thread = thread, .quorum_driver = &control->quorum_driver, .udp_fd = -1};
     control->leave = (struct leave){
         .thread = thread, .quorum_driver = &control->quorum_driver, .twins = &control->twins};
+    control->watcher =
+        (struct watcher_driver){.thread = thread, .quorum_driver = &control->quorum_driver};
 }
 
 struct control *control_create(struct node *node)

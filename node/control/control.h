@@ -27,6 +27,7 @@
 #include "node/control/membership/leave.h"
 #include "node/control/membership/lone_node.h"
 #include "node/control/membership/twins.h"
+#include "node/control/membership/watcher_driver.h"
 #include "node/control/thread/control_thread.h"
 #include "node/control/views/groups_driver.h"
 #include "node/control/views/quorum_driver.h"
@@ -61,6 +62,7 @@ struct control {
     struct member_search search;
     struct gossip_driver gossip;
     struct leave leave;
+    struct watcher_driver watcher;
 
     bool remembers_cluster;     /* the state file had a view; set before other threads start */
     _Atomic bool name_answered; /* any thread: the resolver has a new answer */

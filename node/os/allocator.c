@@ -71,6 +71,15 @@ bool allocator_stats(struct allocator_stats *stats)
     return known;
 }
 
+void allocator_resume_after_fork(void)
+{
+    bool wanted = false;
+    size_t size = sizeof(wanted);
+    if (mallctl != NULL && mallctl("opt.background_thread", &wanted, &size, NULL, 0) == 0) {
+        (void)mallctl("background_thread", NULL, NULL, &wanted, sizeof(wanted));
+    }
+}
+
 uint64_t allocator_block_size(uint64_t size)
 {
     return nallocx != NULL && size > 0 ? nallocx(size, 0) : size;

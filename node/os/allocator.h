@@ -29,6 +29,9 @@ uint64_t allocator_block_size(uint64_t size);
 /* Returns the blocks in this thread's cache to their pages. Cached blocks may keep a page from
  * being freed. */
 void allocator_flush_thread(void);
+/* For a forked child that goes on as the node: starts the allocator's background thread, which a
+ * fork switches off. */
+void allocator_resume_after_fork(void);
 /* Zeroed memory for a large table that is all in use, in huge pages where the system has them: they
  * save a TLB miss on each random access. For free(); NULL if there is no memory. */
 void *allocator_huge_table(size_t size);

@@ -175,6 +175,13 @@ void net_keep_alive(int fd, unsigned seconds)
     }
 }
 
+void net_send_datagram(int fd, const struct gossip_address *to, struct bytes datagram)
+{
+    struct sockaddr_storage address;
+    const socklen_t size = net_to_sockaddr(to, &address);
+    (void)sendto(fd, datagram.data, datagram.size, 0, (struct sockaddr *)&address, size);
+}
+
 int net_connect(const struct gossip_address *to, int *out)
 {
     struct sockaddr_storage storage;

@@ -26,6 +26,8 @@ int net_listen(const char *address, uint16_t port, bool shared, int *fd) TORC_MU
  * SO_REUSEPORT would let a second node silently share the first one's port. */
 int net_probe_free(const char *address, uint16_t port) TORC_MUST_USE;
 int net_udp(const char *address, uint16_t port, int *fd) TORC_MUST_USE;
+/* Sends from a socket of net_udp. Reports no error, because all senders expect loss. */
+void net_send_datagram(int fd, const struct gossip_address *to, struct bytes datagram);
 /* Starts to connect, without blocking. A later failure shows in the first send or receive. */
 int net_connect(const struct gossip_address *to, int *fd) TORC_MUST_USE;
 /* Has a listening socket hold a new connection back until it has sent data, or for so long. */

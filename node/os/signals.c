@@ -104,12 +104,6 @@ static void exit_as_crashed(int unused)
     _exit(128 + atomic_load(&handlers.crashed));
 }
 
-/* True if returning from the handler runs into the same fault. */
-static bool fault_repeats(int number, const siginfo_t *info)
-{
-    return info->si_code > 0 && number != SIGTRAP;
-}
-
 static void on_crash(int number, siginfo_t *info, void *context)
 {
     for (int none = 0; !atomic_compare_exchange_strong(&handlers.crashed, &none, number);
@@ -133,10 +127,6 @@ static void on_crash(int number, siginfo_t *info, void *context)
         before->sa_sigaction(number, info, context);
     }
     signal(number, SIG_DFL);
-    /* Process 1, as in a container, ignores a signal without a handler unless a fault raises it. */
-    if (getpid() == 1 && !fault_repeats(number, info)) {
-        exit_as_crashed(number);
-    }
     raise(number); /* it arrives on return, so that a core dump shows the place of the crash */
 }
 

@@ -1,7 +1,8 @@
 /*
  * All signal handling of a node: an operator's signals, crashes, and the signal that makes a thread
  * log its backtrace. Handlers belong to the process, so signals.c has the node's only global state.
- * The simulator replaces that file.
+ * The simulator replaces that file. A node is never process 1, which would ignore the signal that
+ * ends a crash: see node/watcher/watcher_process.h.
  */
 #ifndef TORC_NODE_OS_SIGNALS_H
 #define TORC_NODE_OS_SIGNALS_H

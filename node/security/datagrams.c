@@ -3,7 +3,6 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 
-#include <sys/socket.h>
 #include <xxhash.h>
 
 /* During a rotation a node tries each of its secrets, so one refusal is no reason for a warning. */
@@ -12,11 +11,7 @@
 static void send_raw(void *context, const struct gossip_address *to, struct bytes datagram)
 {
     const struct credentials *credentials = context;
-    struct sockaddr_storage address;
-    const socklen_t size = net_to_sockaddr(to, &address);
-    ssize_t ignored = sendto(credentials->udp_fd, datagram.data, datagram.size, 0,
-                             (struct sockaddr *)&address, size);
-    (void)ignored; /* all senders expect loss */
+    net_send_datagram(credentials->udp_fd, to, datagram);
 }
 
 void datagrams_start(struct credentials *credentials, int udp_fd, const struct node_id *self)

@@ -128,7 +128,7 @@ def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, 
 
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
-                                            ("failover", [[4], [1]])])
+                                            ("failover", [4 * [2], [4], [1]])])
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
 

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import pathlib
 import re
 import resource
 import secrets
@@ -11,10 +10,11 @@ from datetime import datetime, timedelta
 
 import pytest
 
+from first_process import FirstProcessCluster
 from recovery import fast_arguments
 from secure_cluster import write_secrets
 from test_client import Shell, seeds_of
-from torc_cluster import PATIENCE, Cluster, Node, encode, key_for, wait_until
+from torc_cluster import PATIENCE, encode, key_for, wait_until
 
 
 @pytest.fixture(autouse=True)
@@ -62,16 +62,6 @@ def test_the_other_signals_of_a_crash(new_cluster, number):
     assert f"killed by another process: {number.name} in " in node.log()
 
 
-class FirstProcessNode(Node):
-    """Process 1 of a namespace, as in a container. `unshare` passes its exit code on."""
-
-    runner = ("unshare", "--pid", "--fork", "--kill-child")
-
-
-class FirstProcessCluster(Cluster):
-    node_class = FirstProcessNode
-
-
 @pytest.mark.failover
 @pytest.mark.parametrize("words, number", [("CRASH k ABORT", signal.SIGABRT), ("SEGFAULT", signal.SIGSEGV),
                                            (None, signal.SIGABRT), (None, signal.SIGBUS)])
@@ -82,10 +72,9 @@ def test_process_1_ends_when_it_crashes(words, number):
         if words:
             raw.send(encode("DEBUG", *words.split()))
         else:
-            parent = node.process.pid
-            os.kill(int(pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text()), number)
+            os.kill(node.pids()[0], number)
         try:
-            assert death(node) in (number, -(128 + number))
+            assert node.wait_ended() == 128 + number
         finally:
             node.process.kill()
         assert f"{number.name} in " in node.log()

@@ -296,8 +296,20 @@ class Node:
     def signal(self, number):
         os.kill(self.process.pid, number)
 
+    def children(self):
+        """The pids of the child processes: the watcher, unless it has died or the release has none."""
+        pid = self.process.pid
+        return [int(word) for word in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
     def kill(self):
-        """As a crash: nothing is said to anyone."""
+        """As when the machine dies: the watcher dies too, so the other nodes wait for the lease to end."""
+        for pid in self.children():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        self.kill_process()
+
+    def kill_process(self):
+        """As `kill -9` or the OOM killer: the watcher lives on, and tells the voters."""
         assert not self.cluster.steady, "a test that kills a node needs the mark `failover`"
         self.expected_to_end = True
         self.signal(signal.SIGKILL)

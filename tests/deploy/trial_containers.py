@@ -88,7 +88,7 @@ class Container:
                               check=False).returncode == 0
 
     def stop(self, number=signal.SIGTERM):
-        os.kill(child_of(self.process, "torc-node"), number)
+        os.kill(child_of(self.process, "torc-watcher"), number)
         assert self.process.wait(timeout=90) == 0 or number == signal.SIGKILL
 
 

@@ -287,6 +287,10 @@ static void receive(struct quorum_driver *driver, struct bytes message)
 void quorum_driver_receive(struct quorum_driver *driver, struct bytes message)
 {
     receive(driver, message);
+    if (quorum_is_urgent(driver->thread->quorum)) {
+        quorum_driver_consider_soon(driver);
+        node_wake_control(driver->thread->node);
+    }
     settle(driver);
 }
 

@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/process.h"
+#include "node/watcher/watcher_send.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 
@@ -61,7 +62,7 @@ static void *run_node(void *argument)
         assert(count + 1 < WORDS_MAX);
         words[count] = strsep(&line, " ");
     }
-    const int code = process_run(host->node, count, words);
+    const int code = process_run(host->node, host->watcher, count, words);
     if (((code != 0 && !host->may_fail) || !host->may_end) && !host->process->lacked_memory) {
         fail("crash", "%s has ended with exit code %d", host->name, code);
     }
@@ -81,6 +82,9 @@ void host_start(struct host *host, const char *options)
     host->node = world_allocate(sizeof(*host->node));
     host->process = world_allocate(sizeof(*host->process));
     host->process->host = host;
+    host->watcher = world_allocate(sizeof(*host->watcher));
+    /* A late watcher meets the node's next run. */
+    host->watcher_delay = chance(0.15) ? NEVER : draw(0, chance(0.7) ? 5 * MS : SECOND);
     fiber_start(host->process, "control", run_node, line);
 }
 
@@ -89,12 +93,61 @@ bool host_runs(const struct host *host)
     return host->process != NULL && !host->process->ended;
 }
 
+struct awake_watcher {
+    struct process process;
+    struct watcher_orders orders;
+    uint64_t delay;
+};
+
+static void *run_watcher(void *argument)
+{
+    const struct awake_watcher *watcher = argument;
+    fiber_sleep(watcher->delay);
+    trace("the watcher of %s tells %zu voters", host_self()->name, watcher->orders.voter_count);
+    watcher_send_farewell(&watcher->orders);
+    return NULL;
+}
+
+static void kill_watcher(struct host *host)
+{
+    if (host->watcher_process != NULL) {
+        host->watcher_process->ended = true;
+    }
+}
+
+void host_wake_watcher(struct host *host)
+{
+    if (host->watcher_delay == NEVER) {
+        return;
+    }
+    struct awake_watcher *watcher = world_allocate(sizeof(*watcher));
+    *watcher = (struct awake_watcher){.process = {.host = host},
+                                      .orders = *watcher_get_orders(host->watcher),
+                                      .delay = host->watcher_delay};
+    kill_watcher(host);
+    host->watcher_process = &watcher->process;
+    host->watcher_delay = NEVER;
+    fiber_start(&watcher->process, "watcher", run_watcher, watcher);
+}
+
+void host_end_control_thread(struct host *host)
+{
+    struct fiber *oldest = host->process->threads;
+    while (oldest->next_thread != NULL) {
+        oldest = oldest->next_thread;
+    }
+    fiber_freeze(oldest, 3600 * SECOND);
+}
+
 void host_kill(struct host *host, bool power_lost)
 {
     host->process->ended = true;
     host->is_off = power_lost;
+    kill_watcher(host); /* of an earlier run, because its socket is closed too */
     network_close_all(host, power_lost);
     if (power_lost) {
+        host->watcher_delay = NEVER;
         disk_lose_power(host);
     }
+    host_wake_watcher(host);
 }

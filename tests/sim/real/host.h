@@ -17,6 +17,7 @@
 
 struct file;
 struct node;
+struct watcher;
 
 struct host {
     unsigned index;
@@ -27,11 +28,15 @@ struct host {
     uint64_t wall_ahead; /* of the true time */
     struct file *files;
     bool disk_full;
-    bool is_off;             /* without power: nothing answers */
-    struct process *process; /* the last one; NULL = none yet */
-    struct node *node;       /* of that process. Faults may look at it, checkers must not */
-    bool may_end;            /* its process was told to stop */
-    bool may_fail;           /* to do that in order */
+    bool is_off;                     /* without power: nothing answers */
+    struct process *process;         /* the last one; NULL = none yet */
+    struct node *node;               /* of that process. Faults may look at it, checkers must not */
+    struct watcher *watcher;         /* of that process */
+    struct process *watcher_process; /* the last one that has begun to send; NULL = none */
+    uint64_t
+        watcher_delay; /* from the end of the node to the farewell; NEVER = it has no watcher */
+    bool may_end;      /* its process was told to stop */
+    bool may_fail;     /* to do that in order */
 };
 
 void hosts_init(uint64_t wall_skew_max);
@@ -44,8 +49,12 @@ uint64_t host_wall_ns(const struct host *host);
 /* Starts torc-node. `options` are words with a blank between them. */
 void host_start(struct host *host, const char *options);
 bool host_runs(const struct host *host);
-/* Ends the process at once. If `power_lost`, its peers are told nothing. */
+/* Ends the process at once. If `power_lost`, its peers are told nothing, and no watcher runs. */
 void host_kill(struct host *host, bool power_lost);
+/* The process begins to end: its control thread runs no more, but the other threads do. */
+void host_end_control_thread(struct host *host);
+/* The watcher takes the node for ended, and sends the farewell after its delay. */
+void host_wake_watcher(struct host *host);
 /* The running thread crashes: the node's handler runs, and the process ends. */
 _Noreturn void host_crash_here(void);
 /* Before a run fails: prints the threads that wait for a lock or poll, with their stacks. */

@@ -26,6 +26,8 @@
 #include "replication/copy_internal.h"
 #include "replication/copy_transaction.h"
 #include "replication/disk/recovery.h"
+#include "ring/lease.h"
+#include "ring/membership.h"
 #include "tests/sim/real/host.h"
 
 #include <string.h>
@@ -95,6 +97,11 @@ enum {
     OLDER_UNASKED,     /* a slot goes on from an older copy only with --last-copy-lost older */
     FORGET_IGNORED,    /* CLUSTER FORGET takes a node that is down out of the cluster */
     LOSS_UNASKED,      /* slots with damaged files wait for the operator */
+    FAREWELL_IGNORED,  /* voters do not wait for the lease of a process that has ended */
+    FAREWELL_EARLY,    /* a watcher waits until all threads of the node have ended */
+    FAREWELL_ANY_RUN,  /* a watcher's farewell counts only for the run that it names */
+    FAREWELL_STALE,    /* a watcher's farewell names no epoch */
+    DEATHS_APART,      /* with persistence, nodes that die together go down in one view */
     FAULTS
 };
 
@@ -162,6 +169,11 @@ const struct planted_fault planted_faults[] = {
     [OLDER_UNASKED] = {"older-unasked", "overlapping-faults"},
     [FORGET_IGNORED] = {"forget-ignored", "forget-the-last-copy"},
     [LOSS_UNASKED] = {"loss-unasked", "accept-loss"},
+    [FAREWELL_IGNORED] = {"farewell-ignored", "watcher-in-time"},
+    [FAREWELL_EARLY] = {"farewell-early", "watcher-of-a-slow-end"},
+    [FAREWELL_ANY_RUN] = {"farewell-any-run", "watcher-after-a-restart"},
+    [FAREWELL_STALE] = {"farewell-stale", "watcher-beside-an-old-copy"},
+    [DEATHS_APART] = {"deaths-apart", "watchers-of-two-nodes"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -637,6 +649,43 @@ REPLACE(void, quorum_driver_propose, struct quorum_driver *driver, bool prefer,
         const struct node_id *forget)
 {
     __real_quorum_driver_propose(driver, prefer, is_planted(FORGET_IGNORED) ? NULL : forget);
+}
+
+/* ---- the watcher ---- */
+
+void __real_host_end_control_thread(struct host *host);
+REPLACE(void, host_end_control_thread, struct host *host)
+{
+    __real_host_end_control_thread(host);
+    if (is_planted(FAREWELL_EARLY)) {
+        host_wake_watcher(host);
+    }
+}
+
+bool __real_supports_note_death(struct supports *supports, const struct node_id *id,
+                                uint64_t incarnation, uint64_t now_ms);
+REPLACE(bool, supports_note_death, struct supports *supports, const struct node_id *id,
+        uint64_t incarnation, uint64_t now_ms)
+{
+    const struct support *support = supports_find(supports, id);
+    if (is_planted(FAREWELL_ANY_RUN) && support != NULL) {
+        incarnation = support->incarnation;
+    }
+    if (is_planted(FAREWELL_STALE)) {
+        supports_end(supports, id, incarnation, 1); /* as if the watcher knew only the first view */
+    }
+    return !is_planted(FAREWELL_IGNORED) &&
+           __real_supports_note_death(supports, id, incarnation, now_ms);
+}
+
+struct view *__real_membership_next(const struct membership_input *input);
+REPLACE(struct view *, membership_next, const struct membership_input *input)
+{
+    struct member_state *states = (struct member_state *)(uintptr_t)input->states;
+    for (size_t i = 0; i < input->view->node_count && is_planted(DEATHS_APART); i++) {
+        states[i].died_ms = 0;
+    }
+    return __real_membership_next(input);
 }
 
 /* ---- persistence ---- */

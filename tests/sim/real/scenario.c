@@ -169,7 +169,8 @@ static void choose(void)
 static void form_cluster(struct client *client)
 {
     APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
-           (unsigned)(LEASE / MS), (unsigned)(PROXY_TIMEOUT / MS));
+           (unsigned)((scenario.lease != 0 ? scenario.lease : LEASE) / MS),
+           (unsigned)(PROXY_TIMEOUT / MS));
     APPEND(scenario.options, " --replica-reads yes --stuck-after-ms %u",
            (unsigned)(STUCK_AFTER / MS));
     if (scenario.memory_is_limited) {

@@ -26,6 +26,7 @@ struct scenario {
     unsigned node_count; /* hosts on which a node has been started */
     unsigned copies, threads;
     unsigned database; /* of all clients */
+    uint64_t lease;    /* 0 = LEASE; only a script sets another */
     uint64_t wall_skew_max;
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */

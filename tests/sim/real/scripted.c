@@ -18,6 +18,7 @@
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/turns.h"
 #include "tests/sim/real/waits.h"
+#include "tests/sim/real/watchers.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -582,6 +583,11 @@ const struct script scripts[] = {
     {"time-limit-of-a-setting", with_three_nodes, time_limit_of_a_setting},
     {"time-limit-behind-a-script", with_three_nodes_and_no_fault, time_limit_behind_a_script},
     {"time-limit-of-a-long-pipeline", with_three_nodes_and_no_fault, time_limit_of_a_long_pipeline},
+    {"watcher-in-time", watchers_set_up_long_lease, watchers_fail_over_quickly},
+    {"watcher-of-a-slow-end", with_three_nodes, watchers_wait_for_all_threads},
+    {"watcher-after-a-restart", with_three_nodes, watchers_meet_the_next_run},
+    {"watcher-beside-an-old-copy", watchers_set_up_files, watchers_leave_older_copies_behind},
+    {"watchers-of-two-nodes", watchers_set_up_five_nodes, watchers_of_nodes_that_end_together},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},

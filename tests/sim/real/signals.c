@@ -1,7 +1,7 @@
 /* In place of node/os/signals.c. */
 #include "node/os/signals.h"
 
-#include "tests/sim/real/host.h"
+#include "tests/sim/real/network.h"
 
 #include <assert.h>
 #include <poll.h>
@@ -89,10 +89,10 @@ void signals_crash(enum crash_kind kind)
     host_crash_here();
 }
 
-/* How the crash handler sleeps. */
+/* How the crash handler and the watcher sleep. Without a secret, the watcher gets no datagram. */
 REPLACE(int, poll, const struct pollfd *fds, nfds_t count, int timeout_ms)
 {
-    assert(fds == NULL && count == 0);
+    assert(count == 0 || !socket_is_readable(fds[0].fd));
     fiber_sleep((uint64_t)timeout_ms * MS);
     return 0;
 }

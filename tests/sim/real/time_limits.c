@@ -60,6 +60,7 @@ void time_limit_of_a_failover(struct client *client)
 {
     struct host *victim = choose_victim(client);
     const uint64_t began = world_now();
+    victim->watcher_delay = NEVER;
     host_kill(victim, chance(0.5));
     write_all_keys(client);
     expect_within(began, FAILOVER_TIME, "a failover");
