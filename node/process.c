@@ -29,7 +29,7 @@
 #include "node/replicas/snapshot.h"
 #include "node/requests/client/accepted_socket.h"
 #include "node/scripts/confined_call.h"
-#include "node/scripts/read_only_form.h"
+#include "node/scripts/script_flags.h"
 #include "node/security/credentials.h"
 #include "node/sentinel/sentinel.h"
 #include "node/table/command_table.h"
@@ -405,6 +405,7 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
     node->coordinate = transaction_coordinate;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
+    node->script_needs_memory = script_needs_memory;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);
     if (outcome != CONFIG_RUN) {

@@ -118,7 +118,7 @@ struct call {
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
     bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
-    bool no_memory;         /* for COMMAND_SCRIPT: the node is over --memory */
+    bool no_memory;         /* for COMMAND_BATCH: the node is over --memory */
     bool lacks_replicas;    /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
     bool may_consume;       /* the arguments are not needed again: see base/consume.h */
     uint8_t attempt;        /* enum call_attempt */

@@ -114,6 +114,9 @@ struct node {
     const struct command *(*script_read_only_form)(struct worker *worker,
                                                    const struct command *command,
                                                    struct bytes script);
+    /* True if the script's flags say that a node that is out of memory refuses to start it. */
+    bool (*script_needs_memory)(struct worker *worker, const struct command *command,
+                                struct bytes script);
     /* Called for a call that has reached config_slow_us. Its slot may be locked. May be NULL. */
     void (*note_slow_call)(const struct call *call, uint64_t time_us);
     /* Adds an entry to a log of COMMANDLOG. `words`: see shown_command_write_array. May be NULL. */

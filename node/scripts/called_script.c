@@ -150,10 +150,8 @@ static bool refuse(const struct called_script *called)
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
         return true;
     }
-    if (call->no_memory && (flags & SCRIPT_HAS_SHEBANG) != 0 &&
-        (flags & (SCRIPT_ALLOW_OOM | SCRIPT_NO_WRITES)) == 0) {
-        reply_error(call->reply, "OOM allow-oom flag is not set on the script, can not run it when "
-                                 "used memory > 'maxmemory'");
+    if (call->no_memory && script_flags_need_memory(flags)) {
+        call_reply_no_memory(call);
         return true;
     }
     return false;

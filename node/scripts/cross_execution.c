@@ -205,6 +205,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         return;
     }
     called_script_show_command(&self->called, &request);
+    self->called.has_written = self->called.has_written || (command->flags & COMMAND_WRITE) != 0;
     if (command->first_key == 0 && command_scope(command) != SCOPE_ALL_NODES) {
         call_here(self, &request, reply);
         return;

@@ -6,6 +6,7 @@
 #include "node/requests/execute/key_check.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/batch.h"
+#include "node/transactions/full_node.h"
 
 #define STEPS_EACH 8             /* the overhead of one command */
 #define LARGE_BYTES (64u * 1024) /* commands on a smaller value never take long */
@@ -161,6 +162,10 @@ void torc_batch_command(struct call *call)
     if (!survey_batch(call, reader, &survey) ||
         (survey.needs_coordinator && (call->keys == NULL || call->clock != NULL))) {
         reply_error(call->reply, "ERR malformed batch");
+        return;
+    }
+    if (call->no_memory && full_node_refuses(call->worker, call->argv, call->argc)) {
+        reply_error(call->reply, EXEC_ABORTED NO_MEMORY_ERROR);
         return;
     }
     if (survey.clears && key_groups_double_keys(node_groups(call->worker->node))) {

@@ -109,36 +109,6 @@ static void destroy(struct coordinator *self)
     free(self);
 }
 
-/* Skips the torc.all.* name and the routing key. A script that is restarted here has neither. */
-static size_t first_argument(const struct request *request)
-{
-    return (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
-}
-
-/* Leaves `plan` NULL if the request is invalid, or if there is no memory. */
-static void make_plan(struct coordinator *self)
-{
-    struct request *request = self->request;
-    const struct buf *text = &request->text;
-    const size_t first = first_argument(request);
-    const struct plan_origin origin = {
-        .worker = self->worker,
-        .groups = request->groups,
-        .home = request->slot,
-        .reads = request_reads(request),
-        .database = request->database,
-        .protocol = request->protocol,
-        .direct = self->direct,
-        .is_large = self->is_long,
-        .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
-        .clock = &self->clock};
-    if (request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
-        self->plan = transaction_plan_create(&origin, self->arguments.items + first,
-                                             self->arguments.count - first);
-    }
-    self->scripts.watch.kinds = self->plan == NULL ? 0 : plan_script_kinds(self->plan);
-}
-
 static void note_crash(void *owner, struct request *child)
 {
     struct coordinator *self = owner;
@@ -540,6 +510,11 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
         execute_again(self);
         return;
     }
+    if (state == PLAN_FAILED &&
+        bytes_equal(buf_bytes(plan_reply(self->plan)), BYTES_LITERAL("-" NO_MEMORY_ERROR "\r\n")) &&
+        client_request_survives_full_node(self)) {
+        state = PLAN_AGAIN;
+    }
     open_script_follow(self, state);
     switch (state) {
     case PLAN_STEPS: begin_round(self); break;
@@ -599,14 +574,6 @@ static void go_on_with_votes(struct coordinator *self, uint64_t now_ms)
     }
 }
 
-static void parse_on_helper(struct task *task, struct worker *helper, bool stopping)
-{
-    (void)helper;
-    if (!stopping) {
-        make_plan((struct coordinator *)task);
-    }
-}
-
 static void begin(struct coordinator *self, uint64_t now_ms)
 {
     if (self->plan == NULL) {
@@ -614,9 +581,7 @@ static void begin(struct coordinator *self, uint64_t now_ms)
         end(self, true);
         return;
     }
-    const size_t first = first_argument(self->request);
-    self->sample = crossing_sample_begin(self->worker, self->arguments.items + first,
-                                         self->arguments.count - first);
+    self->sample = crossing_sample_begin(self->worker, self->argv, self->argc);
     self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     set_stage(self, STAGE_HOME);
     self->lost = true; /* so that begin_again starts the first attempt too */
@@ -669,10 +634,10 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     if (self->help == HELP_DONE) {
         take_helper_result(self, now_ms);
     } else if (self->stage == STAGE_PARSE && !self->is_long) {
-        make_plan(self);
+        client_request_parse(self);
         begin(self, now_ms);
     } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
-        long_work_begin(self, parse_on_helper);
+        long_work_parse(self);
     }
     /* After a view change, a node may be gone, or may be waiting for a slot that we have locked. */
     if (awaits_nodes(self) && self->epoch != self->worker->view_epoch) {
@@ -709,6 +674,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         self->next_ms = now_ms + AGAIN_MS;
     } else if (self->stage == STAGE_HOME && !self->lost && now_ms >= self->next_ms) {
         take_home(self, now_ms);
+        if (self->stage == STAGE_STEPS && !client_request_is_admitted(self)) {
+            follow_plan(self, plan_fail(self->plan, NO_MEMORY_ERROR), now_ms);
+        }
     }
     go_on_with_steps(self, now_ms);
     if (self->stage == STAGE_VOTES && !self->lost) {

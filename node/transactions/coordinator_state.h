@@ -1,6 +1,6 @@
 /*
- * The state of one transaction at its coordinator. Internal to coordinator.c, step_replies.c,
- * decision.c, long_work.c and open_scripts.c.
+ * The state of one transaction at its coordinator. Internal to coordinator.c, client_request.c,
+ * step_replies.c, decision.c, long_work.c and open_scripts.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
@@ -49,6 +49,8 @@ struct coordinator {
     struct worker *worker;
     struct request *request;        /* ours until request_returned */
     struct argument_list arguments; /* of the request */
+    const struct bytes *argv;       /* the client's command or batch, within `arguments` */
+    size_t argc;
     struct plan *plan;
     struct crossing_sample *sample; /* usually NULL */
     struct transaction_head head;   /* its `slot` and `hold` are those of the home slot */
@@ -69,6 +71,8 @@ struct coordinator {
     bool votes_early; /* votes were requested with the last steps, so no step may wait for a lock */
     bool votes_last;  /* request votes only after the last steps have replied */
     bool needs_holds; /* needs exclusive locks, even if it only reads */
+    bool may_grow;    /* the client's request may add data */
+    bool is_full;     /* a node is out of memory, and the request runs anyway: see full_node.h */
     bool is_queued;   /* waits in the lock queue of the home slot */
     bool follows;     /* see struct lock_request */
     uint64_t looks;   /* worker->looks when the home slot was last checked */
@@ -164,6 +168,16 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
     activity_leave(&thread->activity, outer.command);
 }
 
+/* Sets `argv` and `plan`. Leaves `plan` NULL if the request is invalid, or if there is no memory.
+ */
+void client_request_parse(struct coordinator *self);
+/* Call it once the home slot is locked, because a retried write must get its earlier reply instead
+ * of OOM. False: this node is out of memory, and refuses the request. */
+bool client_request_is_admitted(struct coordinator *self) TORC_MUST_USE;
+/* Call it when a node has refused a step for lack of memory. True: the request may begin again, and
+ * its steps will not be refused. */
+bool client_request_survives_full_node(struct coordinator *self) TORC_MUST_USE;
+
 /* The head to send with the step's request. */
 struct transaction_head step_head(const struct coordinator *self, const struct step *step);
 /* Stores the reply in the step. After a refusal it sets `lost`, or marks the step for a retry. */
@@ -185,8 +199,7 @@ void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes r
 void decision_make(struct coordinator *self, struct worker *thread);
 
 /* The long_work functions hand the coordinator to a helper, until `help` is HELP_DONE. */
-void long_work_begin(struct coordinator *self,
-                     void (*run)(struct task *task, struct worker *helper, bool stopping));
+void long_work_parse(struct coordinator *self);
 /* Plans the next round if all steps have replied, and encodes the requests still to be sent. */
 void long_work_plan(struct coordinator *self);
 void long_work_decide(struct coordinator *self);

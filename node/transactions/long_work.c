@@ -22,8 +22,8 @@ static void help_done(struct task *task)
     self->help = HELP_DONE;
 }
 
-void long_work_begin(struct coordinator *self,
-                     void (*run)(struct task *task, struct worker *helper, bool stopping))
+static void begin(struct coordinator *self,
+                  void (*run)(struct task *task, struct worker *helper, bool stopping))
 {
     assert(self->help == HELP_NONE);
     assert(self->rpcs.children == NULL); /* a reply would race with the helper */
@@ -36,6 +36,19 @@ void long_work_begin(struct coordinator *self,
     self->help = HELP_RUNS;
     node_count_task(self->worker->node, home_of(self), 1);
     helpers_post(self->worker, &self->task);
+}
+
+static void parse_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    (void)helper;
+    if (!stopping) {
+        client_request_parse((struct coordinator *)task);
+    }
+}
+
+void long_work_parse(struct coordinator *self)
+{
+    begin(self, parse_on_helper);
 }
 
 /* False if the copies that the plan will make cannot fit into --memory. To find that out midway
@@ -86,7 +99,7 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
 
 void long_work_plan(struct coordinator *self)
 {
-    long_work_begin(self, plan_on_helper);
+    begin(self, plan_on_helper);
 }
 
 static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
@@ -98,5 +111,5 @@ static void decide_on_helper(struct task *task, struct worker *helper, bool stop
 
 void long_work_decide(struct coordinator *self)
 {
-    long_work_begin(self, decide_on_helper);
+    begin(self, decide_on_helper);
 }

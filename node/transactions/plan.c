@@ -174,30 +174,6 @@ bool plan_has_written_much(const struct plan *plan)
            REQUEST_LARGE;
 }
 
-static unsigned script_kind_of(const struct plan *plan, struct bytes name)
-{
-    const struct command *command = command_find(plan->origin.worker->node->commands, name);
-    return command == NULL || (command->flags & COMMAND_SCRIPT) == 0 ? 0
-           : strstr(command->name, "fcall") != NULL                  ? KIND_FUNCTION
-                                                                     : KIND_SCRIPT;
-}
-
-unsigned plan_script_kinds(const struct plan *plan)
-{
-    struct batch_reader reader = plan->reader;
-    struct bytes key;
-    struct key_state state;
-    const struct bytes *argv;
-    size_t argc;
-    unsigned kinds = plan->is_batch ? 0 : script_kind_of(plan, *plan->argv);
-    while (plan->is_batch && batch_next_watch(&reader, &key, &state)) {
-    }
-    while (plan->is_batch && batch_next(&reader, &argv, &argc)) {
-        kinds |= script_kind_of(plan, *argv);
-    }
-    return kinds;
-}
-
 struct buf *plan_reply(struct plan *plan)
 {
     return &plan->reply;
@@ -226,6 +202,11 @@ enum plan_state plan_fail(struct plan *plan, const char *error)
     buf_reset(&plan->reply, 0);
     buf_append_format(&plan->reply, "-%s\r\n", error);
     return PLAN_FAILED;
+}
+
+void plan_set_full(struct plan *plan)
+{
+    plan->origin.is_full = true;
 }
 
 void plan_explain_failure(struct plan *plan)
@@ -310,6 +291,9 @@ int plan_add_borrowing(struct plan *plan, const struct command *command, const s
 static bool finish_steps(struct plan *plan)
 {
     for (struct step *step = plan->steps; step != NULL; step = step->next) {
+        if (plan->origin.is_full) { /* the request was accepted, so no node may refuse a part */
+            step->batch->flags &= ~(unsigned)COMMAND_DENYOOM;
+        }
         step->argv =
             transaction_arguments(step->batch, transaction_batch_name(step->batch), &step->argc);
         if (step->argv == NULL) {

@@ -65,6 +65,7 @@ struct plan_origin {
     struct session *direct; /* stands in for a client of the direct port; NULL for other clients */
     enum script_caution caution;
     bool is_large; /* the request is large, so workers run only the light rounds of scripts */
+    bool is_full;  /* one of the transaction's nodes is out of memory: see full_node.h */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);
@@ -94,10 +95,10 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_US
 bool plan_is_light(const struct plan *plan);
 /* True if the plan's scripts have written at least REQUEST_LARGE bytes. */
 bool plan_has_written_much(const struct plan *plan);
-/* The kinds of scripts in the plan, as bits of enum script_kind. Call it before plan_next. */
-unsigned plan_script_kinds(const struct plan *plan);
 /* Estimates how many copies of its values the rest of the plan will make. */
 unsigned plan_copies(const struct plan *plan);
+/* Sets plan_origin.is_full. Call it before the first round, or call plan_restart next. */
+void plan_set_full(struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);

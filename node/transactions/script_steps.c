@@ -179,7 +179,8 @@ static void execute(struct script_steps *script)
                                  .argv = script->argv,
                                  .argc = script->argc,
                                  .reply = &script->writer,
-                                 .inner = true};
+                                 .inner = true,
+                                 .no_memory = script->origin.is_full};
     move_to(script, thread);
     call_set_clock(&script->call, script->origin.clock);
     buf_reset(&script->reply, WORKER_BUFFER_KEPT);

@@ -209,9 +209,10 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     const size_t reply_at = buf_size(out);
     const bool lacks_replicas =
         (command->flags & COMMAND_WRITE) != 0 && slot_lacks_replicas(worker->node, slot);
+    const bool is_used_up = !may_grow(call, slot, command);
     worker->headroom.can_undo = true;
     const enum call_outcome outcome =
-        has_room && !lacks_replicas
+        has_room && !is_used_up && !lacks_replicas
             ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
             : CALL_REPLIED;
     worker->headroom.can_undo = false;
@@ -219,7 +220,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
     } else if (!has_room) {
         call_reply_no_memory(call);
-    } else if (worker->headroom.refused) {
+    } else if (is_used_up || worker->headroom.refused) {
         /* An error in place of the step's replies aborts the transaction. */
         out->end = out->start + reply_at;
         reply_error(call->reply, HEADROOM_ERROR);
@@ -280,7 +281,7 @@ static void run_step(struct call *call, bool has_voted)
         follow_clock(call->worker, slot, &head);
     }
     if (result == HOLD_GRANTED && copy_is_held(&slot->copy, &head.name, head.hold)) {
-        run(call, slot, &head, command, has_room && may_grow(call, slot, command), slot_us);
+        run(call, slot, &head, command, has_room, slot_us);
     } else if (result == HOLD_WAITS && may_wait(call)) {
         call->outcome = CALL_WAITS;
     } else {

@@ -161,8 +161,8 @@ static bool refuse_without_replicas(struct call *call)
 static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
                                                                struct call *call, bool no_memory)
 {
-    if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_SCRIPT) != 0) {
-        call->no_memory = true;
+    if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_BATCH) != 0) {
+        call->no_memory = true; /* a script or an EXEC decides itself */
     } else if (TORC_UNLIKELY(no_memory)) {
         refuse_call(call, NO_MEMORY_ERROR);
         return true;

@@ -37,7 +37,8 @@ bool large_route_is_due(const struct worker *worker, size_t count)
 
 struct bytes together_name(const struct command *command)
 {
-    const bool grows = (command->flags & (COMMAND_DENYOOM | COMMAND_SCRIPT)) == COMMAND_DENYOOM;
+    /* The coordinator decides whether a script or an EXEC is refused for lack of memory. */
+    const bool grows = (command->flags & (COMMAND_DENYOOM | COMMAND_BATCH)) == COMMAND_DENYOOM;
     return bytes_of(grows                                   ? "torc.all.grow"
                     : (command->flags & COMMAND_WRITE) != 0 ? "torc.all.write"
                                                             : "torc.all.read");

@@ -9,7 +9,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/requests/machine/request.h"
 #include "node/scripts/confined_call.h"
-#include "node/scripts/read_only_form.h"
+#include "node/scripts/script_flags.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
@@ -73,6 +73,7 @@ struct fake_node *fake_node_create(void)
     node->coordinate = transaction_coordinate;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
+    node->script_needs_memory = script_needs_memory;
     node->id = fake_id(FAKE_SELF);
     node->incarnation = 1;
     node->peers = peers_create();

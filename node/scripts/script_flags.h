@@ -1,0 +1,20 @@
+/* What the flags of a script or function say about a call, before the script is loaded. `script` is
+ * the call's first argument. Other modules use these functions through struct node. */
+#ifndef TORC_NODE_SCRIPTS_SCRIPT_FLAGS_H
+#define TORC_NODE_SCRIPTS_SCRIPT_FLAGS_H
+
+#include "base/bytes.h"
+
+#include <stdbool.h>
+
+struct command;
+struct worker;
+
+/* The _RO form of the command if the script has the flag `no-writes`, and so may run during CLIENT
+ * PAUSE WRITE. Otherwise the command itself. */
+const struct command *script_read_only_form(struct worker *worker, const struct command *command,
+                                            struct bytes script);
+/* True if a node that is out of memory refuses to start the script. */
+bool script_needs_memory(struct worker *worker, const struct command *command, struct bytes script);
+
+#endif

@@ -1,0 +1,85 @@
+/* What a coordinator reads from the client's request: its plan, its scripts, and whether a node
+ * that is out of memory refuses it. */
+#include "node/commands/handlers.h"
+#include "node/memory/memory.h"
+#include "node/transactions/batch.h"
+#include "node/transactions/coordinator_state.h"
+#include "node/transactions/full_node.h"
+#include "node/transactions/probe.h"
+
+#include <string.h>
+
+static unsigned script_kind_of(const struct command *command)
+{
+    return command == NULL || (command->flags & COMMAND_SCRIPT) == 0 ? 0
+           : strstr(command->name, "fcall") != NULL                  ? KIND_FUNCTION
+                                                                     : KIND_SCRIPT;
+}
+
+/* The kinds of scripts in the batch, as bits of enum script_kind. */
+static unsigned script_kinds_of_batch(const struct coordinator *self)
+{
+    struct batch_reader reader;
+    struct bytes key;
+    struct key_state state;
+    const struct bytes *argv;
+    size_t argc;
+    unsigned kinds = 0;
+    batch_reader_init(&reader, self->argv, self->argc);
+    while (batch_next_watch(&reader, &key, &state)) {
+    }
+    while (batch_next(&reader, &argv, &argc)) {
+        kinds |= script_kind_of(command_find(self->worker->node->commands, *argv));
+    }
+    return kinds;
+}
+
+void client_request_parse(struct coordinator *self)
+{
+    struct request *request = self->request;
+    const struct buf *text = &request->text;
+    const struct plan_origin origin = {
+        .worker = self->worker,
+        .groups = request->groups,
+        .home = request->slot,
+        .reads = request_reads(request),
+        .database = request->database,
+        .protocol = request->protocol,
+        .direct = self->direct,
+        .is_large = self->is_long,
+        .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
+        .clock = &self->clock};
+    if (!request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
+        return;
+    }
+    /* Skip the torc.all.* name and the routing key. A script that is restarted here has neither. */
+    const size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    self->argv = self->arguments.items + first;
+    self->argc = self->arguments.count - first;
+    self->plan = transaction_plan_create(&origin, self->argv, self->argc);
+    const struct command *command = command_find(self->worker->node->commands, *self->argv);
+    if (self->plan != NULL && command != NULL) {
+        self->may_grow = (command->flags & COMMAND_DENYOOM) != 0;
+        self->scripts.watch.kinds = command->handler == torc_batch_command
+                                        ? script_kinds_of_batch(self)
+                                        : script_kind_of(command);
+    }
+}
+
+bool client_request_survives_full_node(struct coordinator *self)
+{
+    if (self->is_full || full_node_refuses(self->worker, self->argv, self->argc)) {
+        return false;
+    }
+    self->is_full = true;
+    plan_set_full(self->plan);
+    return true;
+}
+
+bool client_request_is_admitted(struct coordinator *self)
+{
+    /* The values of a large request may be for other nodes, so only its steps are judged. */
+    return !self->may_grow || self->is_full || self->is_long ||
+           memory_admit(self->worker, self->head.slot, NULL, 0, 0) ||
+           client_request_survives_full_node(self);
+}
