@@ -15,6 +15,7 @@
 
 #define NAME "torc-watcher" /* so that `pkill -9 torc-node` spares the watcher */
 #define FIRST_PROCESS 1
+#define INHERITED_FDS_MAX 1024 /* the node has opened no file of its own yet */
 
 /* ---- in the watcher, which has all signals blocked ---- */
 
@@ -26,6 +27,17 @@ static void take_own_name(int argc, char **argv)
         const size_t size = (size_t)(strchr(argv[argc - 1], '\0') - argv[0]) + 1;
         memset(argv[0], 0, size);
         (void)snprintf(argv[0], size, "%s", NAME);
+    }
+}
+
+/* Whoever reads the node's output must see the output end with the node. closefrom would abort on
+ * an old kernel without /proc. */
+static void close_descriptors(void)
+{
+    if (close_range(0, ~0U, 0) != 0) {
+        for (int fd = 0; fd < INHERITED_FDS_MAX; fd++) {
+            (void)close(fd);
+        }
     }
 }
 
@@ -89,7 +101,7 @@ static pid_t fork_watcher(const struct watcher *watcher, int argc, char **argv)
         return self;
     }
     take_own_name(argc, argv);
-    closefrom(0); /* whoever reads the node's output must see its end with the node */
+    close_descriptors();
     if (child == 0) {
         watch_parent(watcher, self);
     }

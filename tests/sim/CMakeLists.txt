@@ -98,6 +98,8 @@ add_test(NAME sim/cluster_histories COMMAND sim_cluster --histories --seeds ${se
 add_test(NAME sim/cluster_histories_compared
          COMMAND sim_cluster --histories --compare --refusals --seeds ${compare_seeds}
                  --from ${first_seed})
+# All holds too if the voters hear of a crash at once.
+add_test(NAME sim/cluster_watchers COMMAND sim_cluster --watchers --seeds ${settings_seeds} --from ${first_seed})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.

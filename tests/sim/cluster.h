@@ -116,7 +116,7 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, refusals, histories;
+    bool settings, refusals, histories, watchers;
 };
 
 struct cluster {
@@ -136,6 +136,7 @@ struct cluster {
     struct settings_watch *settings; /* owned; NULL: there are none in this run */
     bool loading;                    /* clients ask */
     bool keeps_histories;            /* copies can catch up */
+    bool has_watchers;               /* the voters are told of most crashes */
     bool refusing;                   /* refills often find no memory */
     bool comparing;                  /* primaries have their copies compared, all the time */
     bool replacing;                  /* from now on only the newest release is started */

@@ -275,9 +275,32 @@ void sim_start(struct sim_node *node)
                  (unsigned long long)quorum_view(node->quorum)->epoch);
 }
 
+/* As the node's watcher does when the process has ended. */
+static void report_death(const struct sim_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    const struct view *view = quorum_view(node->quorum);
+    const struct quorum_run run = {view->cluster_id, node->id, node->incarnation};
+    struct buf farewell = {0};
+    quorum_encode_end(&run, &farewell);
+    for (size_t i = 0; i < view->voter_count && level_has(view->level, FEATURE_WATCHER); i++) {
+        const struct sim_node *voter = sim_find(cluster, &view->voters[i]);
+        const struct packet head = {.from = node->index, .to = voter->index, .kind = PACKET_QUORUM};
+        /* Some voters get no farewell, and others get several. */
+        for (uint64_t left = network_random(&cluster->network, 0, FAREWELLS);
+             left > 0 && voter != node; left--) {
+            network_datagram(&cluster->network, network_packet(&head, buf_bytes(&farewell)));
+        }
+    }
+    buf_deinit(&farewell);
+}
+
 void sim_crash(struct sim_node *node)
 {
     struct cluster *cluster = node->cluster;
+    if (cluster->has_watchers && node->quorum != NULL && network_chance(&cluster->network, 0.8)) {
+        report_death(node);
+    }
     end_process(node);
     node->state = SIM_STOPPED;
     cluster->seen.crashes++;

@@ -202,6 +202,46 @@ START_TEST(a_farewell_ends_the_support_of_that_run_for_good)
 }
 END_TEST
 
+START_TEST(a_watcher_ends_only_its_own_run_and_names_no_epoch)
+{
+    struct supports supports;
+    supports_init(&supports);
+    supports_grace(&supports, LENGTH);
+    struct node_id id = id_of(2);
+    ck_assert(!supports_note_death(&supports, &id, 10, 1)); /* it has never asked */
+    note(&supports, 2, 10, LENGTH, 0);
+    ck_assert(!supports_note_death(&supports, &id, 9, 1));
+    ck_assert(!supports_note_death(&supports, &id, 11, 1));
+    ck_assert(forbids(&supports, NODE_DOWN, 1));
+    ck_assert(supports_note_death(&supports, &id, 10, 2));
+    ck_assert(!supports_note_death(&supports, &id, 10, 3));
+    ck_assert(!forbids(&supports, NODE_DOWN, 3));
+    ck_assert_uint_eq(supports_find(&supports, &id)->died_ms, 2);
+    ck_assert_uint_eq(supports_find(&supports, &id)->left_epoch, 0);
+    note(&supports, 2, 11, LENGTH, 4);
+    ck_assert(!supports_note_death(&supports, &id, 10, 5));
+    ck_assert(!supports_find(&supports, &id)->ended);
+    ck_assert_uint_eq(supports_find(&supports, &id)->died_ms, 0);
+    supports_deinit(&supports);
+}
+END_TEST
+
+START_TEST(the_epoch_of_the_nodes_own_farewell_stays_in_either_order)
+{
+    struct supports supports;
+    supports_init(&supports);
+    struct node_id id = id_of(2);
+    note(&supports, 2, 10, LENGTH, 0);
+    if (_i == 1) {
+        ck_assert(supports_note_death(&supports, &id, 10, 1));
+    }
+    supports_end(&supports, &id, 10, 6);
+    ck_assert(!supports_note_death(&supports, &id, 10, 2));
+    ck_assert_uint_eq(supports_find(&supports, &id)->left_epoch, 6);
+    supports_deinit(&supports);
+}
+END_TEST
+
 START_TEST(a_newer_incarnation_ends_the_support_of_the_older)
 {
     struct supports supports;
@@ -391,6 +431,8 @@ int main(void)
     tcase_add_test(tcase, nothing_is_taken_from_one_that_is_removed_and_has_nothing);
     tcase_add_test(tcase, during_a_grace_everybody_counts_as_supported);
     tcase_add_test(tcase, a_farewell_ends_the_support_of_that_run_for_good);
+    tcase_add_test(tcase, a_watcher_ends_only_its_own_run_and_names_no_epoch);
+    tcase_add_loop_test(tcase, the_epoch_of_the_nodes_own_farewell_stays_in_either_order, 0, 2);
     tcase_add_test(tcase, a_newer_incarnation_ends_the_support_of_the_older);
     tcase_add_test(tcase, silence_is_counted_from_the_last_request);
     tcase_add_test(tcase, who_is_new_in_a_view_has_a_lease_of_time_to_speak);

@@ -1,4 +1,5 @@
 /* Nodes that leave in an orderly way just when the voters come to count on them. */
+#include "ring/feature_level.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* Node 1 was taken down, and node 2 left before it knew that: node 1 still has what both held. */
@@ -36,6 +37,37 @@ START_TEST(one_that_left_knowing_the_view_was_up_in_it)
     rig.states[1].left_epoch = 11; /* it repeats its farewell, and knows more by then */
     rig.states[1].silent = true;
     ck_assert_uint_eq(next_of(&rig)->nodes[1].last_up, 10);
+    rig_deinit(&rig);
+}
+END_TEST
+
+/* The watcher of node 1 has reported its death. Node 2 was last heard before that. */
+START_TEST(with_persistence_a_death_waits_for_news_of_the_other_nodes)
+{
+    enum { HEARD_SINCE, SILENT, DIED_TOO };
+    struct rig rig;
+    rig_init(&rig, 5);
+    CHANGE_VIEW(&rig, (view->level = FEATURE_LEVEL,
+                       view->persistence = (struct persistence){
+                           .mode = PERSIST_ALWAYS, .mode_epoch = 2, .on_epoch = 2}));
+    for (size_t i = 2; i < 5; i++) {
+        rig.states[i].heard_ms = 1000;
+    }
+    rig.states[0] = (struct member_state){.incarnation = 10, .silent = true, .died_ms = 1000};
+    rig.states[1].heard_ms = 999;
+    expect_nothing(&rig);
+    rig.states[1].heard_ms += _i == HEARD_SINCE;
+    rig.states[1].silent = _i != HEARD_SINCE;
+    if (_i == DIED_TOO) {
+        rig.states[1].died_ms = 1005;
+        expect_nothing(&rig); /* the later death counts */
+        for (size_t i = 2; i < 5; i++) {
+            rig.states[i].heard_ms = 1005;
+        }
+    }
+    const struct view *next = next_of(&rig);
+    ck_assert_uint_eq(next->nodes[0].last_up, 10);
+    ck_assert_uint_eq(next->nodes[1].last_up, _i == HEARD_SINCE ? 0 : 10);
     rig_deinit(&rig);
 }
 END_TEST
@@ -100,6 +132,7 @@ int main(void)
     TCase *tcase = tcase_create("membership_leaving");
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
+    tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);
     tcase_add_test(tcase, no_slot_moves_to_a_node_that_may_be_gone);
     tcase_add_loop_test(tcase, the_vote_does_not_go_to_a_node_that_may_be_gone, 0, 3);
     suite_add_tcase(suite, tcase);
