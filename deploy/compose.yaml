@@ -20,6 +20,7 @@ x-node: &node
     - --join=torc-1:7001,torc-2:7001,torc-3:7001
     - --bootstrap=yes
     - --sentinel-port=26379
+    # - --replica-port=11001 # for clients that read from replicas: see docs/using.md
     - --secret-file=/etc/torc/secrets/secret
     - --requirepass-file=/etc/torc/secrets/password
   depends_on:

@@ -46,6 +46,7 @@
 #include "node/scripts/script_worker.h"
 #include "node/sentinel/events.h"
 #include "node/sentinel/moving.h"
+#include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
@@ -76,8 +77,9 @@
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
 const struct session_filter *const node_filters[] = {
-    &access_filter, &sentinel_filter,    &pubsub_filter,   &monitor_filter,
-    &export_filter, &transaction_filter, &tracking_filter, NULL};
+    &access_filter,      &sentinel_filter, &replica_port_filter,
+    &pubsub_filter,      &monitor_filter,  &export_filter,
+    &transaction_filter, &tracking_filter, NULL};
 
 /* ---- accepting ---- */
 
@@ -149,10 +151,12 @@ static void listen_at_unix_socket(struct worker *worker)
 int worker_listen(struct worker *worker)
 {
     const struct config *config = &worker->node->config;
-    static const char *const names[] = {"--port",     "--direct-port",     "--bus-port",
-                                        "--tls-port", "--tls-direct-port", "--sentinel-port"};
-    const uint16_t ports[] = {config->port,     config->direct_port,     config->bus_port,
-                              config->tls_port, config->tls_direct_port, config->sentinel_port};
+    static const char *const names[] = {"--port",         "--direct-port",     "--bus-port",
+                                        "--tls-port",     "--tls-direct-port", "--sentinel-port",
+                                        "--replica-port", "--tls-replica-port"};
+    const uint16_t ports[] = {config->port,         config->direct_port,     config->bus_port,
+                              config->tls_port,     config->tls_direct_port, config->sentinel_port,
+                              config->replica_port, config->tls_replica_port};
     for (int kind = 0; kind < LISTEN_UNIX; kind++) {
         struct listener *listener = &worker->listeners[kind];
         if (ports[kind] == 0) {

@@ -17,6 +17,7 @@
 
 #include "base/error.h"
 #include "ring/absent.h"
+#include "ring/announced.h"
 #include "ring/feature_level.h"
 #include "ring/view_places.h"
 #include "ring/voters.h"
@@ -57,25 +58,6 @@ static bool is_valid(const struct member_fact *fact)
     node.status = NODE_UP;
     node.weight_target = 0;
     return view_node_is_well_formed(&node);
-}
-
-static void describe_tls(struct view_node *node, const struct member_fact *fact, uint16_t level)
-{
-    const bool has_tls = level_has(level, FEATURE_TLS_PORTS);
-    node->tls_port = has_tls ? fact->node.tls_port : 0;
-    node->tls_direct_port = has_tls ? fact->node.tls_direct_port : 0;
-}
-
-static void describe(struct view_node *node, const struct member_fact *fact, uint16_t level)
-{
-    node->incarnation = fact->node.incarnation;
-    memcpy(node->host, fact->node.host, sizeof(node->host));
-    memcpy(node->zone, fact->node.zone, sizeof(node->zone));
-    node->client_port = fact->node.client_port;
-    node->direct_port = fact->node.direct_port;
-    node->http_port = fact->node.http_port;
-    node->bus_port = fact->node.bus_port;
-    describe_tls(node, fact, level);
 }
 
 /* A node that left without knowing the present view has served nothing under it. So others may
@@ -121,7 +103,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
     take_down(node, state, input->view->epoch);
     node->lost = lost;
     if (described) {
-        describe(node, fact, input->view->level);
+        announced_copy(node, &fact->node, input->view->level);
         node->status = node->left_out ? NODE_DOWN : NODE_SYNCING;
         node->leaving = false;
     }
@@ -266,6 +248,10 @@ static bool update_nodes(const struct membership_input *input, struct view *next
         const struct member_state *state = &input->states[i];
         changed = restart(input, node, state) || update_status(input, node, state) || changed;
         changed = update_proposals(input, next, i) || changed;
+        const struct member_fact *fact = fact_of_run(input, node);
+        if (fact != NULL && announced_add_replica_ports(node, &fact->node, input->view->level)) {
+            changed = true;
+        }
     }
     return update_preferred(input, next) || changed;
 }
@@ -560,7 +546,7 @@ static bool admit(const struct membership_input *input, struct view *next)
         if (before != NULL && fact->waits) {
             joiner.weight_target = before->weight_current; /* no new share: it takes that place */
         }
-        describe(&joiner, fact, input->view->level);
+        announced_copy(&joiner, &fact->node, input->view->level);
         admitted = view_put_node(next, &joiner) == TORC_OK || admitted;
     }
     return admitted;
@@ -733,7 +719,7 @@ static struct view *raise_level(const struct membership_input *input)
     for (size_t i = 0; i < next->node_count; i++) {
         const struct member_fact *fact = fact_of_run(input, &next->nodes[i]);
         if (fact != NULL) {
-            describe_tls(&next->nodes[i], fact, level);
+            announced_copy_tls_ports(&next->nodes[i], &fact->node, level);
         }
     }
     return next;

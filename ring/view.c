@@ -332,6 +332,7 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
             (view_node_is_missing(node) && level_has(view->level, FEATURE_LEFT_OUT_NODES))) &&
            (node->tls_port == 0) == (node->tls_direct_port == 0) &&
            (node->tls_port == 0 || level_has(view->level, FEATURE_TLS_PORTS)) &&
+           (!view_node_has_replica_port(node) || level_has(view->level, FEATURE_REPLICA_PORTS)) &&
            node->last_up < view->epoch &&
            (view->changing || node->weight_target == node->weight_current);
 }

@@ -44,6 +44,8 @@ struct view_node {
      * client_port and direct_port as well, so host:client_port names every node. */
     uint16_t tls_port;
     uint16_t tls_direct_port;
+    uint16_t replica_port;     /* without TLS; 0 = none, or a view below level 3 */
+    uint16_t tls_replica_port; /* likewise, with TLS */
     char zone[ZONE_SIZE_MAX + 1];
     enum node_status status;
     bool leaving;   /* leads only slots that no other node that is up owns */
@@ -150,6 +152,15 @@ static inline uint16_t view_node_client_port(const struct view_node *node, bool 
 static inline uint16_t view_node_direct_port(const struct view_node *node, bool tls)
 {
     return tls && node->tls_direct_port != 0 ? node->tls_direct_port : node->direct_port;
+}
+/* 0 if the node has no replica port of that kind. */
+static inline uint16_t view_node_replica_port(const struct view_node *node, bool tls)
+{
+    return tls ? node->tls_replica_port : node->replica_port;
+}
+static inline bool view_node_has_replica_port(const struct view_node *node)
+{
+    return node->replica_port != 0 || node->tls_replica_port != 0;
 }
 /* True if the node will not come back, and what it held is gone. It owns nothing then, wherever a
  * ring places slots on it. (A node that is up and being removed keeps its slots until they have

@@ -20,9 +20,10 @@
 #define NODE_FLAG_PREFERRED 2
 #define NODE_FLAG_REMOVING 4
 #define NODE_FLAG_LOST 8
-#define NODE_FLAG_LEFT_OUT 16 /* from level 1 on */
-#define NODE_FLAG_TLS 32      /* from level 1 on */
-#define NODE_FLAGS 15         /* of level 0 */
+#define NODE_FLAG_LEFT_OUT 16      /* from level 1 on */
+#define NODE_FLAG_TLS 32           /* from level 1 on */
+#define NODE_FLAG_REPLICA_PORTS 64 /* from level 3 on */
+#define NODE_FLAGS 15              /* of level 0 */
 
 /* Readers of level 0 know nothing of levels. What they get of a view of a higher one has this id
  * among the removed nodes, where it does no harm, so that later readers know what it is. */
@@ -49,8 +50,12 @@ static void write_removed(const struct view *view, bool outline, struct buf *out
     }
 }
 
-static void write_node(const struct view_node *node, bool is_full, bool changing, struct buf *out)
+/* `level`: the highest level that both the view and its reader have. */
+static void write_node(const struct view_node *node, uint16_t level, bool changing, struct buf *out)
 {
+    const bool is_full = level_has(level, FEATURE_FULL_VIEW);
+    const bool has_replica_ports =
+        level_has(level, FEATURE_REPLICA_PORTS) && view_node_has_replica_port(node);
     bool has_tls = is_full && node->tls_port != 0;
     buf_append(out, node->id.bytes, NODE_ID_SIZE);
     write_u64(out, node->incarnation);
@@ -66,10 +71,15 @@ static void write_node(const struct view_node *node, bool is_full, bool changing
                             (node->removing ? NODE_FLAG_REMOVING : 0) |
                             (node->lost ? NODE_FLAG_LOST : 0) |
                             (is_full && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
-                            (has_tls ? NODE_FLAG_TLS : 0)));
+                            (has_tls ? NODE_FLAG_TLS : 0) |
+                            (has_replica_ports ? NODE_FLAG_REPLICA_PORTS : 0)));
     if (has_tls) {
         write_u16(out, node->tls_port);
         write_u16(out, node->tls_direct_port);
+    }
+    if (has_replica_ports) {
+        write_u16(out, node->replica_port);
+        write_u16(out, node->tls_replica_port);
     }
     write_u64(out, node->last_up);
     write_u32(out, node->weight_asked);
@@ -109,7 +119,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
                             (has_outage ? VIEW_FLAG_OUTAGE : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
-        write_node(&view->nodes[i], is_full, view->changing, out);
+        write_node(&view->nodes[i], level_common(view->level, reader_level), view->changing, out);
     }
     if (view->changing) {
         buf_append(out, view->moved, sizeof(view->moved));
@@ -157,13 +167,19 @@ static void read_node(struct reader *reader, uint16_t version, bool changing,
     node->removing = (flags & NODE_FLAG_REMOVING) != 0;
     node->lost = (flags & NODE_FLAG_LOST) != 0;
     node->left_out = (flags & NODE_FLAG_LEFT_OUT) != 0;
-    int known = version == VERSION_OF_LEVEL_0 ? NODE_FLAGS
-                                              : NODE_FLAGS | NODE_FLAG_LEFT_OUT | NODE_FLAG_TLS;
+    int known = version == VERSION_OF_LEVEL_0
+                    ? NODE_FLAGS
+                    : NODE_FLAGS | NODE_FLAG_LEFT_OUT | NODE_FLAG_TLS | NODE_FLAG_REPLICA_PORTS;
     reader->failed = reader->failed || (flags & ~known) != 0;
     if ((flags & NODE_FLAG_TLS) != 0) {
         node->tls_port = read_u16(reader);
         node->tls_direct_port = read_u16(reader);
         reader->failed = reader->failed || node->tls_port == 0; /* or there were two encodings */
+    }
+    if ((flags & NODE_FLAG_REPLICA_PORTS) != 0) {
+        node->replica_port = read_u16(reader);
+        node->tls_replica_port = read_u16(reader);
+        reader->failed = reader->failed || !view_node_has_replica_port(node);
     }
     node->last_up = read_u64(reader);
     node->weight_asked = read_u32(reader);

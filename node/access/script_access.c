@@ -5,10 +5,34 @@
 #include "node/access/login.h"
 #include "node/core/node.h"
 
+#include <assert.h>
+#include <string.h>
+
 struct bytes script_access_caller(const struct session *session)
 {
     const struct user *user = login_restricted_user(session);
     return bytes_of(user == NULL ? "" : user->name);
+}
+
+struct bytes script_access_write_caller(char out[SCRIPT_CALLER_SIZE_MAX], struct bytes name,
+                                        const struct session *session)
+{
+    const struct bytes mark = bytes_of(session->is_replica ? SCRIPT_CALLER_REPLICA_MARK : "");
+    assert(name.size <= USER_NAME_SIZE_MAX);
+    memcpy(out, name.data, name.size);
+    memcpy(out + name.size, mark.data, mark.size);
+    return (struct bytes){out, name.size + mark.size};
+}
+
+bool script_access_take_replica_mark(struct bytes *caller)
+{
+    const struct bytes mark = BYTES_LITERAL(SCRIPT_CALLER_REPLICA_MARK);
+    if (caller->size < mark.size ||
+        memcmp(caller->data + caller->size - mark.size, mark.data, mark.size) != 0) {
+        return false;
+    }
+    caller->size -= mark.size;
+    return true;
 }
 
 bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,

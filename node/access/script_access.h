@@ -6,6 +6,7 @@
 #ifndef TORC_NODE_ACCESS_SCRIPT_ACCESS_H
 #define TORC_NODE_ACCESS_SCRIPT_ACCESS_H
 
+#include "base/limits.h"
 #include "node/access/policy.h"
 #include "node/resp/reply.h"
 
@@ -22,6 +23,17 @@ struct script_access {
 /* The name to send with a script of this client; empty if its commands need no checks. Borrowed
  * until the client's next command. The worker that owns the session. */
 struct bytes script_access_caller(const struct session *session);
+
+/* A request that carries a script also says in the caller whether the client uses the replica port:
+ * this text then follows the user's name, which has no blank. */
+#define SCRIPT_CALLER_REPLICA_MARK " replica"
+#define SCRIPT_CALLER_SIZE_MAX (USER_NAME_SIZE_MAX + sizeof(SCRIPT_CALLER_REPLICA_MARK) - 1)
+
+/* Writes the caller for such a request into `out`, and returns it. */
+struct bytes script_access_write_caller(char out[SCRIPT_CALLER_SIZE_MAX], struct bytes name,
+                                        const struct session *session);
+/* Removes the mark from a caller. True if the caller had the mark. */
+bool script_access_take_replica_mark(struct bytes *caller);
 
 /* False: there is no such user any more, and an error was replied. */
 bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,

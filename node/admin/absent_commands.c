@@ -3,7 +3,8 @@
  * reason, so that no backup script believes that it has succeeded. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/core/node.h"
+#include "node/core/session.h"
+#include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
 
 #include <assert.h>
@@ -18,17 +19,9 @@ void refused_command(struct call *call)
                 command->summary + strlen(prefix));
 }
 
-/* As in INFO replication: every node accepts writes, and none is a replica of a whole node. */
 void role_command(struct call *call)
 {
-    if (call->session->is_sentinel) {
-        sentinel_reply_role(call);
-        return;
-    }
-    reply_array(call->reply, 3);
-    reply_bulk_text(call->reply, "master");
-    reply_integer(call->reply, (int64_t)NODE_STAT(worker_node(call->worker), effects_sent));
-    reply_array(call->reply, 0);
+    call->session->is_sentinel ? sentinel_reply_role(call) : replica_port_reply_role(call);
 }
 
 void replicaof_command(struct call *call)

@@ -23,6 +23,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/scripts/library_set.h"
 #include "node/security/credentials.h"
+#include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
 #include "node/tracking/tracking.h"
 
@@ -39,6 +40,9 @@ typedef void section_writer(struct buf *out, struct node *node, const struct cal
 
 static uint16_t port_shown(const struct node *node, const struct session *session)
 {
+    if (session->is_replica) {
+        return session->tls ? node->config.tls_replica_port : node->config.replica_port;
+    }
     return session->is_sentinel ? node->config.sentinel_port : config_main_port(&node->config);
 }
 
@@ -49,7 +53,8 @@ static void write_server(struct buf *out, struct node *node, const struct call *
     uint64_t uptime_s =
         call->now_ms > node->started_ms ? (call->now_ms - node->started_ms) / 1000 : 0;
     uname(&system);
-    node_id_format(&node->id, id);
+    const struct node_id shown = cluster_id_shown(call);
+    node_id_format(&shown, id);
     buf_append_format(out,
                       "redis_version:" REDIS_COMPATIBLE_VERSION "\r\n"
                       "torc_version:" TORC_VERSION "\r\n"
@@ -294,15 +299,14 @@ static void write_replicas(struct buf *out, struct node *node)
 }
 
 /* Every node is primary of some slots and replica of others. In Redis's terms it is shown as a
- * master. The offset is the number of effects sent, which only grows, as Redis's offset does. */
+ * master, except at the replica port. The offset is the number of effects sent, which only grows,
+ * as Redis's offset does. */
 static void write_replication(struct buf *out, struct node *node, const struct call *call)
 {
-    (void)call;
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&node->id, id);
+    replica_port_write_role(out, call);
     buf_append_format(out,
-                      "role:master\r\n"
-                      "connected_slaves:0\r\n"
                       "master_failover_state:no-failover\r\n"
                       "master_replid:%s\r\n"
                       "master_repl_offset:%llu\r\n"
@@ -336,7 +340,11 @@ static void write_cpu(struct buf *out, struct node *node, const struct call *cal
 static void write_cluster(struct buf *out, struct node *node, const struct call *call)
 {
     (void)node;
-    buf_append_format(out, "cluster_enabled:%d\r\n", call->session->access == ACCESS_DIRECT);
+    /* Cluster clients are sent to the replica port too, and some give up on a server that says 0.
+     */
+    const bool is_enabled = call->session->access == ACCESS_DIRECT ||
+                            (call->session->is_replica && !cluster_is_hidden(call));
+    buf_append_format(out, "cluster_enabled:%d\r\n", is_enabled);
 }
 
 /* Slots whose requests wait: for a take-over, a transaction over several slots, or a helper. */
@@ -448,6 +456,8 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       "direct_port:%u\r\n"
                       "http_port:%u\r\n"
                       "bus_port:%u\r\n"
+                      "replica_port:%u\r\n"
+                      "tls_replica_port:%u\r\n"
                       "announce_port:%u\r\n"
                       "announce_direct_port:%u\r\n"
                       "announce_bus_port:%u\r\n"
@@ -458,10 +468,10 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       "lease_ms_left:%llu\r\n"
                       "times_stuck:%llu\r\n",
                       config->port, config->direct_port, config->http_port, config->bus_port,
-                      config->announce_port, config->announce_direct_port,
-                      config->announce_bus_port, config->zone, node->worker_count,
-                      config->acks == ACKS_PRIMARY ? "primary" : "in-sync", config->lease_ms,
-                      (unsigned long long)lease_left_ms(node),
+                      config->replica_port, config->tls_replica_port, config->announce_port,
+                      config->announce_direct_port, config->announce_bus_port, config->zone,
+                      node->worker_count, config->acks == ACKS_PRIMARY ? "primary" : "in-sync",
+                      config->lease_ms, (unsigned long long)lease_left_ms(node),
                       (unsigned long long)atomic_load(&node->control->watchdog.times_stuck));
     buf_append_format(
         out,

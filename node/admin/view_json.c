@@ -18,12 +18,14 @@ static json_t *node_json(const struct view *view, size_t index, const size_t pri
     const struct view_node *at = &view->nodes[index];
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&at->id, id);
-    return json_pack(
-        "{s:s, s:s, s:i, s:i, s:i, s:i, s:s, s:s, s:f, s:I, s:b, s:b}", "id", id, "host", at->host,
-        "client_port", at->client_port, "direct_port", at->direct_port, "http_port", at->http_port,
-        "bus_port", at->bus_port, "zone", at->zone, "status", status_name(at->status), "weight",
-        (double)at->weight_current / WEIGHT_UNIT, "primary_slots", (json_int_t)primaries, "voter",
-        view_is_voter(view, &at->id), "leaving", at->leaving || at->removing);
+    return json_pack("{s:s, s:s, s:i, s:i, s:i, s:i, s:i, s:i, s:s, s:s, s:f, s:I, s:b, s:b}", "id",
+                     id, "host", at->host, "client_port", at->client_port, "direct_port",
+                     at->direct_port, "http_port", at->http_port, "bus_port", at->bus_port,
+                     "replica_port", at->replica_port, "tls_replica_port", at->tls_replica_port,
+                     "zone", at->zone, "status", status_name(at->status), "weight",
+                     (double)at->weight_current / WEIGHT_UNIT, "primary_slots",
+                     (json_int_t)primaries, "voter", view_is_voter(view, &at->id), "leaving",
+                     at->leaving || at->removing);
 }
 
 static json_t *view_json(const struct view *view)

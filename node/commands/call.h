@@ -325,6 +325,7 @@ void call_reply_no_memory(struct call *call);    /* OOM ... */
 void call_reply_text(struct call *call, struct buf *text);
 #define NO_MEMORY_ERROR "OOM command not allowed when used memory > 'maxmemory'."
 #define EXEC_ABORTED "EXECABORT Transaction discarded because of: " /* a prefix */
+#define CALL_READONLY_ERROR "READONLY You can't write against a read only replica."
 #define CALL_NOT_JOINED "CLUSTERDOWN the node has not joined a cluster yet"
 
 /* True if argument `index` is this word, in any case. `word` is in lower case. */

@@ -276,6 +276,7 @@
     X(memory_stats)                                                                                \
     X(cluster_replicas)                                                                            \
     X(cluster_links)                                                                               \
+    X(cluster_myshardid)                                                                           \
     X(cluster_myid)                                                                                \
     X(cluster_nodes)                                                                               \
     X(cluster_reset)                                                                               \

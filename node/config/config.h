@@ -68,6 +68,8 @@ struct config {
     uint16_t announce_bus_port;       /* likewise for `bus_port`, TCP and UDP */
     uint16_t sentinel_port;           /* 0 = none */
     uint16_t announce_sentinel_port;
+    uint16_t replica_port; /* 0 = none */
+    uint16_t announce_replica_port;
     char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
     bool clients_reach_nodes;                   /* at their announced addresses; default no */
     char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */
@@ -94,10 +96,12 @@ struct config {
     bool persist_given;     /* the operator has set --persist */
     unsigned persist_asked; /* its enum persist_mode, which the node proposes to the cluster */
 
-    uint16_t tls_port;        /* 0 = no TLS, and the next three are unused */
+    uint16_t tls_port;        /* 0 = no TLS, and the next five are unused */
     uint16_t tls_direct_port; /* default tls_port + 1000 */
     uint16_t announce_tls_port;
     uint16_t announce_tls_direct_port;
+    uint16_t tls_replica_port; /* 0 = none */
+    uint16_t announce_tls_replica_port;
     unsigned tls_clients; /* enum tls_clients */
     char tls_cert[CONFIG_PATH_SIZE_MAX + 1];
     char tls_key[CONFIG_PATH_SIZE_MAX + 1];

@@ -19,11 +19,18 @@ static const char *find_conflict(const struct config *config)
     if (config->tls_port == 0 &&
         (config->tls_cert[0] != '\0' || config->tls_key[0] != '\0' || config->tls_ca[0] != '\0' ||
          config->tls_direct_port != 0 || config->announce_tls_port != 0 ||
-         config->announce_tls_direct_port != 0)) {
+         config->announce_tls_direct_port != 0 || config->tls_replica_port != 0 ||
+         config->announce_tls_replica_port != 0)) {
         return "the options for TLS have no effect without --tls-port";
     }
     if (config->sentinel_port == 0 && config->announce_sentinel_port != 0) {
         return "--announce-sentinel-port has no effect without --sentinel-port";
+    }
+    if (config->replica_port == 0 && config->announce_replica_port != 0) {
+        return "--announce-replica-port has no effect without --replica-port";
+    }
+    if (config->tls_replica_port == 0 && config->announce_tls_replica_port != 0) {
+        return "--announce-tls-replica-port has no effect without --tls-replica-port";
     }
     if (config->tls_clients != TLS_CLIENTS_NO && config->tls_ca[0] == '\0') {
         return "--tls-clients needs --tls-ca, to verify the certificates of clients";
@@ -47,6 +54,8 @@ static bool derive_listening(struct config *config, struct buf *error)
         {"tls-port", &config->tls_port, &config->tls_port, 0},
         {"tls-direct-port", &config->tls_direct_port, &config->tls_port, CONFIG_DIRECT_PORT_OFFSET},
         {"sentinel-port", &config->sentinel_port, &config->sentinel_port, 0},
+        {"replica-port", &config->replica_port, &config->replica_port, 0},
+        {"tls-replica-port", &config->tls_replica_port, &config->tls_replica_port, 0},
     };
     for (const struct derived_port *at = ports; at < ports + sizeof(ports) / sizeof(ports[0]);
          at++) {
@@ -86,6 +95,9 @@ bool config_derive_ports(struct config *config, struct buf *error)
         default_to(&config->announce_tls_port, config->announce_port);
         default_to(&config->announce_tls_direct_port, config->announce_direct_port);
         config->direct_port = config->announce_port = config->announce_direct_port = 0;
+        default_to(&config->tls_replica_port, config->replica_port);
+        default_to(&config->announce_tls_replica_port, config->announce_replica_port);
+        config->replica_port = config->announce_replica_port = 0;
     }
     if (!derive_listening(config, error)) {
         return false;
@@ -98,5 +110,7 @@ bool config_derive_ports(struct config *config, struct buf *error)
                tls_only ? config->announce_tls_direct_port : config->direct_port);
     default_to(&config->announce_bus_port, config->bus_port);
     default_to(&config->announce_sentinel_port, config->sentinel_port);
+    default_to(&config->announce_replica_port, config->replica_port);
+    default_to(&config->announce_tls_replica_port, config->tls_replica_port);
     return true;
 }

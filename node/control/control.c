@@ -205,6 +205,13 @@ static void say_ready(struct control *control)
             log_info(&control->thread.node->log, "ready: clients on port %u, direct %u, with TLS",
                      config->tls_port, config->tls_direct_port);
         }
+        if (config->replica_port != 0) {
+            log_info(&control->thread.node->log, "ready: replica port %u", config->replica_port);
+        }
+        if (config->tls_replica_port != 0) {
+            log_info(&control->thread.node->log, "ready: replica port %u, with TLS",
+                     config->tls_replica_port);
+        }
         if (config->sentinel_port != 0) {
             log_info(&control->thread.node->log, "ready: Sentinel clients on port %u, master '%s'",
                      config->sentinel_port, config->sentinel_name);

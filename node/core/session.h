@@ -66,6 +66,7 @@ enum session_mode {
     SESSION_MULTI = 1 << 9,           /* between MULTI and EXEC or DISCARD */
     SESSION_DATABASE = 1 << 10,       /* `database` is not 0 */
     SESSION_CHECKED = 1 << 11,        /* by access rules; set by other threads too: see login.h */
+    SESSION_REPLICA = 1 << 12,        /* `is_replica` */
     SESSION_SENTINEL = 1 << 13,       /* `is_sentinel` */
     SESSION_MONITOR = 1 << 14,        /* it has sent MONITOR */
     SESSION_MONITORED = 1 << 15,      /* monitors see its commands; set by other threads too */
@@ -86,6 +87,7 @@ struct session {
     bool tls;         /* it came to a TLS port, and is sent to TLS ports */
     bool has_secret;  /* a node with --join, which has proved that it has the cluster secret */
     bool is_sentinel; /* it came to the Sentinel port */
+    bool is_replica;  /* it came to the replica port, whose access is ACCESS_ANY */
     bool is_unix;     /* it came to the Unix socket */
     uint64_t created_ms;
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */

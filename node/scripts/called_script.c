@@ -62,6 +62,9 @@ static const char *find_fault(const struct called_script *called, const struct c
         ((command->flags & COMMAND_SPREADS) != 0 && declared)) {
         return "ERR Write commands are not allowed from read-only scripts.";
     }
+    if ((command->flags & COMMAND_WRITE) != 0 && called->at_replica_port) {
+        return CALL_READONLY_ERROR;
+    }
     if ((command->flags & COMMAND_WRITE) != 0 && called->call->lacks_replicas) {
         return no_replicas_error(worker_node(called->call->worker));
     }
@@ -145,6 +148,11 @@ static bool refuse(const struct called_script *called)
         reply_error(call->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
         return true;
     }
+    if (called->at_replica_port &&
+        (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
+        reply_error(call->reply, CALL_READONLY_ERROR);
+        return true;
+    }
     if (call->lacks_replicas &&
         (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
@@ -189,7 +197,10 @@ enum load_result called_script_init(struct called_script *called, struct call *c
     *called =
         (struct called_script){.call = call, .request = *request, .tally = &call->worker->tally};
     called->database = call->keys == NULL ? call->database : (uint16_t)keyspace_number(call->keys);
-    if (!script_access_init(&called->access, call->worker->node, request->caller, call->reply)) {
+    struct bytes user = request->caller;
+    called->at_replica_port = script_access_take_replica_mark(&user) ||
+                              (call->session != NULL && call->session->is_replica);
+    if (!script_access_init(&called->access, call->worker->node, user, call->reply)) {
         return LOAD_REFUSED;
     }
     const enum load_result result = load(called, slot);

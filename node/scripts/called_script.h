@@ -40,6 +40,7 @@ struct called_script {
     struct call_tally *tally; /* counts the script's commands; borrowed */
     uint16_t database;        /* that the script has selected */
     bool readonly;
+    bool at_replica_port; /* the client uses the replica port, of this node or another */
     bool has_written;
 };
 

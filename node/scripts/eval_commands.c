@@ -45,7 +45,7 @@ struct eval {
     struct known_script *script; /* whose text is in the arguments; or NULL */
     const struct bytes *tail;    /* the client's arguments, which belong at `tail_at` */
     size_t tail_at;
-    char caller[USER_NAME_SIZE_MAX]; /* a copy: the user may be deleted before a helper reads it */
+    char caller[SCRIPT_CALLER_SIZE_MAX]; /* a copy: the user may be deleted meanwhile */
     struct bytes argv[];
 };
 
@@ -68,8 +68,8 @@ static struct eval *create(struct call *call, const char *name, size_t count)
         return NULL;
     }
     eval->argv[0] = bytes_of(name);
-    const struct bytes caller = script_access_caller(call->session);
-    eval->argv[count] = (struct bytes){memcpy(eval->caller, caller.data, caller.size), caller.size};
+    eval->argv[count] = script_access_write_caller(
+        eval->caller, script_access_caller(call->session), call->session);
     eval->script = NULL;
     eval->rewrite =
         (struct rewrite){.command = command_find(call->worker->node->commands, eval->argv[0]),

@@ -100,7 +100,10 @@ static void report_instances(struct report *report, enum instance_role role, con
     for (size_t i = 0; !report->only_down && i < report->after->node_count; i++) {
         const struct view_node *is = &report->after->nodes[i];
         const struct view_node *was = find_node(report->before, &is->id);
-        if (instance_is_usable(is) && !instance_is_usable(was) &&
+        /* After an upgrade, a node's replica ports enter the view while the node is up. */
+        const bool was_listed = instance_is_usable(was) &&
+                                (role != INSTANCE_REPLICA || view_node_has_replica_port(was));
+        if (instance_is_usable(is) && !was_listed &&
             instance_describe(&instance, node, is, role, tls)) {
             publish_instance(report, found, &instance);
             if (was != NULL && was->last_up != 0) {
@@ -157,6 +160,7 @@ static void report_to_all(struct worker *worker, const struct view *before, bool
         for (size_t i = 0; i < names.count; i++) {
             report.name = names.items[i];
             report_master(&report);
+            report_instances(&report, INSTANCE_REPLICA, "+slave");
             report_instances(&report, INSTANCE_SENTINEL, "+sentinel");
         }
         if (!messages.failed && buf_size(&messages) > 0) {

@@ -1,11 +1,13 @@
 #include "node/sentinel/instances.h"
 
 #include "base/error.h"
+#include "node/control/commands/cluster_text.h"
 #include "node/control/views/member_meta.h"
 #include "node/core/node.h"
 #include "node/sentinel/master.h"
 
 #include <stdio.h>
+#include <string.h>
 
 bool instance_is_usable(const struct view_node *member)
 {
@@ -38,6 +40,15 @@ bool instance_describe(struct instance *out, struct node *node, const struct vie
         node_id_format(&member->id, out->id);
         snprintf(out->name, sizeof(out->name), "%s", out->id);
         break;
+    case INSTANCE_REPLICA: {
+        const struct node_id id = cluster_text_replica_id(&member->id);
+        const bool is_ipv6 = strchr(member->host, ':') != NULL;
+        out->role = "slave";
+        out->port = view_node_replica_port(member, tls);
+        node_id_format(&id, out->id);
+        snprintf(out->name, sizeof(out->name), is_ipv6 ? "[%s]:%u" : "%s:%u", out->host, out->port);
+        break;
+    }
     }
     return out->port != 0;
 }

@@ -1,6 +1,6 @@
 /*
  * The servers that a sentinel knows besides the master. Sentinel calls them instances. Here an
- * instance is one port of a node. Any worker.
+ * instance is one port of a node. Any thread.
  */
 #ifndef TORC_NODE_SENTINEL_INSTANCES_H
 #define TORC_NODE_SENTINEL_INSTANCES_H
@@ -11,6 +11,7 @@ struct node;
 
 enum instance_role {
     INSTANCE_SENTINEL, /* the Sentinel port of another node */
+    INSTANCE_REPLICA,  /* the replica port of any node */
 };
 
 struct instance {

@@ -45,6 +45,13 @@ void client_maint_notifications_command(struct call *call)
     reply_ok(call->reply);
 }
 
+/* The node's port of the kind that the client uses; 0 if the node has none. */
+static uint16_t port_like(const struct view_node *node, const struct session *session)
+{
+    return session->is_replica ? view_node_replica_port(node, session->tls)
+                               : master_port(node, session->tls);
+}
+
 /* True if the client can reach the addresses that nodes announce. The address of its connection
  * proves that only on loopback: behind a proxy, a Service or a mapped port it may look like the
  * announced address too. Elsewhere the operator has to say so. */
@@ -52,7 +59,7 @@ static bool reaches_nodes(const struct worker *worker, const struct view_node *s
                           const struct session *session)
 {
     char announced[HOST_SIZE_MAX + sizeof(":65535")];
-    snprintf(announced, sizeof(announced), "%s:%u", self->host, master_port(self, session->tls));
+    snprintf(announced, sizeof(announced), "%s:%u", self->host, port_like(self, session));
     return worker->node->config.clients_reach_nodes ||
            (!session->tls && strncmp(announced, "127.", 4) == 0 &&
             strcmp(announced, session->local_address) == 0);
@@ -67,7 +74,10 @@ static const struct view_node *find_target(struct worker *worker, const struct v
         return NULL;
     }
     const struct view_node *target = sentinel_master_of(worker, session);
-    return target == NULL || target->leaving || strchr(target->host, ':') != NULL ? NULL : target;
+    return target == NULL || target->leaving || port_like(target, session) == 0 ||
+                   strchr(target->host, ':') != NULL
+               ? NULL
+               : target;
 }
 
 /* When node-redis moves, it repeats only its first handshake, and would silently lose
@@ -100,7 +110,7 @@ static void notify(struct connection *connection, const struct view_node *self, 
     if (target == NULL) {
         reply_null(&writer);
     } else {
-        reply_bulk_format(&writer, "%s:%u", target->host, master_port(target, session->tls));
+        reply_bulk_format(&writer, "%s:%u", target->host, port_like(target, session));
     }
     if (!push.failed) {
         session->moving = MOVING_NOTIFIED;

@@ -64,13 +64,17 @@ void sentinel_get_names(const struct node *node, struct master_names *out)
     pthread_mutex_unlock(&sentinel->lock);
 }
 
-const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session)
+const struct view_node *sentinel_master_in(const struct view *view, const struct session *session)
 {
-    const struct view *view = worker_view(worker);
     const char *port = strrchr(session->address, ':');
     assert(port != NULL);
     const struct bytes host = {session->address, (size_t)(port - session->address)};
     return view == NULL ? NULL : master_choose(view, host, session->tls);
+}
+
+const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session)
+{
+    return sentinel_master_in(worker_view(worker), session);
 }
 
 /* ---- a node that is cut off ---- */

@@ -47,6 +47,8 @@ void sentinel_get_names(const struct node *node, struct master_names *out);
 
 /* The client's master by the worker's view; NULL if there is none. Borrowed like the view. */
 const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session);
+/* The same by any view, which may be NULL. Any thread. */
+const struct view_node *sentinel_master_in(const struct view *view, const struct session *session);
 
 /* Regularly, on each worker: disconnects the clients of a node that is cut off. */
 void sentinel_tick(struct worker *worker, uint64_t now_ms);

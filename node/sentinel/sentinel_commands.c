@@ -162,7 +162,7 @@ static void reply_master(struct call *call, struct bytes name)
     reply_common_fields(call, writer, &master, is_up ? "master" : "s_down,o_down,master");
     reply_role_fields(call, writer, &master);
     reply_number_field(writer, "config-epoch", call->worker->view_epoch);
-    reply_number_field(writer, "num-slaves", 0);
+    reply_number_field(writer, "num-slaves", instances_count(instances_of(call, INSTANCE_REPLICA)));
     reply_number_field(writer, "num-other-sentinels",
                        instances_count(instances_of(call, INSTANCE_SENTINEL)));
     reply_field(writer, "quorum", "1");
@@ -200,11 +200,28 @@ void sentinel_get_master_addr_command(struct call *call)
     reply_bulk_integer(call->reply, master_port(master, call->session->tls));
 }
 
-/* Clients that want a replica then read from the master. */
 void sentinel_replicas_command(struct call *call)
 {
-    if (accept_name(call)) {
-        reply_array(call->reply, 0);
+    if (!accept_name(call)) {
+        return;
+    }
+    struct reply_writer *writer = call->reply;
+    struct instances replicas = instances_of(call, INSTANCE_REPLICA);
+    struct instance master;
+    (void)describe_master(call, call->argv[2], &master);
+    reply_array(writer, instances_count(replicas));
+    while (instances_next(&replicas)) {
+        reply_map(writer, COMMON_FIELDS + ROLE_FIELDS + 7);
+        reply_common_fields(call, writer, &replicas.at, "slave");
+        reply_role_fields(call, writer, &replicas.at);
+        reply_field(writer, "master-link-down-time", "0");
+        reply_field(writer, "master-link-status", "ok");
+        reply_field(writer, "master-host", master.host);
+        reply_number_field(writer, "master-port", master.port);
+        reply_field(writer, "slave-priority", "100");
+        reply_number_field(writer, "slave-repl-offset",
+                           NODE_STAT(call->worker->node, effects_sent));
+        reply_field(writer, "replica-announced", "1");
     }
 }
 
@@ -253,8 +270,12 @@ void sentinel_info_cache_command(struct call *call)
         struct instance master;
         (void)describe_master(call, names[i], &master);
         reply_bulk(call->reply, names[i]);
-        reply_array(call->reply, 1);
+        struct instances replicas = instances_of(call, INSTANCE_REPLICA);
+        reply_array(call->reply, 1 + instances_count(replicas));
         reply_cached_info(call->reply, &master);
+        while (instances_next(&replicas)) {
+            reply_cached_info(call->reply, &replicas.at);
+        }
     }
 }
 
@@ -374,8 +395,9 @@ void sentinel_write_info(struct buf *out, const struct call *call)
                       "sentinel_running_scripts:0\r\n"
                       "sentinel_scripts_queue_length:0\r\n"
                       "sentinel_simulate_failure_flags:0\r\n"
-                      "master0:name=%s,status=%s,address=%s:%u,slaves=0,sentinels=%zu\r\n",
+                      "master0:name=%s,status=%s,address=%s:%u,slaves=%zu,sentinels=%zu\r\n",
                       master.name, is_up ? "ok" : "odown", master.host, master.port,
+                      instances_count(instances_of(call, INSTANCE_REPLICA)),
                       instances_count(instances_of(call, INSTANCE_SENTINEL)) + 1);
 }
 

@@ -58,8 +58,8 @@ static const struct command sentinel_subcommands[] = {
      "Refused: the cluster monitors its own nodes, and nothing else.", "2.8.4", "O(1)",
      .syntax = "master-name", .level = 3},
     {"sentinel|replicas", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
-     sentinel_replicas_command, "Returns an empty list: every node is a master.", "5.0.0", "O(1)",
-     .syntax = "master-name"},
+     sentinel_replicas_command, "Lists the replica ports of the nodes that are up.", "5.0.0",
+     O_N_NODES, .syntax = "master-name"},
     {"sentinel|reset", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, sentinel_reset_command,
      "Does nothing: the sentinel remembers no node that has gone.", "2.8.4", "O(1)",
      .syntax = "pattern", .level = 3},
@@ -73,8 +73,8 @@ static const struct command sentinel_subcommands[] = {
      refused_command, "Refused: to test a failure, kill a node.", "3.2.0", "O(1)",
      .syntax = "mode ...", .level = 3},
     {"sentinel|slaves", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
-     sentinel_replicas_command, "Returns an empty list: every node is a master.", "2.8.0", "O(1)",
-     .syntax = "master-name"},
+     sentinel_replicas_command, "Lists the replica ports of the nodes that are up.", "2.8.0",
+     O_N_NODES, .syntax = "master-name"},
     {0},
 };
 

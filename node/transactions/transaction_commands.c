@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/access/access_filter.h"
+#include "node/access/script_access.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/filter.h"
@@ -86,7 +87,9 @@ static int queue_script(struct worker *worker, struct session *session,
                         struct argument_list *postponed)
 {
     struct bytes *words = postponed != NULL ? postponed->items : malloc((argc + 1) * sizeof(*argv));
-    const struct bytes caller = bytes_of(session_user_name(session));
+    char caller_text[SCRIPT_CALLER_SIZE_MAX];
+    const struct bytes caller =
+        script_access_write_caller(caller_text, bytes_of(session_user_name(session)), session);
     if (words == NULL) {
         return TORC_ENOMEM;
     }

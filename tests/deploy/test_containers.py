@@ -63,8 +63,9 @@ def test_the_network_policy_keeps_the_bus_to_the_pods(chart):
     pods = {"matchLabels": chart.template["metadata"]["labels"]}
     own, *others = policy["ingress"]
     assert policy["podSelector"] == pods and own == {"from": [{"podSelector": pods}]}
+    for_clients = [port for name, port in chart.ports.items() if name not in ("admin", "bus", "gossip")]
     assert [[port["port"] for port in rule["ports"]] for rule in others] == [
-        [chart.ports["client"], chart.ports["direct"], chart.ports["sentinel"]], [chart.ports["admin"]]]
+        for_clients, [chart.ports["admin"]]]
 
 
 def test_the_network_policy_admits_everyone_or_those_that_are_named():

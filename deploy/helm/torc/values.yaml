@@ -13,6 +13,9 @@ replicas: 3
 # Keep the keys in the pods' volumes: snapshot, everysec or always. "off" switches that off again.
 persist: ""
 
+# Open port 11001, for clients that are set up to read from replicas. See also options.replica-reads.
+replicaPort: false
+
 # More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
 options: {}
 
@@ -53,7 +56,7 @@ ipv6: false
 # [{podSelector: {matchLabels: {app: shop}}}]. An empty list admits everyone.
 networkPolicy:
   enabled: true
-  # To the ports 7001 and 8001.
+  # To the ports 7001, 8001, 11001 and 26379.
   clients: []
   # To the port 9001: metrics and the dashboard.
   monitoring: []

@@ -68,7 +68,9 @@ function showFigures() {
   byId('show-all').hidden = !selected;
   byId('migration').hidden = cluster.moving.length === 0;
   update(byId('cluster'), cluster.name);
-  update(byId('scope'), selected ? `Node ${selected.address}` : `Cluster of ${format.plural(nodes.length, 'node')}`);
+  const replicaPort = selected?.replica_port || selected?.tls_replica_port;
+  update(byId('scope'), selected ? `Node ${selected.address}${replicaPort ? `, replica port ${replicaPort}` : ''}`
+    : `Cluster of ${format.plural(nodes.length, 'node')}`);
   update(byId('tiles'), panels.tiles(state.histories.get(selected?.id ?? ALL_NODES)));
   update(byId('moves'), panels.moves(cluster));
   update(byId('nodes'), panels.nodeTable(cluster, selected));

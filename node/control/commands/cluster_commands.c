@@ -100,11 +100,40 @@ static bool take_joined(struct call *call, struct cluster_state *out)
     return true;
 }
 
+struct node_id cluster_id_shown(const struct call *call)
+{
+    const struct node_id *id = &worker_node(call->worker)->id;
+    return call->session->is_replica ? cluster_text_replica_id(id) : *id;
+}
+
+static void reply_id(struct call *call, struct node_id id)
+{
+    char text[NODE_ID_TEXT_SIZE];
+    node_id_format(&id, text);
+    reply_bulk_text(call->reply, text);
+}
+
 void cluster_myid_command(struct call *call)
 {
-    char id[NODE_ID_TEXT_SIZE];
-    node_id_format(&worker_node(call->worker)->id, id);
-    reply_bulk_text(call->reply, id);
+    reply_id(call, cluster_id_shown(call));
+}
+
+/* A shard has the id of its primary. */
+void cluster_myshardid_command(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    const struct view *view = call->session->is_replica ? node_view(node) : NULL;
+    const int self = view == NULL ? -1 : view_find(view, &node->id);
+    size_t primary = 0;
+    if (self < 0) {
+        reply_id(call, node->id);
+    } else if (cluster_text_primary_of(node->cluster_text, view, (size_t)self, &primary) ==
+               TORC_OK) {
+        reply_id(call, view->nodes[primary].id);
+    } else {
+        call_reply_no_memory(call);
+    }
+    view_release(view);
 }
 
 void cluster_slots_command(struct call *call)
@@ -152,8 +181,9 @@ void cluster_nodes_command(struct call *call)
         return;
     }
     struct buf text = {0};
+    const struct node_id self = cluster_id_shown(call);
     int status = cluster_text_nodes(node->cluster_text, state.view, call->session->tls,
-                                    state.members, &node->id, &text);
+                                    state.members, &self, &text);
     reply_text(call, &text, status);
     cluster_state_release(&state);
     call->session->counts_nodes = true;
@@ -332,6 +362,12 @@ void cluster_getkeysinslot_command(struct call *call)
     buf_deinit(&keys);
 }
 
+static void reply_unknown_node(struct call *call, struct bytes text)
+{
+    reply_error(call->reply, "ERR Unknown node %.*s", (int)(text.size < 128 ? text.size : 128),
+                text.data);
+}
+
 /* Finds the node that the argument names in the view. Otherwise replies with an error. */
 static bool find_member(struct call *call, size_t index, struct view_node *out)
 {
@@ -342,8 +378,7 @@ static bool find_member(struct call *call, size_t index, struct view_node *out)
     if (view == NULL) {
         reply_error(call->reply, CALL_NOT_JOINED);
     } else if (found < 0) {
-        reply_error(call->reply, "ERR Unknown node %.*s", (int)(text.size < 128 ? text.size : 128),
-                    text.data);
+        reply_unknown_node(call, text);
     } else {
         *out = view->nodes[found];
     }
@@ -360,13 +395,27 @@ void cluster_count_failure_reports_command(struct call *call)
     }
 }
 
-/* Always empty, as CLUSTER NODES shows no replicas: see cluster_text.h. */
 void cluster_replicas_command(struct call *call)
 {
-    struct view_node member;
-    if (find_member(call, 2, &member)) {
-        reply_array(call->reply, 0);
+    struct cluster_state state;
+    if (!take_joined(call, &state)) {
+        return;
     }
+    struct node_id id = {0};
+    const bool is_id = node_id_parse(&id, call->argv[2]) == TORC_OK;
+    const struct node_id owner = cluster_text_replica_id(&id);
+    const struct node_id self = cluster_id_shown(call);
+    const int primary = is_id ? view_find(state.view, &id) : -1;
+    if (primary < 0 && is_id && view_find(state.view, &owner) >= 0) {
+        reply_error(call->reply, "ERR The specified node is not a master");
+    } else if (primary < 0) {
+        reply_unknown_node(call, call->argv[2]);
+    } else if (cluster_text_replicas(worker_node(call->worker)->cluster_text, state.view,
+                                     call->session->tls, state.members, &self, (size_t)primary,
+                                     call->reply) != TORC_OK) {
+        call_reply_no_memory(call);
+    }
+    cluster_state_release(&state);
 }
 
 /* True if this node owns a slot that another node leads. False also if the call is deferred. */

@@ -31,4 +31,7 @@ bool cluster_read_slot(const struct call *call, size_t index, uint16_t *slot);
  * cluster-commands is no. */
 bool cluster_is_hidden(const struct call *call);
 
+/* The id by which the client knows this node. The replica port has an id of its own. */
+struct node_id cluster_id_shown(const struct call *call);
+
 #endif

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define RANGE_NONE UINT16_MAX
 
@@ -23,6 +24,7 @@ struct node_slots {
     uint16_t first;      /* range; RANGE_NONE if it leads no slots */
     uint16_t led;        /* slots that it leads */
     uint16_t replicated; /* slots of which it is a replica */
+    uint16_t follows; /* index of the node whose replica its replica port is, in SHARDS and NODES */
 };
 
 struct cluster_text {
@@ -37,6 +39,15 @@ struct cluster_text {
     struct node_slots *nodes; /* parallel to the view's nodes */
     struct buf slots[2][2];   /* CLUSTER SLOTS, by [TLS][RESP3]; empty until requested */
 };
+
+struct node_id cluster_text_replica_id(const struct node_id *node)
+{
+    struct node_id id;
+    for (size_t i = 0; i < NODE_ID_SIZE; i++) {
+        id.bytes[i] = (uint8_t)~node->bytes[i];
+    }
+    return id;
+}
 
 struct cluster_text *cluster_text_create(void)
 {
@@ -111,6 +122,19 @@ static void link_ranges(struct cluster_text *text)
     }
 }
 
+/* If no node leads a slot, each replica port follows its own node. */
+static void assign_replica_ports(struct cluster_text *text, size_t node_count)
+{
+    size_t leader = node_count; /* none so far */
+    for (size_t i = 0; i < node_count; i++) {
+        leader = text->nodes[i].led > 0 ? i : leader;
+    }
+    for (size_t i = 0; i < node_count; i++) {
+        text->nodes[i].follows = (uint16_t)(leader < node_count ? leader : i);
+        leader = text->nodes[i].led > 0 ? i : leader;
+    }
+}
+
 /* Lock held. Rebuilds the contents if they belong to another view. */
 static int refresh_locked(struct cluster_text *text, const struct view *view)
 {
@@ -130,28 +154,101 @@ static int refresh_locked(struct cluster_text *text, const struct view *view)
     }
     find_ranges(text, view);
     link_ranges(text);
+    assign_replica_ports(text, view->node_count);
     text->epoch = view->epoch;
     text->cluster_id = view->cluster_id;
     return TORC_OK;
 }
 
-static void write_slots(const struct cluster_text *text, const struct view *view, bool tls,
-                        struct reply_writer *reply)
+/* An address that clients see: a node's direct port, or its replica port. */
+struct endpoint_shown {
+    const struct view_node *node;
+    struct node_id id;
+    uint16_t port;     /* for this client; 0 = the node has no such port */
+    uint16_t tls_port; /* 0 = none */
+    bool is_replica;
+};
+
+static struct endpoint_shown as_primary(const struct view_node *node, bool tls)
 {
-    reply_array(reply, text->range_count);
-    for (size_t i = 0; i < text->range_count; i++) {
-        const struct slot_range *range = &text->ranges[i];
-        const struct view_node *node = &view->nodes[range->primary];
-        char id[NODE_ID_TEXT_SIZE];
-        node_id_format(&node->id, id);
-        reply_array(reply, 3);
-        reply_integer(reply, range->start);
-        reply_integer(reply, range->end);
-        reply_array(reply, 4);
-        reply_bulk_text(reply, node->host);
-        reply_integer(reply, view_node_direct_port(node, tls));
-        reply_bulk_text(reply, id);
-        reply_map(reply, 0); /* no further names of the node */
+    return (struct endpoint_shown){.node = node,
+                                   .id = node->id,
+                                   .port = view_node_direct_port(node, tls),
+                                   .tls_port = node->tls_direct_port};
+}
+
+static struct endpoint_shown as_replica(const struct view_node *node, bool tls)
+{
+    return (struct endpoint_shown){.node = node,
+                                   .id = cluster_text_replica_id(&node->id),
+                                   .port = view_node_replica_port(node, tls),
+                                   .tls_port = node->tls_replica_port,
+                                   .is_replica = true};
+}
+
+/* The nodes that SLOTS lists for a slot: its primary, and those of its replicas that have a port.
+ */
+struct listed {
+    uint16_t count;
+    uint16_t nodes[COPIES_MAX]; /* the rest is 0 */
+};
+
+static struct listed list_owners(const struct view *view, unsigned slot, bool tls)
+{
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view_owners(view, (uint16_t)slot, owners);
+    struct listed listed = {0};
+    for (size_t i = 0; i < count; i++) {
+        const struct view_node *node = &view->nodes[owners[i]];
+        if (i == 0 || (node->status == NODE_UP && view_node_replica_port(node, tls) != 0)) {
+            listed.nodes[listed.count++] = owners[i];
+        }
+    }
+    return listed;
+}
+
+/* Finds the next range of slots with the same list, from slot *start on. False if there is none. */
+static bool next_listed_range(const struct view *view, bool tls, unsigned *start, unsigned *end,
+                              struct listed *listed)
+{
+    while (*start < SLOT_COUNT && (*listed = list_owners(view, *start, tls)).count == 0) {
+        ++*start;
+    }
+    for (*end = *start; *end + 1 < SLOT_COUNT; ++*end) {
+        const struct listed next = list_owners(view, *end + 1, tls);
+        if (memcmp(&next, listed, sizeof(next)) != 0) {
+            break;
+        }
+    }
+    return *start < SLOT_COUNT;
+}
+
+static void write_slots(const struct view *view, bool tls, struct reply_writer *reply)
+{
+    struct listed listed;
+    size_t count = 0;
+    for (unsigned start = 0, end; next_listed_range(view, tls, &start, &end, &listed);
+         start = end + 1) {
+        count++;
+    }
+    reply_array(reply, count);
+    for (unsigned start = 0, end; next_listed_range(view, tls, &start, &end, &listed);
+         start = end + 1) {
+        reply_array(reply, 2u + listed.count);
+        reply_integer(reply, start);
+        reply_integer(reply, end);
+        for (size_t i = 0; i < listed.count; i++) {
+            const struct view_node *node = &view->nodes[listed.nodes[i]];
+            const struct endpoint_shown shown =
+                i == 0 ? as_primary(node, tls) : as_replica(node, tls);
+            char id[NODE_ID_TEXT_SIZE];
+            node_id_format(&shown.id, id);
+            reply_array(reply, 4);
+            reply_bulk_text(reply, node->host);
+            reply_integer(reply, shown.port);
+            reply_bulk_text(reply, id);
+            reply_map(reply, 0); /* no further names of the node */
+        }
     }
 }
 
@@ -163,7 +260,7 @@ int cluster_text_slots(struct cluster_text *text, const struct view *view, bool 
     struct buf *kept = &text->slots[tls][reply->protocol == 3 ? 1 : 0];
     if (status == TORC_OK && buf_size(kept) == 0) {
         struct reply_writer writer = {.out = kept, .protocol = reply->protocol};
-        write_slots(text, view, tls, &writer);
+        write_slots(view, tls, &writer);
         if (kept->failed) {
             buf_reset(kept, 0);
             status = TORC_ENOMEM;
@@ -209,20 +306,38 @@ static void write_shard_slots(const struct cluster_text *text, size_t node,
     }
 }
 
-static void write_shard_node(const struct view_node *node, bool tls, enum cluster_health health,
+static bool is_replica_of(const struct cluster_text *text, const struct view *view, bool tls,
+                          size_t index, size_t primary)
+{
+    return text->nodes[index].follows == primary &&
+           view_node_replica_port(&view->nodes[index], tls) != 0;
+}
+
+static size_t count_replicas(const struct cluster_text *text, const struct view *view, bool tls,
+                             size_t primary)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        count += is_replica_of(text, view, tls, i, primary);
+    }
+    return count;
+}
+
+static void write_shard_node(struct endpoint_shown shown, enum cluster_health health,
                              struct reply_writer *reply)
 {
+    const struct view_node *node = shown.node;
     bool named = is_host_name(node->host);
     char id[NODE_ID_TEXT_SIZE];
-    node_id_format(&node->id, id);
-    reply_map(reply, 7u + named + (node->tls_direct_port != 0));
+    node_id_format(&shown.id, id);
+    reply_map(reply, 7u + named + (shown.tls_port != 0));
     reply_bulk_text(reply, "id");
     reply_bulk_text(reply, id);
     reply_bulk_text(reply, "port");
-    reply_integer(reply, view_node_direct_port(node, tls));
-    if (node->tls_direct_port != 0) {
+    reply_integer(reply, shown.port);
+    if (shown.tls_port != 0) {
         reply_bulk_text(reply, "tls-port");
-        reply_integer(reply, node->tls_direct_port);
+        reply_integer(reply, shown.tls_port);
     }
     reply_bulk_text(reply, "ip");
     reply_bulk_text(reply, node->host);
@@ -233,7 +348,7 @@ static void write_shard_node(const struct view_node *node, bool tls, enum cluste
         reply_bulk_text(reply, node->host);
     }
     reply_bulk_text(reply, "role");
-    reply_bulk_text(reply, "master");
+    reply_bulk_text(reply, shown.is_replica ? "replica" : "master");
     reply_bulk_text(reply, "replication-offset");
     reply_integer(reply, 0); /* each slot counts its own effects, so there is no single offset */
     reply_bulk_text(reply, "health");
@@ -252,8 +367,16 @@ int cluster_text_shards(struct cluster_text *text, const struct view *view, bool
             reply_bulk_text(reply, "slots");
             write_shard_slots(text, i, reply);
             reply_bulk_text(reply, "nodes");
-            reply_array(reply, 1);
-            write_shard_node(&view->nodes[i], tls, health_of(members, i), reply);
+            size_t replicas = count_replicas(text, view, tls, i);
+            reply_array(reply, 1 + replicas);
+            write_shard_node(as_primary(&view->nodes[i], tls), health_of(members, i), reply);
+            for (size_t j = 0; replicas > 0; j++) {
+                if (is_replica_of(text, view, tls, j, i)) {
+                    write_shard_node(as_replica(&view->nodes[j], tls), health_of(members, j),
+                                     reply);
+                    replicas--;
+                }
+            }
         }
     }
     pthread_mutex_unlock(&text->lock);
@@ -272,11 +395,14 @@ static void write_node_slots(const struct cluster_text *text, size_t node, struc
     }
 }
 
-static void write_node_line(const struct cluster_text *text, const struct view *view, bool tls,
-                            size_t index, const struct cluster_member *members, bool myself,
-                            struct buf *out)
+/* Without the slots, and without the end of the line. */
+static void write_node_line(const struct cluster_text *text, const struct view *view,
+                            struct endpoint_shown shown, const struct cluster_member *members,
+                            const struct node_id *self, struct buf *out)
 {
-    const struct view_node *node = &view->nodes[index];
+    const struct view_node *node = shown.node;
+    const size_t index = (size_t)(node - view->nodes);
+    const bool myself = node_id_equal(&shown.id, self);
     enum cluster_health health = myself ? CLUSTER_ALIVE : health_of(members, index);
     bool named = is_host_name(node->host);
     const char *failure = node->status == NODE_DOWN ? ",fail"
@@ -285,14 +411,16 @@ static void write_node_line(const struct cluster_text *text, const struct view *
     bool connected = node->status != NODE_DOWN && health != CLUSTER_DEAD;
     uint64_t heard_ms = myself || members == NULL ? 0 : members[index].heard_ms;
     char id[NODE_ID_TEXT_SIZE];
-    node_id_format(&node->id, id);
-    buf_append_format(out, "%s %s:%u@%u%s%s %smaster%s - 0 %llu %llu %s", id, node->host,
-                      view_node_direct_port(node, tls), node->bus_port, named ? "," : "",
-                      named ? node->host : "", myself ? "myself," : "", failure,
-                      (unsigned long long)heard_ms, (unsigned long long)view->epoch,
+    char primary[NODE_ID_TEXT_SIZE] = "-";
+    node_id_format(&shown.id, id);
+    if (shown.is_replica) {
+        node_id_format(&view->nodes[text->nodes[index].follows].id, primary);
+    }
+    buf_append_format(out, "%s %s:%u@%u%s%s %s%s%s %s 0 %llu %llu %s", id, node->host, shown.port,
+                      node->bus_port, named ? "," : "", named ? node->host : "",
+                      myself ? "myself," : "", shown.is_replica ? "slave" : "master", failure,
+                      primary, (unsigned long long)heard_ms, (unsigned long long)view->epoch,
                       connected ? "connected" : "disconnected");
-    write_node_slots(text, index, out);
-    buf_append_text(out, "\n");
 }
 
 int cluster_text_nodes(struct cluster_text *text, const struct view *view, bool tls,
@@ -302,8 +430,52 @@ int cluster_text_nodes(struct cluster_text *text, const struct view *view, bool 
     pthread_mutex_lock(&text->lock);
     int status = refresh_locked(text, view);
     for (size_t i = 0; status == TORC_OK && i < view->node_count; i++) {
-        bool myself = node_id_equal(&view->nodes[i].id, self);
-        write_node_line(text, view, tls, i, members, myself, out);
+        write_node_line(text, view, as_primary(&view->nodes[i], tls), members, self, out);
+        write_node_slots(text, i, out);
+        buf_append_text(out, "\n");
+    }
+    for (size_t i = 0; status == TORC_OK && i < view->node_count; i++) {
+        const struct endpoint_shown replica = as_replica(&view->nodes[i], tls);
+        if (replica.port != 0) {
+            write_node_line(text, view, replica, members, self, out);
+            buf_append_text(out, "\n");
+        }
+    }
+    pthread_mutex_unlock(&text->lock);
+    return status;
+}
+
+int cluster_text_replicas(struct cluster_text *text, const struct view *view, bool tls,
+                          const struct cluster_member *members, const struct node_id *self,
+                          size_t primary, struct reply_writer *reply)
+{
+    assert(primary < view->node_count);
+    pthread_mutex_lock(&text->lock);
+    int status = refresh_locked(text, view);
+    if (status == TORC_OK) {
+        reply_array(reply, count_replicas(text, view, tls, primary));
+    }
+    for (size_t i = 0; status == TORC_OK && i < view->node_count; i++) {
+        if (is_replica_of(text, view, tls, i, primary)) {
+            struct buf line = {0};
+            write_node_line(text, view, as_replica(&view->nodes[i], tls), members, self, &line);
+            reply_bulk(reply, buf_bytes(&line));
+            reply->out->failed = reply->out->failed || line.failed;
+            buf_deinit(&line);
+        }
+    }
+    pthread_mutex_unlock(&text->lock);
+    return status;
+}
+
+int cluster_text_primary_of(struct cluster_text *text, const struct view *view, size_t index,
+                            size_t *primary)
+{
+    assert(index < view->node_count);
+    pthread_mutex_lock(&text->lock);
+    int status = refresh_locked(text, view);
+    if (status == TORC_OK) {
+        *primary = text->nodes[index].follows;
     }
     pthread_mutex_unlock(&text->lock);
     return status;

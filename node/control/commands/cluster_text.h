@@ -2,9 +2,13 @@
  * Shows a view to Redis's clients: CLUSTER SLOTS, SHARDS, NODES and the figures of CLUSTER INFO.
  * Every node is shown only as the primary of the slots that it leads, at its direct port.
  *
- * Replicas are not shown. A node is primary of some slots and replica of others, but cluster
- * clients give each address one role. If they first met a node as a replica, they would never use
- * it as a primary.
+ * A node is primary of some slots and replica of others, but cluster clients give each address one
+ * role. So a node is shown as a replica only at its replica port, with an id of its own.
+ *
+ * SLOTS lists the replica ports of each range's true replicas. SHARDS and NODES allow a replica
+ * only one primary. There a port follows the nearest earlier node of the view that leads slots, in
+ * a circle, so every primary gets a replica on another node. Any choice gives correct replies,
+ * because a replica port answers reads of all keys.
  *
  * The ranges of slots, and the long reply of CLUSTER SLOTS, are built once for each view and kept,
  * because many clients ask for them at once. Owned by the node; any thread.
@@ -41,6 +45,9 @@ struct cluster_summary {
 
 struct cluster_text;
 
+/* The id under which a node's replica port is shown. Of that id, it returns the node's id. */
+struct node_id cluster_text_replica_id(const struct node_id *node);
+
 /* NULL without memory. */
 struct cluster_text *cluster_text_create(void);
 void cluster_text_destroy(struct cluster_text *text); /* NULL is allowed */
@@ -55,9 +62,17 @@ int cluster_text_slots(struct cluster_text *text, const struct view *view, bool 
 int cluster_text_shards(struct cluster_text *text, const struct view *view, bool tls,
                         const struct cluster_member *members,
                         struct reply_writer *reply) TORC_MUST_USE;
+/* `self`: the id whose line says "myself". */
 int cluster_text_nodes(struct cluster_text *text, const struct view *view, bool tls,
                        const struct cluster_member *members, const struct node_id *self,
                        struct buf *out) TORC_MUST_USE;
+/* The lines of NODES for the replicas of view->nodes[primary], as an array. */
+int cluster_text_replicas(struct cluster_text *text, const struct view *view, bool tls,
+                          const struct cluster_member *members, const struct node_id *self,
+                          size_t primary, struct reply_writer *reply) TORC_MUST_USE;
+/* Sets *primary to the index of the node that the replica port of view->nodes[index] follows. */
+int cluster_text_primary_of(struct cluster_text *text, const struct view *view, size_t index,
+                            size_t *primary) TORC_MUST_USE;
 int cluster_text_summary(struct cluster_text *text, const struct view *view,
                          const struct cluster_member *members, const struct node_id *self,
                          struct cluster_summary *out) TORC_MUST_USE;

@@ -31,7 +31,7 @@ static uint64_t cluster_tag(const struct view *view)
 static_assert(sizeof(TORC_VERSION "+level.N.sPORT.tlsPORTPORT") - 1 <= MEMBER_SOFTWARE_SIZE_MAX,
               "the software text has room for the ports");
 
-static int encode_meta(struct gossip_driver *driver, struct buf *out)
+static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, struct buf *out)
 {
     const struct config *config = &driver->thread->node->config;
     struct member_meta meta = {.client_port = config->announce_port,
@@ -43,6 +43,10 @@ static int encode_meta(struct gossip_driver *driver, struct buf *out)
                                .sentinel_port = config->announce_sentinel_port,
                                .weight = config->weight,
                                .waits = !config->auto_rebalance};
+    if (level_has(cluster_level, FEATURE_REPLICA_PORTS)) {
+        meta.replica_port = config->announce_replica_port;
+        meta.tls_replica_port = config->announce_tls_replica_port;
+    }
     snprintf(meta.host, sizeof(meta.host), "%s", driver->thread->node->announce);
     snprintf(meta.zone, sizeof(meta.zone), "%s", config->zone);
     feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION, FEATURE_LEVEL);
@@ -90,6 +94,26 @@ void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
     }
 }
 
+/* The meta may say more once the cluster's level has risen. Without memory, the next tick tries
+ * again. */
+static void follow_level(struct gossip_driver *driver)
+{
+    struct node *node = driver->thread->node;
+    const uint16_t level = node_feature_level(node);
+    if (node->gossip == NULL || !level_rises(driver->meta_level, level)) {
+        return;
+    }
+    struct buf meta = {0};
+    if (encode_meta(driver, level, &meta) == TORC_OK) {
+        pthread_mutex_lock(&node->gossip_lock);
+        if (gossip_set_meta(node->gossip, buf_bytes(&meta)) == TORC_OK) {
+            driver->meta_level = level;
+        }
+        pthread_mutex_unlock(&node->gossip_lock);
+    }
+    buf_deinit(&meta);
+}
+
 int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
 {
     assert(control_thread_is_current(driver->thread));
@@ -101,7 +125,8 @@ int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
                                      .seed = prng_next(&driver->thread->prng)};
     struct buf meta = {0};
     driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
-    int result = encode_meta(driver, &meta);
+    driver->meta_level = view->level;
+    int result = encode_meta(driver, view->level, &meta);
     options.meta = buf_bytes(&meta);
     struct gossip *gossip =
         result == TORC_OK ? gossip_create(&options, clock_monotonic_ms()) : NULL;
@@ -215,6 +240,7 @@ void gossip_driver_receive(struct gossip_driver *driver)
 
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms)
 {
+    follow_level(driver);
     assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);

@@ -18,6 +18,7 @@ struct gossip_driver {
     struct control_thread *thread;
     struct quorum_driver *quorum_driver;
     int udp_fd;           /* also receives the datagrams of the quorum */
+    uint16_t meta_level;  /* the cluster's level for which this node's meta was written */
     bool name_known;      /* this node's announced name has been resolved */
     uint64_t name_say_ms; /* no warning about the name is logged before */
 };

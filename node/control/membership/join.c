@@ -60,6 +60,8 @@ static struct view *found_cluster(struct joining *joining)
                              .bus_port = config->announce_bus_port,
                              .tls_port = config->announce_tls_port,
                              .tls_direct_port = config->announce_tls_direct_port,
+                             .replica_port = config->announce_replica_port,
+                             .tls_replica_port = config->announce_tls_replica_port,
                              .status = NODE_UP,
                              .weight_asked = config->weight,
                              .weight_current = config->weight,

@@ -10,12 +10,13 @@
 #include <string.h>
 
 #define FLAG_WAITS 1
+#define FLAG_REPLICA_PORTS 2
 #define TLS_MARK ".tls"
 #define TLS_DIGITS 8 /* two ports in hex */
 #define SENTINEL_MARK ".s"
 #define SENTINEL_DIGITS 4
 
-static_assert(1 + 4 * 2 + 4 + 1 + 3 * 2 + HOST_SIZE_MAX + ZONE_SIZE_MAX +
+static_assert(1 + 6 * 2 + 4 + 1 + 3 * 2 + HOST_SIZE_MAX + ZONE_SIZE_MAX +
                       MEMBER_SOFTWARE_SIZE_MAX <=
                   GOSSIP_META_SIZE_MAX,
               "the longest meta fits gossip's datagrams");
@@ -25,6 +26,11 @@ static bool is_valid(const struct member_meta *meta)
     return meta->host[0] != '\0' && meta->client_port != 0 && meta->direct_port != 0 &&
            meta->http_port != 0 && meta->bus_port != 0 && meta->weight <= WEIGHT_MAX &&
            (meta->tls_port == 0) == (meta->tls_direct_port == 0);
+}
+
+static bool has_replica_ports(const struct member_meta *meta)
+{
+    return meta->replica_port != 0 || meta->tls_replica_port != 0;
 }
 
 static bool has_end(const char *text, size_t array_size)
@@ -60,8 +66,13 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     write_u16(out, meta->bus_port);
     write_bytes16(out, bytes_of(meta->zone));
     write_u32(out, meta->weight);
-    write_u8(out, meta->waits ? FLAG_WAITS : 0);
+    write_u8(out, (uint8_t)((meta->waits ? FLAG_WAITS : 0) |
+                            (has_replica_ports(meta) ? FLAG_REPLICA_PORTS : 0)));
     write_bytes16(out, software_text);
+    if (has_replica_ports(meta)) {
+        write_u16(out, meta->replica_port);
+        write_u16(out, meta->tls_replica_port);
+    }
     return out->failed ? TORC_ENOMEM : TORC_OK;
 }
 
@@ -100,9 +111,14 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
     read_text16(&reader, out->zone, ZONE_SIZE_MAX);
     out->weight = read_u32(&reader);
     uint8_t flags = read_u8(&reader);
-    out->waits = flags == FLAG_WAITS;
-    reader.failed = reader.failed || (flags & ~FLAG_WAITS) != 0;
+    out->waits = (flags & FLAG_WAITS) != 0;
+    reader.failed = reader.failed || (flags & ~(FLAG_WAITS | FLAG_REPLICA_PORTS)) != 0;
     read_text16(&reader, out->software, MEMBER_SOFTWARE_SIZE_MAX);
+    if ((flags & FLAG_REPLICA_PORTS) != 0) {
+        out->replica_port = read_u16(&reader);
+        out->tls_replica_port = read_u16(&reader);
+        reader.failed = reader.failed || !has_replica_ports(out); /* or there were two encodings */
+    }
     const unsigned long tls_ports = take_ports(out->software, TLS_MARK, TLS_DIGITS);
     out->tls_port = (uint16_t)(tls_ports >> 16);
     out->tls_direct_port = (uint16_t)tls_ports;

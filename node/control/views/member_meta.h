@@ -3,10 +3,11 @@
  * Source: docs/internals/protocol.md, "Member".
  *
  *      u8 version | host | ports: client, direct, http, bus (u16) | zone | u32 weight | u8 flags |
- *      software
+ *      software | if a flag says so, the replica ports: plain, TLS (u16)
  *
  * where host, zone and software are a u16 length and the bytes. Released nodes refuse further
- * fields, so the Sentinel port and the TLS ports travel at the end of the software text.
+ * fields, so the Sentinel port and the TLS ports travel at the end of the software text. The
+ * replica ports must be 0 until the cluster has FEATURE_REPLICA_PORTS.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
 #define TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
@@ -31,6 +32,8 @@ struct member_meta {
     uint16_t tls_port; /* both 0 = no TLS */
     uint16_t tls_direct_port;
     uint16_t sentinel_port;       /* 0 = none */
+    uint16_t replica_port;        /* 0 = none */
+    uint16_t tls_replica_port;    /* 0 = none */
     char zone[ZONE_SIZE_MAX + 1]; /* "" = none */
     uint32_t weight;              /* thousandths; as its operator has asked */
     bool waits;                   /* --auto-rebalance no: the node gets slots only on request */

@@ -336,6 +336,8 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
                                           .bus_port = meta.bus_port,
                                           .tls_port = meta.tls_port,
                                           .tls_direct_port = meta.tls_direct_port,
+                                          .replica_port = meta.replica_port,
+                                          .tls_replica_port = meta.tls_replica_port,
                                           .weight_asked = meta.weight},
                                  .waits = meta.waits,
                                  .level = feature_level_read(meta.software),

@@ -41,7 +41,7 @@ void accepted_socket_begin(struct listener *listener, int fd)
 {
     const bool tls_only = listener->worker->node->config.port == 0;
     if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT ||
-        (listener->kind == LISTEN_SENTINEL && tls_only)) {
+        listener->kind == LISTEN_TLS_REPLICA || (listener->kind == LISTEN_SENTINEL && tls_only)) {
         arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
     } else if (listener->kind == LISTEN_BUS &&
                credentials_have_secret(listener->worker->node->credentials)) {

@@ -64,6 +64,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     session->access =
         kind == LISTEN_DIRECT || kind == LISTEN_TLS_DIRECT ? ACCESS_DIRECT : ACCESS_ANY;
     session->is_sentinel = kind == LISTEN_SENTINEL;
+    session->is_replica = kind == LISTEN_REPLICA || kind == LISTEN_TLS_REPLICA;
     session->is_unix = kind == LISTEN_UNIX;
     session->fd = fd;
     session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;

@@ -157,7 +157,7 @@ static void reply_hello(struct call *call)
     reply_bulk_text(reply, session_mode_shown(call->session));
     if (has_role) {
         reply_bulk_text(reply, "role");
-        reply_bulk_text(reply, "master");
+        reply_bulk_text(reply, call->session->is_replica ? "replica" : "master");
     }
     reply_bulk_text(reply, "modules");
     reply_array(reply, 0);

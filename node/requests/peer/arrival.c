@@ -65,7 +65,7 @@ bool arrival_divert(struct connection *connection, struct bytes first)
     struct worker *worker = connection->worker;
     const struct session *session = &connection->session;
     if (first.data[0] != TLS_HANDSHAKE_RECORD || connection->transport.codec != NULL ||
-        session->is_unix ||
+        session->is_unix || session->is_replica ||
         !(session->is_sentinel ? worker->node->config.tls_port != 0
                                : credentials_have_secret(worker->node->credentials))) {
         return false;

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 0d7400544139a80875b61a22ce74b62a. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 4b10f59569ecd24d6c9855ed34697598. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

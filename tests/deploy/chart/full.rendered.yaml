@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest a25d169a7bb1a79c9b1ff8445bfd0acf. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 030e828b8fd45cddfb4d104b417dce92. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -22,7 +22,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: torc
               app.kubernetes.io/instance: "cache"
-    - ports: [{port: 7001}, {port: 8001}, {port: 26379}]
+    - ports: [{port: 7001}, {port: 8001}, {port: 26379}, {port: 11001}]
       from: [{"podSelector":{"matchLabels":{"app":"shop"}}}]
     - ports: [{port: 9001}]
       from: [{"namespaceSelector":{"matchLabels":{"team":"monitoring"}}}]
@@ -77,6 +77,7 @@ spec:
     - {name: client, port: 7001, targetPort: client}
     - {name: direct, port: 8001, targetPort: direct}
     - {name: sentinel, port: 26379, targetPort: sentinel}
+    - {name: replica, port: 11001, targetPort: replica}
 ---
 apiVersion: v1
 kind: Service
@@ -177,6 +178,7 @@ spec:
             - --join=$(JOIN)
             - --bootstrap=yes
             - --sentinel-port=26379
+            - --replica-port=11001
             - --zone=$(ZONE)
             - --leave-timeout=120
             - --persist=everysec
@@ -196,6 +198,7 @@ spec:
             - {name: client, containerPort: 7001}
             - {name: direct, containerPort: 8001}
             - {name: sentinel, containerPort: 26379}
+            - {name: replica, containerPort: 11001}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

@@ -2,6 +2,7 @@
 image: {repository: registry.example/torc, tag: "1", pullSecrets: [registry]}
 replicas: 4
 persist: everysec
+replicaPort: true
 options:
   cluster-name: a"$(POD_NAME)
   latency-tracking: no

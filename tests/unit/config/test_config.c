@@ -191,6 +191,12 @@ END_TEST
 
 START_TEST(test_ports)
 {
+    expect_refused("--replica-port 8001",
+                   "torc-node: --replica-port: 8001 is taken by --direct-port already\n");
+    expect_refused("--announce-replica-port 1",
+                   "torc-node: --announce-replica-port has no effect without --replica-port\n");
+    expect_refused("--tls-replica-port 1",
+                   "torc-node: the options for TLS have no effect without --tls-port\n");
     struct parse parse;
     parse_line(&parse, "--port 55535");
     ck_assert_int_eq(parse.outcome, CONFIG_RUN);

@@ -28,6 +28,8 @@ static void expect_equal(const struct member_meta *a, const struct member_meta *
     ck_assert_uint_eq(a->tls_port, b->tls_port);
     ck_assert_uint_eq(a->tls_direct_port, b->tls_direct_port);
     ck_assert_uint_eq(a->sentinel_port, b->sentinel_port);
+    ck_assert_uint_eq(a->replica_port, b->replica_port);
+    ck_assert_uint_eq(a->tls_replica_port, b->tls_replica_port);
     ck_assert_str_eq(a->zone, b->zone);
     ck_assert_uint_eq(a->weight, b->weight);
     ck_assert_int_eq(a->waits, b->waits);
@@ -200,6 +202,21 @@ START_TEST(test_tls_ports_end_the_software_text)
 }
 END_TEST
 
+START_TEST(test_replica_ports_follow_the_software_text)
+{
+    struct member_meta meta = sample;
+    struct buf encoded = {0};
+    meta.waits = true;
+    meta.tls_replica_port = 0x4141;
+    expect_round_trip(&meta);
+    ck_assert_int_eq(member_meta_encode(&meta, &encoded), TORC_OK);
+    ck_assert_mem_eq(buf_tail(&encoded) - 9, "0.1.0\0\0AA", 9);
+    memset(buf_tail(&encoded) - 2, 0, 2);
+    ck_assert_int_eq(member_meta_decode(&meta, buf_bytes(&encoded)), TORC_ECORRUPT);
+    buf_deinit(&encoded);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("member_meta");
@@ -212,6 +229,7 @@ int main(void)
     tcase_add_test(tests, test_patched);
     tcase_add_test(tests, test_the_sentinel_port_stands_before_the_tls_ports);
     tcase_add_test(tests, test_tls_ports_end_the_software_text);
+    tcase_add_test(tests, test_replica_ports_follow_the_software_text);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -191,6 +191,23 @@ START_TEST(tls_ports_enter_the_view_with_level_1)
 }
 END_TEST
 
+START_TEST(replica_ports_enter_the_view_at_level_3_and_stay)
+{
+    struct rig rig;
+    begin(&rig, 2, 2);
+    rig.facts[2].node.replica_port = 11001;
+    expect_nothing(&rig);
+    CHANGE_VIEW(&rig, view->level = 3);
+    for (size_t i = 0; i < MEMBERS; i++) {
+        rig.facts[i].level = 3;
+    }
+    ck_assert_uint_eq(next_of(&rig)->nodes[2].replica_port, 11001);
+    rig.facts[2].node.replica_port = 0; /* a new leader has not heard of the port yet */
+    expect_nothing(&rig);
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("membership_levels");
@@ -205,6 +222,7 @@ int main(void)
     tcase_add_test(tests, a_member_that_restarts_with_old_software_stays_down);
     tcase_add_test(tests, one_that_was_given_up_comes_back_only_if_it_reads_the_view);
     tcase_add_test(tests, tls_ports_enter_the_view_with_level_1);
+    tcase_add_test(tests, replica_ports_enter_the_view_at_level_3_and_stay);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -271,6 +271,26 @@ START_TEST(from_level_2_on_views_remember_the_last_outage)
 }
 END_TEST
 
+START_TEST(only_readers_of_level_3_get_replica_ports)
+{
+    struct view *view = make_view(2);
+    view->nodes[0].tls_replica_port = 2443;
+    ck_assert_int_eq(view_seal(view), TORC_EINVAL);
+    view->level = 3;
+    ck_assert_int_eq(view_seal(view), 0);
+    for (uint16_t reader = 0; reader <= 3; reader++) {
+        struct buf bytes = encode_for(view, reader);
+        struct view *back = decode(&bytes);
+        ck_assert_uint_eq(view_node_replica_port(&back->nodes[0], true), reader < 3 ? 0 : 2443);
+        ck_assert_uint_eq(view_node_replica_port(&back->nodes[0], false), 0);
+        expect_stable(&bytes);
+        view_release(back);
+        buf_deinit(&bytes);
+    }
+    view_release(view);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("view_levels");
@@ -282,6 +302,7 @@ int main(void)
     tcase_add_test(tests, no_view_has_two_encodings);
     tcase_add_test(tests, only_readers_of_level_1_get_tls_ports);
     tcase_add_test(tests, from_level_2_on_views_remember_the_last_outage);
+    tcase_add_test(tests, only_readers_of_level_3_get_replica_ports);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

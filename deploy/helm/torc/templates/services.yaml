@@ -13,6 +13,9 @@ spec:
     - {name: client, port: 7001, targetPort: client}
     - {name: direct, port: 8001, targetPort: direct}
     - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- if .Values.replicaPort }}
+    - {name: replica, port: 11001, targetPort: replica}
+    {{- end }}
 ---
 # Gives each pod its name. The pods must find each other before they are ready.
 apiVersion: v1

@@ -79,6 +79,9 @@ spec:
             - --join=$(JOIN)
             - --bootstrap=yes
             - --sentinel-port=26379
+            {{- if .Values.replicaPort }}
+            - --replica-port=11001
+            {{- end }}
             - --zone=$(ZONE)
             - --leave-timeout={{ .Values.shutdown.handOverSeconds }}
             {{- with .Values.persist }}
@@ -105,6 +108,9 @@ spec:
             - {name: client, containerPort: 7001}
             - {name: direct, containerPort: 8001}
             - {name: sentinel, containerPort: 26379}
+            {{- if .Values.replicaPort }}
+            - {name: replica, containerPort: 11001}
+            {{- end }}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

@@ -1,0 +1,58 @@
+"""Libraries that are set up to read from replicas find the replica ports, by Sentinel and as a cluster."""
+
+import pathlib
+import subprocess
+
+import pytest
+import redis.sentinel
+
+from test_replica_port import OPTIONS, wait_listed
+from torc_cluster import PATIENCE, Cluster
+
+FOLDER = pathlib.Path(__file__).parent / "programs"
+KEYS = [f"key{number}" for number in range(30)]
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    with Cluster(3, OPTIONS) as cluster:
+        wait_listed(cluster)
+        cluster[0].client().mset({key: key for key in KEYS})
+        yield cluster
+
+
+def run(*words):
+    return subprocess.run([*map(str, words), *KEYS], stdout=subprocess.PIPE, text=True, check=True,
+                          timeout=60 * PATIENCE).stdout.splitlines()
+
+
+def test_node_redis_and_ioredis(nodes):
+    lines = run("node", FOLDER / "replica_node.mjs", nodes[0].sentinel_port, nodes[0].direct_port)
+    assert lines == [" ".join(KEYS)] * 4
+
+
+def test_redis_rb(nodes):
+    assert run("ruby", FOLDER / "replica_redis.rb", nodes[0].sentinel_port) == ["slave", " ".join(KEYS)]
+
+
+def test_redis_py_by_sentinel(nodes):
+    replica = redis.sentinel.Sentinel([("127.0.0.1", nodes[0].sentinel_port)]).slave_for("mymaster")
+    assert [replica.get(key).decode() for key in KEYS] == KEYS
+    with pytest.raises(redis.ReadOnlyError):
+        replica.set("key0", "other")
+
+
+def test_redis_py_as_a_cluster(nodes):
+    """It may learn the slots from any address that it knows, so it begins with a replica port here."""
+    client = redis.RedisCluster("127.0.0.1", nodes[0].replica_port, read_from_replicas=True)
+    assert sorted(node.port for node in client.get_replicas()) == [node.replica_port for node in nodes.nodes]
+    for key in KEYS:
+        assert client.set(key, key)
+        assert client.get(key) == client.get(key) == key.encode()
+    client.close()
+
+
+def test_redis_cli_finds_the_cluster_in_order(nodes):
+    done = subprocess.run(["redis-cli", "--cluster", "check", f"127.0.0.1:{nodes[0].direct_port}"],
+                          stdout=subprocess.PIPE, text=True, check=True, timeout=60 * PATIENCE)
+    assert done.stdout.count("1 additional replica") == 3 and "All nodes agree" in done.stdout
