@@ -11,7 +11,7 @@ from netns import NetCluster, Network
 from recovery import fast_arguments
 from released import COMMITS, NEW, released
 from secure_cluster import Keys, TlsCluster, write_secrets
-from torc_cluster import Node, Raw, encode, free_port_base, parse_info, run_node, wait_until
+from torc_cluster import REPLICA_PORT, Node, Raw, encode, free_port_base, parse_info, run_node, wait_until
 from users import (EVERYTHING, LockedCluster, add_user, anonymous, code, error, http_get, login, set_user,
                    try_login)
 
@@ -284,10 +284,11 @@ def ask_from(host, node, *words):
 
 @pytest.mark.failover
 def test_protected_mode_refuses_clients_from_elsewhere(outside):
-    with LockedCluster(1, ["--bind", "0.0.0.0", *fast_arguments()], [], room=2) as cluster:
+    options = ["--bind", "0.0.0.0", "--replica-port", REPLICA_PORT, *fast_arguments()]
+    with LockedCluster(1, options, [], room=2) as cluster:
         node = cluster[0]
         restart(cluster, node)
-        for port in (node.port, node.direct_port):
+        for port in (node.port, node.direct_port, node.replica_port):
             with Raw(port, host=outside) as client:
                 client.send(encode("AUTH", "default", "x") + encode("SET", "a", 1))
                 [line] = client.rest().splitlines()

@@ -1,6 +1,7 @@
 """The replica port, by the bytes, and compared with a replica of Redis. tests/clients/test_replica_clients.py
 has real clients."""
 
+import contextlib
 import json
 
 import pytest
@@ -27,6 +28,11 @@ redis.register_function{function_name='get', flags={'no-writes'},
 def ask(port, *words):
     with Raw(port) as raw:
         return raw.command(*words)
+
+
+def change_setting(node, *words):
+    """A node that has just started replies TRYAGAIN until it has the cluster's settings."""
+    wait_until(lambda: node.ask(*words) == b"OK")
 
 
 def listed_ports(node):
@@ -200,6 +206,16 @@ def test_cluster_nodes_and_shards_give_each_primary_a_replica_on_another_node(no
                                 b"port": port_of[expected]}.items()
 
 
+def test_limits_hold(new_cluster):
+    node, = new_cluster(1, [*OPTIONS, "--clients-max", 20]).nodes
+    change_setting(node, "TORC.LIMIT", "SET", "PREFIX", "hot:", 1)
+    with contextlib.ExitStack() as stack:
+        raw = stack.enter_context(Raw(node.replica_port))
+        wait_until(lambda: "limit" in str(raw.command("GET", "hot:1")))
+        wait_until(lambda: "max number of clients" in str(
+            stack.enter_context(Raw(node.replica_port)).command("PING")))
+
+
 def test_it_reads_from_the_node_s_own_copy(new_cluster):
     node, other = new_cluster(2, [*OPTIONS, "--replica-reads", "yes"]).nodes
     key = key_of_each(node.cluster, "copy")[1]
@@ -215,7 +231,7 @@ def test_users_and_tls_are_those_of_the_client_port(tmp_path, plain):
     options = [*OPTIONS, *(["--tls-replica-port", twin] if plain else [])]
     with TlsCluster(Keys(tmp_path), 1, options, plain, password="secret") as cluster:
         node = cluster[0]
-        assert node.ask("ACL", "SETUSER", "reader", "on", ">word", "~mine:*", "+@all") == b"OK"
+        change_setting(node, "ACL", "SETUSER", "reader", "on", ">word", "~mine:*", "+@all")
         ways = [(cluster.context, twin), (None, node.replica_port)] if plain else [
             (cluster.context, node.replica_port)]
         for context, port in ways:
@@ -253,6 +269,11 @@ def test_clients_hear_of_a_replica_that_goes_and_comes(new_cluster):
         assert int(moving.split(b"127.0.0.1:")[1]) in (cluster[1].replica_port, cluster[2].replica_port)
         await_event(b"+sdown")
         wait_listed(cluster)
+        # redis-py fails unless all ranges of a primary have equally many replicas.
+        wait_until(lambda: cluster.info(other)["cluster_nodes_down"] == "1")
+        rows = other.ask("CLUSTER", "SLOTS")
+        assert {len(row) for row in rows} == {4}
+        assert {row[3][1] for row in rows} == {cluster[1].replica_port, cluster[2].replica_port}
         node.start()
         await_event(b"+slave")
         wait_listed(cluster)

@@ -24,6 +24,7 @@ struct node_slots {
     uint16_t first;      /* range; RANGE_NONE if it leads no slots */
     uint16_t led;        /* slots that it leads */
     uint16_t replicated; /* slots of which it is a replica */
+    uint16_t listed_max; /* scratch of write_slots: the longest list of a slot that it leads */
     uint16_t follows; /* index of the node whose replica its replica port is, in SHARDS and NODES */
 };
 
@@ -186,25 +187,46 @@ static struct endpoint_shown as_replica(const struct view_node *node, bool tls)
                                    .is_replica = true};
 }
 
-/* The nodes that SLOTS lists for a slot: its primary, and those of its replicas that have a port.
- */
+/* The nodes that SLOTS lists for a slot: its primary, and the nodes whose replica ports follow. */
 struct listed {
     uint16_t count;
     uint16_t nodes[COPIES_MAX]; /* the rest is 0 */
 };
 
+/* Adds the node's replica port, if the port is usable and is not listed yet. */
+static void list_replica(struct listed *listed, const struct view *view, uint16_t index, bool tls)
+{
+    const struct view_node *node = &view->nodes[index];
+    bool fits = node->status == NODE_UP && view_node_replica_port(node, tls) != 0;
+    for (size_t i = 1; i < listed->count; i++) {
+        fits = fits && listed->nodes[i] != index;
+    }
+    if (fits) {
+        assert(listed->count < COPIES_MAX);
+        listed->nodes[listed->count++] = index;
+    }
+}
+
 static struct listed list_owners(const struct view *view, unsigned slot, bool tls)
 {
     uint16_t owners[COPIES_MAX];
     const size_t count = view_owners(view, (uint16_t)slot, owners);
-    struct listed listed = {0};
-    for (size_t i = 0; i < count; i++) {
-        const struct view_node *node = &view->nodes[owners[i]];
-        if (i == 0 || (node->status == NODE_UP && view_node_replica_port(node, tls) != 0)) {
-            listed.nodes[listed.count++] = owners[i];
-        }
+    struct listed listed = {.count = count > 0, .nodes = {count > 0 ? owners[0] : 0}};
+    for (size_t i = 1; i < count; i++) {
+        list_replica(&listed, view, owners[i], tls);
     }
     return listed;
+}
+
+/* redis-py has one position for all lists of a primary, and fails at a list that is shorter than
+ * the others. So other ports stand in for missing replicas: first the port of the primary's node,
+ * which has the keys. */
+static void fill_up(struct listed *listed, size_t count, const struct view *view, bool tls)
+{
+    for (size_t i = 0; listed->count < count && i < view->node_count; i++) {
+        list_replica(listed, view, (uint16_t)((listed->nodes[0] + i) % view->node_count), tls);
+    }
+    assert(listed->count == count);
 }
 
 /* Finds the next range of slots with the same list, from slot *start on. False if there is none. */
@@ -223,17 +245,24 @@ static bool next_listed_range(const struct view *view, bool tls, unsigned *start
     return *start < SLOT_COUNT;
 }
 
-static void write_slots(const struct view *view, bool tls, struct reply_writer *reply)
+static void write_slots(struct cluster_text *text, const struct view *view, bool tls,
+                        struct reply_writer *reply)
 {
+    for (size_t i = 0; i < view->node_count; i++) {
+        text->nodes[i].listed_max = 0;
+    }
     struct listed listed;
     size_t count = 0;
     for (unsigned start = 0, end; next_listed_range(view, tls, &start, &end, &listed);
          start = end + 1) {
+        uint16_t *longest = &text->nodes[listed.nodes[0]].listed_max;
+        *longest = listed.count > *longest ? listed.count : *longest;
         count++;
     }
     reply_array(reply, count);
     for (unsigned start = 0, end; next_listed_range(view, tls, &start, &end, &listed);
          start = end + 1) {
+        fill_up(&listed, text->nodes[listed.nodes[0]].listed_max, view, tls);
         reply_array(reply, 2u + listed.count);
         reply_integer(reply, start);
         reply_integer(reply, end);
@@ -260,7 +289,7 @@ int cluster_text_slots(struct cluster_text *text, const struct view *view, bool 
     struct buf *kept = &text->slots[tls][reply->protocol == 3 ? 1 : 0];
     if (status == TORC_OK && buf_size(kept) == 0) {
         struct reply_writer writer = {.out = kept, .protocol = reply->protocol};
-        write_slots(view, tls, &writer);
+        write_slots(text, view, tls, &writer);
         if (kept->failed) {
             buf_reset(kept, 0);
             status = TORC_ENOMEM;
