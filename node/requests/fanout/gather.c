@@ -40,6 +40,7 @@ struct gather {
     struct part_replies parts;
     size_t reply_bytes; /* of all parts */
     bool failed;        /* the reply of a part is an error */
+    bool has_gaps;      /* parts were left out, and have no reply: see may_leave_nodes_out */
     /* For a command that is split by slot. */
     struct split split;
     struct answer here; /* replies of the parts that needed no child request */
@@ -131,6 +132,19 @@ static void take_turn(struct task *task)
 
 static void begin_next_round(struct gather *last);
 
+/* Removes the parts that have no reply. */
+static void close_gaps(struct part_replies *parts)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < parts->count; i++) {
+        parts->own = parts->own == i ? kept : parts->own;
+        if (parts->items[i].capacity > 0) {
+            parts->items[kept++] = parts->items[i];
+        }
+    }
+    parts->count = kept;
+}
+
 static void all_replied(void *owner)
 {
     struct gather *gather = owner;
@@ -141,6 +155,9 @@ static void all_replied(void *owner)
         worker_epoch_is_outdated(worker, gather->epoch)) {
         begin_next_round(gather);
         return;
+    }
+    if (gather->has_gaps && !gather->failed) {
+        close_gaps(&gather->parts);
     }
     /* After an error the remaining parts are not started: each turn might wait for a time-out. */
     if (gather->unstarted > 0 && !gather->failed) {
@@ -168,6 +185,14 @@ static void keep_reply(struct gather *gather, size_t index, struct buf *reply)
     buf_init(reply);
 }
 
+/* True for a command such as HOTKEYS, which needs the reply of every node that is up, but does not
+ * cover the slots. A node that goes down meanwhile counts as if it had been down before. */
+static bool may_leave_nodes_out(const struct gather *gather)
+{
+    const struct command *command = gather->request->command;
+    return command->route == ROUTE_ALL_SLOTS && !coverage_needs_one_view(command);
+}
+
 static void take_reply(void *owner, struct request *child)
 {
     struct gather *gather = owner;
@@ -175,10 +200,15 @@ static void take_reply(void *owner, struct request *child)
     if (child->part == BUNDLE_ITSELF) {
         return;
     }
+    const bool has_lost_node = request_has_lost_node(child);
+    if (has_lost_node && may_leave_nodes_out(gather)) {
+        gather->has_gaps = true;
+        return;
+    }
     keep_reply(gather, child->part, &child->answer.bytes);
     /* An error from a node that was deposed does not fail the command: the next round asks
      * again. */
-    if (gather->command != NULL && child->uncertain) {
+    if (gather->command != NULL && (child->uncertain || has_lost_node)) {
         gather->failed = had_failed;
     }
 }
@@ -232,6 +262,7 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     struct request *child = add_child(gather, index, part->slot);
     if (child != NULL) {
         child->target = target;
+        child->is_node_part = part->slot == FRAME_NO_SLOT;
         child->command = part->command;
         if (gather->command != NULL) {
             buf_append(&child->text, buf_head(&gather->text), buf_size(&gather->text));
@@ -632,7 +663,7 @@ void gather_nodes(struct request *request, const struct execution *execution,
         gather->parts.count = 1;
         begin_own_part(gather, part, 0);
     } else if (gather != NULL) {
-        if (wrapper == NULL && coverage_is_needed(execution->command)) {
+        if (wrapper == NULL && coverage_needs_one_view(execution->command)) {
             allow_rounds(gather, &part, view);
         }
         begin_parts_by_node(gather, &part, view);

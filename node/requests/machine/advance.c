@@ -398,25 +398,20 @@ static bool needs_another_view(const struct request *request)
 {
     const struct request *parent = request->parent;
     const struct view *view = request->worker->view;
-    return request->slot == FRAME_NO_SLOT && parent != NULL && parent->join == NULL &&
-           view != NULL && coverage_is_needed(parent->command) &&
-           (worker_epoch_is_outdated(request->worker, view->epoch) || !coverage_is_whole(view));
+    return request->is_node_part && parent->join == NULL && view != NULL &&
+           coverage_needs_one_view(parent->command) &&
+           (worker_epoch_is_outdated(request->worker, view->epoch) ||
+            coverage_is_lacking(parent->command, view));
 }
 
-/* True for a part of a client's command on all keys whose target node has left the cluster. The
- * part's reply does not matter: gather.c asks all nodes again under the new view. */
-static bool has_lost_target(const struct request *request)
+bool request_has_lost_node(const struct request *request)
 {
-    const struct request *parent = request->parent;
-    const struct worker *worker = request->worker;
-    if (request->target == PEER_NONE || parent == NULL || parent->join != NULL ||
-        parent->command->number != request->command->number ||
-        !coverage_is_needed(parent->command) || request->uncertain ||
-        request_is_large(buf_size(&request->text))) {
+    if (!request->is_node_part || request->target == PEER_NONE) {
         return false;
     }
-    const struct peer *peer = peers_at(worker->node->peers, request->target);
-    return peer != NULL && worker->view != NULL && view_find(worker->view, &peer->id) < 0;
+    const struct worker *worker = request->worker;
+    const int index = view_find(worker->view, &peers_at(worker->node->peers, request->target)->id);
+    return index < 0 || worker->view->nodes[index].status != NODE_UP;
 }
 
 /* True if this node's part of a command on all keys has to wait. */
@@ -446,8 +441,8 @@ static bool route(struct request *request)
         if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
             return give_up(request); /* the ACL check used outdated users */
         }
-        if (TORC_UNLIKELY(request->slot == FRAME_NO_SLOT) && has_lost_target(request)) {
-            request->target = PEER_NONE;
+        if (TORC_UNLIKELY(request->slot == FRAME_NO_SLOT) && request_has_lost_node(request)) {
+            return give_up(request);
         }
         const uint16_t peer = request->slot == FRAME_NO_SLOT
                                   ? request->target
@@ -750,7 +745,7 @@ static void on_helper_done(struct request *request, enum long_result result)
     advance_if(request, fail_busy(request, run == NULL ? runs : run));
 }
 
-/* True if the request was sent to a node that no longer leads its slot. */
+/* True if the request was sent to a node that no longer leads its slot, or is no longer up. */
 static bool is_misplaced(void *context, const struct link_request *sent)
 {
     struct worker *worker = context;
@@ -761,8 +756,9 @@ static bool is_misplaced(void *context, const struct link_request *sent)
     if (request->blocked != NULL && request->blocked->slots != NULL) {
         return blocking_has_moved_slot(request);
     }
-    return request->slot != FRAME_NO_SLOT &&
-           forward_is_misplaced(worker, request->slot, request->target_sent);
+    return request->slot == FRAME_NO_SLOT
+               ? request_has_lost_node(request)
+               : forward_is_misplaced(worker, request->slot, request->target_sent);
 }
 
 void requests_follow_view(struct worker *worker)

@@ -26,6 +26,9 @@ void request_fail(struct request *request, const char *error);
 void request_take_response(struct request *request, int result, const struct frame *frame);
 /* A helper or a transaction's coordinator returns the request, with its reply or unexecuted. */
 void request_returned(struct request *request, bool executed);
+/* True for a part of a command on all nodes whose node is no longer up in the worker's view. Such a
+ * part fails at once, and gather.c decides what becomes of the command. */
+bool request_has_lost_node(const struct request *request);
 
 /* ---- blocking commands ---- */
 

@@ -3,10 +3,15 @@
 #include "node/commands/command.h"
 #include "ring/view.h"
 
+bool coverage_needs_one_view(const struct command *command)
+{
+    return command_is_node_wide(command) &&
+           (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0;
+}
+
 bool coverage_is_needed(const struct command *command)
 {
-    return command_is_node_wide(command) && (command->flags & COMMAND_INTERNAL) == 0 &&
-           (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0;
+    return coverage_needs_one_view(command) && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
 bool coverage_is_whole(const struct view *view)

@@ -576,6 +576,8 @@ const struct script scripts[] = {
     {"turns-beside-long-commands", turns_set_up, turns_beside_long_commands},
     {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
     {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},
+    {"time-limit-of-commands-on-all-nodes", with_three_nodes, time_limit_of_commands_on_all_nodes},
+    {"time-limit-of-a-flush", with_three_nodes, time_limit_of_a_flush},
     {"time-limit-of-a-cut-off-node", with_three_nodes, time_limit_of_a_cut_off_node},
     {"time-limit-of-a-stuck-worker", with_three_nodes, time_limit_of_a_stuck_worker},
     {"time-limit-of-an-orderly-stop", with_three_nodes, time_limit_of_an_orderly_stop},

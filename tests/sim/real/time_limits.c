@@ -67,6 +67,81 @@ void time_limit_of_a_failover(struct client *client)
     scenario_end_load(client);
 }
 
+/* The node's connections are either reset or silent. Returns when the failure began. */
+static uint64_t fail_node(struct host *victim)
+{
+    const uint64_t began = world_now();
+    host_kill(victim, chance(0.5));
+    fiber_sleep(LEASE / 10); /* a write that meets the reset is uncertain */
+    return began;
+}
+
+/* The number of keys that a reply lists or counts. */
+static size_t count_keys(const struct reply *reply)
+{
+    const char *field = strstr(reply->text, "keys=");
+    return field != NULL       ? (size_t)strtol(field + strlen("keys="), NULL, 10)
+           : reply->count == 0 ? (size_t)reply->number
+           : reply->count <= 2 ? count_keys(&reply->items[reply->count - 1]) /* EXEC or SCAN */
+                               : reply->count;
+}
+
+/* No command waits for the dead node once its slots are served, and none misses its keys. */
+void time_limit_of_commands_on_all_nodes(struct client *client)
+{
+    static const struct {
+        const char *text;
+        bool counts_keys, in_multi;
+    } commands[] = {
+        {"DBSIZE", true, false},          {"DBSIZE", true, true},
+        {"KEYS key:*", true, false},      {"SCAN 0 COUNT 100000", true, false},
+        {"INFO keyspace", true, false},   {"EVAL `return redis.call('dbsize')` 0", true, false},
+        {"RANDOMKEY", false, false},      {"PUBSUB NUMPAT", false, false},
+        {"CLIENT LIST", false, false},    {"SLOWLOG GET", false, false},
+        {"SCRIPT FLUSH", false, false},   {"SCRIPT EXISTS 0", false, false},
+        {"FUNCTION STATS", false, false}, {"HOTKEYS GET", false, false}};
+    struct client askers[COUNT_OF(commands)];
+    const uint64_t began = fail_node(choose_victim(client));
+    for (size_t i = 0; i < COUNT_OF(commands); i++) {
+        askers[i] = (struct client){.name = "asker", .is_steady = true};
+        client_connect_to(&askers[i], client->host);
+        if (commands[i].in_multi) {
+            client_queue(&askers[i], "MULTI");
+        }
+        client_queue(&askers[i], "%s", commands[i].text);
+        if (commands[i].in_multi) {
+            client_queue(&askers[i], "EXEC");
+        }
+        client_send(&askers[i]);
+    }
+    for (size_t i = 0; i < COUNT_OF(commands); i++) {
+        struct client *asker = &askers[i];
+        const struct reply *reply =
+            must(asker, commands[i].in_multi ? client_read_exec(asker, 1) : client_read(asker));
+        expect_within(began, FAILOVER_TIME, commands[i].text);
+        if (commands[i].counts_keys && count_keys(reply) != KEYS) {
+            fail("time limits", "%s finds %zu keys", commands[i].text, count_keys(reply));
+        }
+        client_close(asker);
+    }
+    const char *errors = must(client, client_call(client, "INFO errorstats"))->text;
+    if (strstr(errors, "errorstat_") != NULL) {
+        fail("time limits", "errors that no client got are counted: %s", errors);
+    }
+    scenario_end_load(client);
+}
+
+void time_limit_of_a_flush(struct client *client)
+{
+    const uint64_t began = fail_node(choose_victim(client));
+    must(client, client_call(client, "%s", chance(0.5) ? "FLUSHALL" : "FLUSHDB"));
+    expect_within(began, FAILOVER_TIME, "a flush beside a failover");
+    if (must(client, client_call(client, "DBSIZE"))->number != 0) {
+        fail("time limits", "a flush has missed the keys of the dead node");
+    }
+    scenario_end_load(client);
+}
+
 /* The node answers nothing once its lease is over, and the majority soon serves its slots. */
 void time_limit_of_a_cut_off_node(struct client *client)
 {

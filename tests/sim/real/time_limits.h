@@ -6,6 +6,8 @@
 #include "tests/sim/real/client.h"
 
 void time_limit_of_a_failover(struct client *client);
+void time_limit_of_commands_on_all_nodes(struct client *client);
+void time_limit_of_a_flush(struct client *client);
 void time_limit_of_a_cut_off_node(struct client *client);
 void time_limit_of_a_stuck_worker(struct client *client);
 void time_limit_of_an_orderly_stop(struct client *client);
