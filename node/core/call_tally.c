@@ -224,7 +224,8 @@ void call_tally_commit(struct call_tally *tally, struct worker *thread)
     const struct tallied_error *errors = errors_of(tally, &count);
     for (size_t i = 0; i < count; i++) {
         if (errors[i].count > 0) {
-            worker_count_errors(thread, bytes_of(errors[i].name), (uint64_t)errors[i].count);
+            worker_count_lasting_errors(thread, bytes_of(errors[i].name),
+                                        (uint64_t)errors[i].count);
         }
     }
     commit_lines(tally, node);

@@ -147,6 +147,21 @@ void worker_count_errors(struct worker *worker, struct bytes error, uint64_t cou
     command_stats_error(&worker->command_stats, error, count);
 }
 
+bool error_is_transient(struct bytes error)
+{
+    const struct bytes name = command_stats_error_name(error);
+    return bytes_equal(name, BYTES_LITERAL("CLUSTERDOWN")) ||
+           bytes_equal(name, BYTES_LITERAL("TRYAGAIN")) ||
+           bytes_equal(name, BYTES_LITERAL("UNCERTAIN"));
+}
+
+void worker_count_lasting_errors(struct worker *worker, struct bytes error, uint64_t count)
+{
+    if (!error_is_transient(error)) {
+        worker_count_errors(worker, error, count);
+    }
+}
+
 struct worker_stats *worker_stats(struct worker *worker)
 {
     return &worker->stats;

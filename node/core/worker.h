@@ -281,6 +281,12 @@ void workers_look_again(struct node *node);
 
 /* This worker. Counts error replies; `error` as in command_stats_error. */
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count);
+/* True for CLUSTERDOWN, TRYAGAIN and UNCERTAIN. Nodes hide most such errors by trying again, so
+ * only the client's node counts them, when the client gets them. */
+bool error_is_transient(struct bytes error);
+/* As worker_count_errors, for a reply that does not go straight to a client. Skips transient
+ * errors. */
+void worker_count_lasting_errors(struct worker *worker, struct bytes error, uint64_t count);
 
 /* The sizes of the worker's pending messages and events, saved before work that may be undone. */
 struct messages_mark {

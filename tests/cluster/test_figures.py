@@ -62,6 +62,21 @@ def test_errors_by_name_and_command(cluster):
     assert command_figures(other)["get"]["rejected_calls"] == 1
 
 
+def test_transient_errors_count_once_at_the_node_of_the_client(cluster):
+    leader = cluster.primary("kind")
+    other = next(node for node in cluster.nodes if node is not leader)
+    reset(cluster)
+    for node in (leader, other, other):
+        assert "TRYAGAIN" in str(node.ask("EVAL", "return redis.error_reply('TRYAGAIN x')", 1, "kind"))
+    assert (errors(leader), errors(other)) == ({"TRYAGAIN": 1}, {"TRYAGAIN": 2})
+
+
+def test_an_error_that_another_thread_replies_is_counted(cluster):
+    reset(cluster)
+    assert "not found" in str(cluster[0].ask("FUNCTION", "DELETE", "absent"))
+    assert errors(cluster[0]) == {"ERR": 1}
+
+
 def test_a_blocking_command_counts_once_it_has_its_answer(cluster):
     leader = cluster.primary("queue")
     reset(cluster)

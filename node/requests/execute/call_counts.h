@@ -6,9 +6,17 @@
 #include "node/core/worker.h"
 #include "node/requests/execute/outcome.h"
 
+static inline void count_errors(struct worker *worker, const struct call *call, size_t before)
+{
+    const bool goes_to_client =
+        call->reply->out == &worker->chunk.bytes && call->session->access != ACCESS_BUS;
+    (goes_to_client ? worker_count_errors : worker_count_lasting_errors)(
+        worker, call_reply_from(call, before), call->reply->errors);
+}
+
 static inline void count_failure(struct worker *worker, const struct call *call, size_t before)
 {
-    worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
+    count_errors(worker, call, before);
     command_stats_failed(&worker->command_stats, call->command);
 }
 
@@ -44,7 +52,7 @@ static inline __attribute__((always_inline)) void count_call(struct worker *work
 static inline void count_refusal(struct worker *worker, const struct call *call, size_t before)
 {
     if (call->reply->errors > 0) {
-        worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
+        count_errors(worker, call, before);
         command_stats_refused(&worker->command_stats, call->command);
     }
 }

@@ -140,7 +140,8 @@ static bool fail(struct request *request, const char *error)
     for (unsigned i = 0; i < answer->count; i++) {
         buf_append_format(&answer->bytes, "-%s\r\n", error);
     }
-    worker_count_errors(request->worker, bytes_of(error), answer->count);
+    worker_count_lasting_errors(request->worker, bytes_of(error), answer->count);
+    request->errors_counted = false;
     return replied(request, STATE_COMMITTED);
 }
 

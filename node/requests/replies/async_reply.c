@@ -69,6 +69,10 @@ void async_reply_finish(struct async_reply *pending)
     buf_deinit(&request->answer.bytes);
     request->answer.bytes = pending->bytes;
     free(pending);
+    const struct bytes reply = buf_bytes(&request->answer.bytes);
+    if (bytes_begin_with(reply, BYTES_LITERAL("-"))) {
+        worker_count_lasting_errors(request->worker, reply, 1);
+    }
     if (request->connection != NULL) {
         connection_unblock(request->connection);
     }

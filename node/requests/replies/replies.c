@@ -29,10 +29,24 @@ static bool await_messages(struct request *request)
     return request->wait != WAIT_NOTHING;
 }
 
+static void count_transient_errors(struct request *request)
+{
+    const struct bytes reply = buf_bytes(&request->answer.bytes);
+    if (!request->errors_counted && request->connection != NULL && error_is_transient(reply)) {
+        worker_count_errors(request->worker, reply, request->answer.count);
+    }
+    request->errors_counted = true;
+}
+
 static void deliver(struct request *request)
 {
+    const bool failed =
+        buf_size(&request->answer.bytes) > 0 && *buf_head(&request->answer.bytes) == '-';
+    if (TORC_UNLIKELY(failed)) {
+        count_transient_errors(request);
+    }
     if (TORC_UNLIKELY(request->script != NULL)) {
-        if (buf_size(&request->answer.bytes) > 0 && *buf_head(&request->answer.bytes) == '-') {
+        if (failed) {
             command_stats_failed(&request->worker->command_stats, request->script);
         }
         request->script = NULL; /* count once: deliver runs again after publishing */
@@ -134,6 +148,7 @@ static void seal_chunk(struct connection *connection)
         return;
     }
     answer_move(&request->answer, chunk);
+    request->errors_counted = true;
     request->data_slots = connection->order.chunk_data;
     append_request(connection, request);
     request_finish(request);

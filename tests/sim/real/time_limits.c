@@ -101,7 +101,9 @@ void time_limit_of_commands_on_all_nodes(struct client *client)
         {"SCRIPT FLUSH", false, false},   {"SCRIPT EXISTS 0", false, false},
         {"FUNCTION STATS", false, false}, {"HOTKEYS GET", false, false}};
     struct client askers[COUNT_OF(commands)];
-    const uint64_t began = fail_node(choose_victim(client));
+    struct host *victim = choose_victim(client);
+    must(client, client_call(client, "CONFIG RESETSTAT"));
+    const uint64_t began = fail_node(victim);
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
         askers[i] = (struct client){.name = "asker", .is_steady = true};
         client_connect_to(&askers[i], client->host);
