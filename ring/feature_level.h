@@ -84,6 +84,7 @@ enum feature {
     FEATURE_AGGREGATE_COUNT,     /* AGGREGATE COUNT of ZUNION and ZINTER */
 
     FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
+    FEATURE_CLIENT_LABELS, /* a forwarded request has its client's address and name */
     FEATURE_MARKED_EVENTS, /* torc.messages tells keyspace events from published messages */
     FEATURE_WATCHER,       /* a farewell with an unknown epoch, for a process that has ended */
     FEATURE_REPLICA_PORTS, /* gossip and the view have them; a script says that it came to one */
@@ -157,6 +158,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_SWITCHES_SEEN] = 3,
     [FEATURE_WATCHER] = 3,
     [FEATURE_REPLICA_PORTS] = 3,
+    [FEATURE_CLIENT_LABELS] = 3,
     [FEATURE_MARKED_EVENTS] = 3,
 };
 

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/bus/parts.h"
+#include "node/core/client_label.h"
 
 #include <assert.h>
 
@@ -147,13 +148,15 @@ int frame_number_decode(struct bytes *payload, uint64_t *out)
 #define GROUPS_BIT 0x4000u
 #define REPEAT_BIT 0x2000u
 #define SWITCHES_BIT 0x1000u
+#define LABEL_BIT 0x0800u
 
 void key_terms_encode(struct buf *out, const struct key_terms *terms)
 {
     write_u16(out, (uint16_t)(terms->database | (terms->no_touch ? NO_TOUCH_BIT : 0) |
                               (terms->groups_version != 0 ? GROUPS_BIT : 0) |
                               (terms->repeat_epoch != 0 ? REPEAT_BIT : 0) |
-                              (terms->switches_seen != 0 ? SWITCHES_BIT : 0)));
+                              (terms->switches_seen != 0 ? SWITCHES_BIT : 0) |
+                              (terms->client_label.size != 0 ? LABEL_BIT : 0)));
     if (terms->groups_version != 0) {
         write_u64(out, terms->groups_version);
     }
@@ -163,6 +166,9 @@ void key_terms_encode(struct buf *out, const struct key_terms *terms)
     if (terms->switches_seen != 0) {
         write_u16(out, terms->switches_seen);
     }
+    if (terms->client_label.size != 0) {
+        write_bytes16(out, terms->client_label);
+    }
 }
 
 int key_terms_decode(struct bytes *payload, struct key_terms *out)
@@ -170,11 +176,14 @@ int key_terms_decode(struct bytes *payload, struct key_terms *out)
     struct reader reader;
     reader_init(&reader, *payload);
     const uint16_t field = read_u16(&reader);
-    out->database = (uint16_t)(field & ~(NO_TOUCH_BIT | GROUPS_BIT | REPEAT_BIT | SWITCHES_BIT));
+    out->database =
+        (uint16_t)(field & ~(NO_TOUCH_BIT | GROUPS_BIT | REPEAT_BIT | SWITCHES_BIT | LABEL_BIT));
     out->no_touch = (field & NO_TOUCH_BIT) != 0;
     out->groups_version = (field & GROUPS_BIT) != 0 ? read_u64(&reader) : 0;
     out->repeat_epoch = (field & REPEAT_BIT) != 0 ? read_u64(&reader) : 0;
     out->switches_seen = (field & SWITCHES_BIT) != 0 ? read_u16(&reader) : 0;
+    out->client_label = (field & LABEL_BIT) != 0 ? read_bytes16(&reader, CLIENT_LABEL_SIZE_MAX)
+                                                 : (struct bytes){NULL, 0};
     if (reader.failed || key_terms_are_usual(out) || out->database >= DATABASES_MAX) {
         return TORC_ECORRUPT;
     }

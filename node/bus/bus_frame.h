@@ -122,15 +122,16 @@ int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 struct key_terms {
     uint16_t database;
     bool no_touch;
-    uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
-    uint64_t repeat_epoch;   /* see request_repeat_epoch */
-    uint16_t switches_seen;  /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
+    uint64_t groups_version;   /* of the key groups by which all its keys were routed; or 0 */
+    uint64_t repeat_epoch;     /* see request_repeat_epoch */
+    uint16_t switches_seen;    /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
+    struct bytes client_label; /* see core/client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
 };
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {
     return (terms->database | terms->groups_version | terms->repeat_epoch | terms->switches_seen) ==
                0 &&
-           !terms->no_touch;
+           !terms->no_touch && terms->client_label.size == 0;
 }
 void key_terms_encode(struct buf *out, const struct key_terms *terms);
 /* Removes the terms from the front of a payload. 0 or TORC_ECORRUPT. */

@@ -286,6 +286,7 @@ void call_wait(struct call *call, size_t first, size_t count, enum object_type t
 #ifndef CALL_STEPS_MAX      /* the simulator lowers the limit, so that helpers run more commands */
 #define CALL_STEPS_MAX 8192 /* about a millisecond */
 #endif
+#define CALL_UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
 #define CALL_STEP_BYTES 128
 static inline bool call_defer(struct call *call, uint64_t steps)
 {

@@ -5,6 +5,8 @@
 #ifndef TORC_NODE_CORE_ACTIVITY_H
 #define TORC_NODE_CORE_ACTIVITY_H
 
+#include "base/bytes.h"
+
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,6 +30,8 @@ struct activity {
     /* this thread, and its crash handler */
     const struct execution *execution; /* of the outermost command, while that runs; or NULL */
     struct request_origin origin;      /* requests that are created meanwhile inherit it */
+    struct bytes
+        client_label; /* of the request that is executed: see client_label.h; may be empty */
 };
 
 static inline void activity_advance(struct activity *activity)

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/commands/call.h"
+#include "node/core/client_label.h"
 #include "node/core/shown_command.h"
 #include "node/core/worker.h"
 #include "node/observe/monitored.h"
@@ -9,23 +10,33 @@
 
 #include <stdlib.h>
 
-static void log_command(struct node *node, enum command_log_type type,
-                        const struct session *session, const struct buf *words, uint64_t amount)
+/* `label` identifies the client if `session` is not the client's own. */
+static void add_entry(struct node *node, enum command_log_type type, const struct session *session,
+                      struct bytes label, const struct buf *words, uint64_t amount)
 {
     if (words->failed) {
         return;
     }
     struct command_log *log = &node->observe->logs[type];
     const bool known = session != NULL && session->access != ACCESS_BUS && *session->address != 0;
-    const struct logged_command entry = {.words = buf_bytes(words),
-                                         .at_us = clock_wall_us(),
-                                         .amount = amount,
-                                         .address = known ? session->address : UNKNOWN_CLIENT,
-                                         .name = known ? session->name : ""};
+    struct logged_command entry = {.words = buf_bytes(words),
+                                   .at_us = clock_wall_us(),
+                                   .amount = amount,
+                                   .address = known ? session->address : UNKNOWN_CLIENT,
+                                   .name = known ? session->name : ""};
+    if (!known) {
+        client_label_read(label, &entry.address, &entry.name);
+    }
     pthread_mutex_lock(&node->observe->logs_lock);
     command_log_add(log, &entry);
     command_log_trim(log, stat_read(&node->config.command_logs[type].count_max));
     pthread_mutex_unlock(&node->observe->logs_lock);
+}
+
+static void log_command(struct node *node, enum command_log_type type,
+                        const struct session *session, const struct buf *words, uint64_t amount)
+{
+    add_entry(node, type, session, (struct bytes){NULL, 0}, words, amount);
 }
 
 static void note_slow_call(const struct call *call, uint64_t time_us)
@@ -40,7 +51,8 @@ static void note_slow_call(const struct call *call, uint64_t time_us)
     if (time_us >= config_log_threshold(&node->config, COMMAND_LOG_SLOW)) {
         struct buf words = {0};
         shown_command_write_array(&shown, &words);
-        log_command(node, COMMAND_LOG_SLOW, call->session, &words, time_us);
+        add_entry(node, COMMAND_LOG_SLOW, call->session, call->worker->activity.client_label,
+                  &words, time_us);
         buf_deinit(&words);
     }
     const uint64_t threshold_ms = stat_read(&node->config.spike_threshold_ms);

@@ -101,6 +101,30 @@ def test_the_client_port_merges_the_slow_logs(observed):
     assert "greater than or equal to -1" in str(observed[0].ask("SLOWLOG", "GET", -2))
 
 
+def test_an_entry_has_its_client_wherever_the_command_ran(observed):
+    keys = key_of_each_node(observed)
+    assert observed[0].ask("RPUSH", b"{%s}long" % keys[1], *range(50000)) == 50000
+    configure(observed, "slowlog-log-slower-than", 0)
+    with observed[0].raw() as raw, observed[2].raw() as waiter:
+        raw.command("CLIENT", "SETNAME", "report")
+        for words in (["GET", keys[1]], ["KEYS", "*"], ["MGET", *keys, *(key + b"x" for key in keys)],
+                      ["LRANGE", b"{%s}long" % keys[1], 0, -1], ["EVAL", "return 1", 1, keys[2]]):
+            for _ in range(2):  # the second time, the node knows where the keys are
+                raw.command(*words)
+            clients = {tuple(entry[4:]) for entry in logged(observed[1], words[0].encode())}
+            assert clients == {(address_of(raw).encode(), b"report")}, words[0]
+        waiter.send(encode("BLPOP", keys[1], 0))
+        wait_until(lambda: b"commands_waiting:1" in observed[1].ask("INFO", "clients"))
+        assert raw.command("RPUSH", keys[1], "job") == 1 and waiter.reply() == [keys[1], b"job"]
+        assert {entry[4].decode() for entry in logged(observed[1], b"BLPOP")} == {address_of(waiter)}
+
+
+def test_a_slow_forwarded_command_has_its_client_at_the_default_threshold(observed):
+    with observed[0].raw() as raw:
+        raw.command("EVAL", LONG_SCRIPT, 1, key_of_each_node(observed)[1], 20000)
+        assert [entry[4].decode() for entry in logged(observed[1], b"EVAL", direct=True)] == [address_of(raw)]
+
+
 def test_a_transaction_is_logged_once_with_its_keys(observed):
     configure(observed, "slowlog-log-slower-than", 0)
     observed[0].client().pipeline().incr("{t}a").incr("{t}b").execute()

@@ -29,8 +29,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
-
 /* True if any call of the command may reach `slow_us`, so that sampling would miss slow calls. A
  * worker hands long commands on keys and long scripts to a helper (see call_defer). EXEC only
  * passes its commands on. */
@@ -41,7 +39,8 @@ static bool may_be_slow(const struct worker *worker, const struct command *comma
     const bool unbounded =
         (flags & (COMMAND_SCRIPT | COMMAND_IN_MULTI)) == 0 &&
         ((flags & COMMAND_BATCH) != 0 || (command->first_key == 0 && (flags & COMMAND_FAST) == 0));
-    return slow_us != CONFIG_OFF && (worker->is_helper || unbounded || slow_us < UNDEFERRED_US_MAX);
+    return slow_us != CONFIG_OFF &&
+           (worker->is_helper || unbounded || slow_us < CALL_UNDEFERRED_US_MAX);
 }
 
 static void call_and_time(struct worker *worker, struct call *call)

@@ -374,7 +374,10 @@ static bool try_here(struct request *request)
 {
     struct activity *activity = &request->worker->activity;
     const struct request_origin outer = activity_serve(activity, request->origin);
+    const struct bytes outer_label = activity->client_label;
+    activity->client_label = request_client_label(request);
     const enum executed executed = execute(request);
+    activity->client_label = outer_label;
     activity_serve(activity, outer);
     if (request->slot != FRAME_NO_SLOT && executed != EXECUTE_LATER &&
         executed != EXECUTE_ELSEWHERE && (request->command->flags & COMMAND_TOGETHER) == 0) {

@@ -88,6 +88,9 @@ static uint8_t write_key_terms(const struct request *request, struct buf *before
     if (node_may_use(request->worker->node, FEATURE_SWITCHES_SEEN)) {
         terms.switches_seen = request->switches_seen;
     }
+    if (node_may_use(request->worker->node, FEATURE_CLIENT_LABELS)) {
+        terms.client_label = buf_bytes(&request->client_label);
+    }
     if (key_terms_are_usual(&terms)) {
         return 0;
     }
@@ -117,8 +120,9 @@ static uint8_t write_head(struct request *request, struct buf *before)
         frame_number_encode(before, request->writer);
         flags |= FRAME_FLAG_WRITER;
     }
-    if (TORC_UNLIKELY(request->database != 0 || request->no_touch || request->is_routed ||
-                      request->uncertain || request->is_repeated || request->switches_seen != 0)) {
+    if (TORC_UNLIKELY(request_client_label(request).size > 0 || request->database != 0 ||
+                      request->no_touch || request->is_routed || request->uncertain ||
+                      request->is_repeated || request->switches_seen != 0)) {
         flags |= write_key_terms(request, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&

@@ -77,7 +77,9 @@ static void run(struct offload *work, struct worker *helper, bool stopping)
 {
     if (!stopping) {
         struct long_command *command = (struct long_command *)work;
+        helper->activity.client_label = buf_bytes(&work->request->client_label);
         execute(command, helper);
+        helper->activity.client_label = (struct bytes){NULL, 0};
         command->reply_size = (int64_t)buf_size(&work->request->answer.bytes);
         ledger_enter(helper->node, ACCOUNT_OUTGOING, command->reply_size);
         ledger_grow(helper->node, (uint64_t)command->reply_size);

@@ -1,6 +1,7 @@
 #include "node/requests/machine/request.h"
 
 #include "base/consume.h"
+#include "node/core/client_label.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/asker.h"
@@ -18,7 +19,7 @@ static size_t memory_of(const struct request *request)
 {
     return sizeof(*request) + request->text.capacity + request->answer.bytes.capacity +
            request->following.capacity + request->reads.list.capacity +
-           request->sent_words.capacity;
+           request->sent_words.capacity + request->client_label.capacity;
 }
 
 static struct request *pop_spare(struct worker *worker)
@@ -35,6 +36,7 @@ static void free_request(struct request *request)
     buf_deinit(&request->text);
     buf_deinit(&request->following);
     buf_deinit(&request->sent_words);
+    buf_deinit(&request->client_label);
     buf_deinit(&request->reads.list);
     free(request);
 }
@@ -70,6 +72,9 @@ static void keep_spare(struct worker *worker, struct request *request)
     buf_reset(&request->following, REQUEST_BUFFER_KEPT);
     if (TORC_UNLIKELY(request->sent_words.end > 0 || request->sent_words.failed)) {
         buf_reset(&request->sent_words, REQUEST_BUFFER_KEPT);
+    }
+    if (TORC_UNLIKELY(request->client_label.end > 0)) {
+        buf_reset(&request->client_label, REQUEST_BUFFER_KEPT);
     }
     if (TORC_UNLIKELY(request->reads.list.data != NULL || request->reads.list.failed)) {
         buf_reset(&request->reads.list, REQUEST_BUFFER_KEPT);
@@ -197,6 +202,18 @@ struct session *request_session(const struct request *request)
                               : request->connection != NULL ? &request->connection->session
                                                             : NULL;
     return session != NULL ? session : &request->worker->peer_session;
+}
+
+void request_label_client(struct request *request)
+{
+    const struct request *whole = request->parent == NULL ? request : request->parent;
+    struct buf *label = &request->client_label;
+    if (buf_size(label) == 0 && whole->connection != NULL) {
+        client_label_write(label, &whole->connection->session);
+    }
+    if (label->failed) {
+        buf_reset(label, 0); /* the slow log then shows an unknown client */
+    }
 }
 
 struct read_keys *request_reads(struct request *request)

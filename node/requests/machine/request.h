@@ -18,6 +18,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "node/bus/link.h"
+#include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/core/answer.h"
 #include "node/core/ledger.h"
@@ -168,9 +169,10 @@ struct request {
     /* These fields come last: their buffers are reused by the next request. */
     struct buf text; /* the command and its arguments, as RESP */
     struct answer answer;
-    struct read_keys reads; /* the keys that it has read, if `tracked` */
-    struct buf sent_words;  /* usually empty: see large_logs_remember */
-    struct buf following;   /* later output of the client, to be sent right after this reply */
+    struct read_keys reads;  /* the keys that it has read, if `tracked` */
+    struct buf sent_words;   /* usually empty: see large_logs_remember */
+    struct buf client_label; /* usually empty: see request_client_label */
+    struct buf following;    /* later output of the client, to be sent right after this reply */
 };
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
@@ -196,6 +198,22 @@ struct session *request_session(const struct request *request);
 /* The list in which execution must record the keys that the request reads. NULL if the request is
  * not tracked, or if its arguments already name those keys. */
 struct read_keys *request_reads(struct request *request);
+/* Fills request->client_label, if the request has a client at this node. */
+void request_label_client(struct request *request);
+/* The label of the request's client (core/client_label.h), borrowed from the request. Empty for
+ * commands such as GET and SET, which should not pay for a label that is hardly ever used. */
+static inline struct bytes request_client_label(struct request *request)
+{
+    const struct command *command = request->command;
+    const bool is_quick =
+        ((command->flags & COMMAND_FAST) != 0 || command->group == GROUP_STRING) &&
+        buf_size(&request->text) <= REQUEST_BUFFER_KEPT;
+    if (!is_quick || config_log_threshold(&request->worker->node->config, COMMAND_LOG_SLOW) <
+                         CALL_UNDEFERRED_US_MAX) {
+        request_label_client(request);
+    }
+    return buf_bytes(&request->client_label);
+}
 /* Releases the request ID that this worker gave to a write. The ID will not be sent again. */
 void request_forget_name(struct request *request);
 

@@ -324,6 +324,10 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
         request->switches_seen = execution->switches_seen;
         request->is_repeated = execution->repeat_epoch != 0;
     }
+    const struct bytes label = bus->worker->activity.client_label;
+    if (label.size > 0) {
+        buf_append(&request->client_label, label.data, label.size);
+    }
     LIST_PREPEND(bus->first, request, next, previous);
     return request;
 }
@@ -527,6 +531,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         .answer = &worker->chunk,
         .writer = fields->writer,
         .tracked = is_tracked(bus, frame, command)};
+    worker->activity.client_label = fields->keys.client_label; /* take_request clears it */
     count_request(worker, command);
     if (TORC_UNLIKELY(waits)) {
         begin_blocking(bus, frame, &execution, &fields->terms);
@@ -609,6 +614,7 @@ static bool take_request(struct bus_connection *bus, const struct frame *frame)
                            ? serve_request(bus, *frame)
                            : frame->kind == FRAME_BUNDLE && serve_bundle(bus, *frame);
     activity_serve(activity, outer);
+    activity->client_label.size = 0;
     return valid;
 }
 

@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
+#include "node/core/client_label.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -135,6 +136,27 @@ START_TEST(test_wait_terms)
     memset(buf_head(&out), 0, 4); /* no time at all */
     payload = buf_bytes(&out);
     ck_assert_int_eq(wait_terms_decode(&payload, &decoded), TORC_ECORRUPT);
+    buf_deinit(&out);
+}
+END_TEST
+
+START_TEST(test_client_label)
+{
+    struct buf out = {0};
+    struct key_terms decoded;
+    const char *address = NULL, *name = NULL;
+    key_terms_encode(&out, &(struct key_terms){.client_label = BYTES_LITERAL("a:1\0me\0")});
+    struct bytes payload = {buf_head(&out), buf_size(&out) - 1};
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
+    payload = buf_bytes(&out);
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_OK);
+    for (size_t size = 0; size < decoded.client_label.size; size++) {
+        client_label_read((struct bytes){decoded.client_label.data, size}, &address, &name);
+        ck_assert_ptr_null(address);
+    }
+    client_label_read(decoded.client_label, &address, &name);
+    ck_assert_str_eq(address, "a:1");
+    ck_assert_str_eq(name, "me");
     buf_deinit(&out);
 }
 END_TEST
@@ -328,6 +350,7 @@ int main(void)
     tcase_add_test(tests, test_every_cut_is_incomplete);
     tcase_add_test(tests, test_refused);
     tcase_add_test(tests, test_wait_terms);
+    tcase_add_test(tests, test_client_label);
     tcase_add_test(tests, test_key_terms);
     tcase_add_test(tests, test_other_protocols_are_refused);
     tcase_add_test(tests, test_hello);
