@@ -6,6 +6,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
+#include "node/transactions/transaction.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -80,13 +81,22 @@ static const struct view_node *find_target(struct worker *worker, const struct v
                : target;
 }
 
+/* Also true if a WATCH has not succeeded yet. */
+static bool watches_keys(const struct session *session)
+{
+    const struct transaction *transaction = session->transaction;
+    return transaction != NULL &&
+           (transaction->watched_count > 0 || transaction->missing_watches > 0);
+}
+
 /* When node-redis moves, it repeats only its first handshake, and would silently lose
- * subscriptions, tracked keys and a later SELECT. After a broken connection it restores them. */
+ * subscriptions, tracked or watched keys, and a later SELECT. After a broken connection it restores
+ * them, or fails the EXEC. */
 static bool can_move(const struct session *session)
 {
     const unsigned state = SESSION_SUBSCRIBED | SESSION_TRACKING | SESSION_MULTI | SESSION_MONITOR;
     return session->access == ACCESS_ANY && !session->is_unix && session->protocol == 3 &&
-           (atomic_load(&session->modes) & state) == 0 &&
+           (atomic_load(&session->modes) & state) == 0 && !watches_keys(session) &&
            atomic_load(&session->database) == session->moving_database;
 }
 

@@ -49,6 +49,7 @@ def test_who_is_told_what(new_cluster, reach):
         (here, [address, ("SUBSCRIBE", "news")], nothing), (here, [address, ("MULTI",)], nothing),
         (here, [address, ("CLIENT", "TRACKING", "ON")], nothing), (here, [address, ("HELLO", 2)], nothing),
         (here, [address, (*ON[:2], "OFF")], nothing), (here, [address, ("RESET",), ("HELLO", 3)], nothing),
+        (here, [address, ("WATCH", "a")], nothing), (here, [address, ("WATCH", "a"), ("UNWATCH",)], named),
         (here, [], nothing), (direct, [address], nothing)]
     with contextlib.ExitStack() as stack:
         clients = [prepare(stack.enter_context(Raw(port, host=host)), *commands)
