@@ -15,6 +15,7 @@
 #define LEASE_RETRY_MS 50      /* a lease that comes back is no event */
 #define LAST_CUT_LIMIT_MS 2000
 #define FILE_CHECK_LIMIT_MS 1000 /* then WAITAOF waits for a cut, which other disks can make */
+#define REWRITE_STARTED "Background append only file rewriting started"
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
 #define LEFT_OUT_ERROR "CLUSTERDOWN some slots have no node that is up; the others are "
@@ -35,6 +36,7 @@ struct persist_request {
     struct persist_request *next;
     struct async_reply *reply; /* NULL = the handler has replied */
     enum request_kind kind;
+    bool is_direct;          /* REQUEST_REWRITE: a cluster client sends the command to every node */
     enum persist_mode mode;  /* REQUEST_MODE */
     int64_t local, replicas; /* REQUEST_WAIT */
     uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
@@ -93,7 +95,9 @@ static void post_in_background(struct call *call, enum request_kind kind, const 
 {
     if (mode_at(call) == PERSIST_OFF) {
         reply_error(call->reply, IS_OFF_ERROR);
-    } else if (!post(call, (struct persist_request){.kind = kind})) {
+    } else if (!post(call,
+                     (struct persist_request){
+                         .kind = kind, .is_direct = call->session->access == ACCESS_DIRECT})) {
         reply_simple(call->reply, scheduled);
     }
 }
@@ -256,15 +260,17 @@ static bool step_background(struct persistence_driver *driver,
     const bool rewrites = request->kind == REQUEST_REWRITE;
     const uint64_t count = cuts_now(&driver->node->cuts);
     if (rewrites && driver->cuts.progress.rewrite > driver->cuts.progress.rewritten) {
-        return refuse(writer, "ERR Background append only file rewriting already in progress");
+        return request->is_direct
+                   ? say(writer, REWRITE_STARTED)
+                   : refuse(writer,
+                            "ERR Background append only file rewriting already in progress");
     }
     driver->bgsave_count = rewrites ? driver->bgsave_count : count;
     cuts_driver_want(driver, count, rewrites);
     if (!rewrites && leaves_slots_out(driver)) {
         return refuse(writer, LEFT_OUT_ERROR "being saved");
     }
-    return say(writer, rewrites ? "Background append only file rewriting started"
-                                : "Background saving started");
+    return say(writer, rewrites ? REWRITE_STARTED : "Background saving started");
 }
 
 static int64_t count_replicas(const struct view *view)

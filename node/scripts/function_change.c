@@ -39,6 +39,7 @@ struct name {
 struct plan {
     struct worker *helper;
     enum function_change change;
+    bool may_be_repeated;          /* by a cluster client, which sends the change to every node */
     const struct library_set *set; /* the existing libraries */
     struct reply_writer *reply;
     struct new_library *libraries;
@@ -137,8 +138,9 @@ static bool add_library(struct plan *plan, struct bytes text)
         return reply_no_memory(plan);
     }
     const struct bytes name = name_of(library);
-    const bool stays =
-        !replaces(plan) && !flushes(plan) && library_set_find(plan->set, name) != NULL;
+    const struct known_library *known = library_set_find(plan->set, name);
+    const bool stays = known != NULL && !replaces(plan) && !flushes(plan) &&
+                       !(plan->may_be_repeated && bytes_equal(known->text, text));
     const int result = stays ? TORC_EEXIST : add_name(plan, &plan->library_names, name, false);
     if (result == TORC_ENOMEM) {
         return reply_no_memory(plan);
@@ -233,7 +235,7 @@ static bool make(struct plan *plan, struct bytes text)
         good = add_library(plan, text) && check_size(plan, text.size);
         break;
     case FUNCTION_DELETE:
-        good = library_set_find(plan->set, text) != NULL;
+        good = plan->may_be_repeated || library_set_find(plan->set, text) != NULL;
         if (!good) {
             reply_error(plan->reply, "ERR Library not found");
         }
@@ -321,7 +323,8 @@ static void end_plan(struct plan *plan)
 
 /* ---- the task of a helper ---- */
 
-/* change->context holds one byte for the kind of change, then the text. */
+/* change->context holds a byte for the kind of change, a byte for `may_be_repeated`, and the text.
+ */
 struct planning {
     struct task task;
     struct shared_change *change;
@@ -337,10 +340,11 @@ static void run(struct task *task, struct worker *helper, bool stopping)
 {
     struct shared_change *change = ((struct planning *)task)->change;
     const struct bytes context = buf_bytes(&change->context);
-    const struct bytes text = {context.data + 1, context.size - 1};
+    const struct bytes text = {context.data + 2, context.size - 2};
     struct reply_writer reply = {.out = &change->reply->bytes, .protocol = 2};
     struct plan plan = {.helper = helper,
                         .change = (enum function_change)context.data[0],
+                        .may_be_repeated = context.data[1] != 0,
                         .set = script_worker_libraries(helper),
                         .reply = &reply,
                         .ends_us = clock_monotonic_us() + PLAN_TIME_US};
@@ -397,10 +401,10 @@ static void plan_again(struct node *node, struct shared_change *change)
 
 void function_change_begin(struct call *call, enum function_change kind, struct bytes text)
 {
-    const uint8_t first = (uint8_t)kind;
+    const uint8_t head[] = {(uint8_t)kind, call->session->access == ACCESS_DIRECT};
     struct shared_change *change = calloc(1, sizeof(*change));
     if (change != NULL) {
-        buf_append(&change->context, &first, 1);
+        buf_append(&change->context, head, sizeof(head));
         buf_append(&change->context, text.data, text.size);
         change->outdated = plan_again;
         change->reply = change->context.failed ? NULL : async_reply_begin(call);

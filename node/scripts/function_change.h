@@ -3,6 +3,9 @@
  * helper test-loads the new libraries and computes the edits to the settings, on which the cluster
  * then agrees. If another change of the settings came first, the edits are computed again, so two
  * clients cannot load libraries that conflict.
+ *
+ * A cluster client sends each change to every node. So on the direct port it is no error to load an
+ * identical library again, or to delete an absent library.
  */
 #ifndef TORC_NODE_SCRIPTS_FUNCTION_CHANGE_H
 #define TORC_NODE_SCRIPTS_FUNCTION_CHANGE_H

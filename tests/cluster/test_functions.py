@@ -209,3 +209,16 @@ def test_a_function_that_never_ends_can_be_killed(functions):
     assert "No scripts in execution" in error_of(client.execute_command, "FUNCTION KILL")
     for node in functions.nodes:
         node.client().config_set("busy-reply-threshold", 5000)
+
+
+def test_a_cluster_client_repeats_each_change_at_every_node(functions):
+    text = library("l", f="return 1")
+    with redis.RedisCluster("127.0.0.1", functions[0].direct_port) as client:
+        client.function_load(text)
+        dump = functions[0].ask("FUNCTION", "DUMP")
+        assert "already exists" in error_of(client.function_load, library("l", f="return 2"))
+        assert "already exists" in str(functions[0].ask("FUNCTION", "LOAD", text))
+        client.function_delete("l")
+        assert "not found" in str(functions[0].ask("FUNCTION", "DELETE", "l"))
+        client.function_restore(dump)
+        assert [node.ask("FCALL", "f", 0) for node in functions.nodes] == [1] * 3

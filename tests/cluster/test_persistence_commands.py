@@ -128,6 +128,12 @@ def test_waitaof_and_what_the_tools_show(new_cluster):
                sum(path.stat().st_size for path in data_files(cluster[0])))
 
 
+def test_a_cluster_client_may_send_bgrewriteaof_to_every_node(new_cluster):
+    cluster = persisting(new_cluster, 2, "everysec")
+    for node in cluster.nodes * 2:
+        assert node.ask("BGREWRITEAOF", direct=True) == b"Background append only file rewriting started"
+
+
 @pytest.mark.failover
 def test_bgrewriteaof_drops_the_old_log(new_cluster):
     cluster = persisting(new_cluster, 1, "always")
