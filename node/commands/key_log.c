@@ -114,8 +114,15 @@ void key_log_add_effect(struct key_log *log, unsigned database, size_t argc,
     } else if (is(name, "xgroup")) {
         const bool makes_stream =
             argc > 5 && (is(argv[5], "mkstream") || is(argv[argc - 1], "mkstream"));
-        key_log_add(log, makes_stream ? KEY_USE_CHANGE : KEY_USE_GROUPS, database, argv[2]);
-    } else if (is(name, "xack") || is(name, "xsetid") || is(name, "torc.deliver")) {
+        const bool may_wake = is(argv[1], "setid") || is(argv[1], "destroy");
+        key_log_add(log,
+                    makes_stream ? KEY_USE_CHANGE
+                    : may_wake   ? KEY_USE_GROUPS
+                                 : KEY_USE_PENDING,
+                    database, argv[2]);
+    } else if (is(name, "xack")) {
+        key_log_add(log, KEY_USE_PENDING, database, argv[1]);
+    } else if (is(name, "xsetid") || is(name, "torc.deliver")) {
         key_log_add(log, KEY_USE_GROUPS, database, argv[1]);
     } else if (is(name, "torc.swapslot")) {
         key_log_add(log, KEY_USE_SWAP, database_of(argv[2]), BYTES_LITERAL(""));

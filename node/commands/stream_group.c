@@ -142,7 +142,7 @@ void group_effect_acknowledge(struct call *call, const struct group_place *place
                               const struct id_list *ids)
 {
     const struct bytes head[] = {BYTES_LITERAL("XACK"), place->key, place->name};
-    call_change(call, KEY_USE_GROUPS, place->key);
+    call_change(call, KEY_USE_PENDING, place->key);
     id_list_write_effect(call, 3, head, ids);
 }
 
@@ -169,11 +169,13 @@ void group_forget(struct call *call, const struct group_place *place, const stru
 static void effect_deliver(struct call *call, const struct group_place *place,
                            const struct delivery *delivery)
 {
-    call_change(call, KEY_USE_GROUPS, place->key);
+    const struct stream_group *group = place->group;
+    /* A reader that was woken to fetch entries may leave some for the next reader. */
+    const bool has_more = stream_id_compare(stream_top_id(place->stream), group->last_id) > 0;
+    call_change(call, has_more ? KEY_USE_GROUPS : KEY_USE_PENDING, place->key);
     if (call->effects == NULL) {
         return;
     }
-    const struct stream_group *group = place->group;
     struct buf state = {0};
     write_u64(&state, call_time_ms(call));
     write_u64(&state, delivery->delivered_ms);

@@ -10,7 +10,7 @@ import redis
 
 from recovery import epoch, fast_arguments, wait_recovered
 from test_blocking import Waiters, led_by, replied
-from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
+from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
 
 NO_GROUP = "NOGROUP"
 OLD_ENTRIES = 4000
@@ -248,3 +248,32 @@ def test_a_group_reads_a_long_stream_at_once(cluster):
         [[_, entries]] = busy.command("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", key, ">")
         assert len(entries) == count
         assert busy.command("XPENDING", key, "g")[0] == count
+
+
+def test_only_new_entries_make_waiting_readers_look_again(cluster, readers):
+    """Otherwise the work would grow with the square of the readers. Each look counts as a hit."""
+    node = cluster.primary("jobs")
+    assert node.ask("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM") == b"OK"
+    entry = node.ask("XADD", "jobs", "*", "f", "v")
+    assert node.ask(*read_words("g", "first", "jobs"))
+    assert node.ask("CONFIG", "RESETSTAT") == b"OK"
+    for number in range(20):
+        readers.add(node, *read_words("g", number, "jobs"))
+    assert node.ask("XCLAIM", "jobs", "g", "second", 0, entry, "JUSTID") == [entry]
+    assert node.ask("XACK", "jobs", "g", entry) == 1
+    assert node.ask("XGROUP", "CREATECONSUMER", "jobs", "g", "third") == 1
+    assert node.ask("XGROUP", "DELCONSUMER", "jobs", "g", "third") == 0
+    assert node.ask("XGROUP", "CREATE", "jobs", "other", "$") == b"OK"
+    assert parse_info(node.ask("INFO", "stats"))["keyspace_hits"] == "22"
+    assert node.ask("XGROUP", "SETID", "jobs", "g", 0) == b"OK"
+    assert readers.raws[0].reply() == [[b"jobs", [[entry, [b"f", b"v"]]]]]
+
+
+def test_a_reader_behind_those_of_another_group_is_served(cluster, readers):
+    node = cluster.primary("jobs")
+    for group in "ab":
+        assert node.ask("XGROUP", "CREATE", "jobs", group, "$", "MKSTREAM") == b"OK"
+    waiting = [readers.add(node, *read_words(group, number, "jobs")) for number, group in enumerate("aaabb")]
+    for served in ((0, 3), (1, 4)):
+        entry = node.ask("XADD", "jobs", "*", "f", "v")
+        assert [waiting[index].reply()[0][1][0][0] for index in served] == [entry] * 2

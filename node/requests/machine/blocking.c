@@ -254,6 +254,30 @@ static void remove_duplicate(struct slot *slot, const struct blocking_state *blo
     }
 }
 
+/* The consumer group of an XREADGROUP; data NULL for other commands. */
+static struct bytes group_of(const struct queued_command *queued)
+{
+    if (!queued->if_gone) {
+        return (struct bytes){NULL, 0};
+    }
+    if ((queued->command->flags & COMMAND_KEY_STREAMS) != 0) {
+        return queued->argv[stream_read_places(queued->argv, queued->argc).group];
+    }
+    return awaited_group_read(queued->argv[1]).group;
+}
+
+/* Marks each queue of a new waiter in which not all waiters read for the same consumer group. */
+static void note_other_readers(const struct queued_command *queued)
+{
+    for (size_t i = 0; i < queued->waiter.place_count; i++) {
+        const struct waiter_place *place = &queued->waiter.places[i];
+        const struct queued_command *other = queued_at(place->previous); /* or the queue's last */
+        if (other->if_gone != queued->if_gone || !bytes_equal(group_of(other), group_of(queued))) {
+            waiters_kept(place)->is_mixed = true;
+        }
+    }
+}
+
 /* Makes the command wait for the keys that it found empty. */
 static int begin(struct value_waiter *waiter, struct slot *slot, const struct execution *execution,
                  const struct call_wait *wait)
@@ -287,6 +311,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
     atomic_fetch_add_explicit(&request->worker->node->waiting_commands, 1, memory_order_relaxed);
     slot->listened |= LISTENS_WAITERS;
     count_if_gone(queued, 1);
+    note_other_readers(queued);
     blocked->queued_count++;
     blocked->waiting = true;
     blocked->again = true;
@@ -356,7 +381,8 @@ static void keep(struct node *node, const struct slot *slot, struct kept_values 
 {
     const uint16_t index = slot->copy.index;
     if (count == 0) {
-        *kept = (struct kept_values){.present = present, .if_gone = kept->if_gone};
+        *kept = (struct kept_values){
+            .present = present, .if_gone = kept->if_gone, .is_mixed = kept->is_mixed};
         return;
     }
     kept->turns = present < kept->present ? 0 : kept->turns; /* a busy key must not wake all */
@@ -407,18 +433,6 @@ static struct blocking_state **serve_gone(struct worker *worker, struct slot *sl
         }
     }
     return end;
-}
-
-/* The consumer group of an XREADGROUP; data NULL for other commands. */
-static struct bytes group_of(const struct queued_command *queued)
-{
-    if (!queued->if_gone) {
-        return (struct bytes){NULL, 0};
-    }
-    if ((queued->command->flags & COMMAND_KEY_STREAMS) != 0) {
-        return queued->argv[stream_read_places(queued->argv, queued->argc).group];
-    }
-    return awaited_group_read(queued->argv[1]).group;
 }
 
 /* True if the waiter is only notified of a value, and then fetches it, so that the value must be
@@ -481,6 +495,9 @@ static struct blocking_state **serve_queue(struct worker *worker, struct slot *s
             finished = group;
         }
         object = keyspace_find(keys, key, hash);
+        if (finished.data != NULL && !kept->is_mixed && !is_overdue) {
+            break; /* all other waiters would be skipped */
+        }
     }
     kept->count = kept->count < count_values(object) ? kept->count : count_values(object);
     kept->turns -= is_overdue;
@@ -619,7 +636,7 @@ static void on_used(struct worker *worker, struct slot *slot, const struct key_l
     struct key_log_entry entry;
     worker->serves_waiters = true;
     for (size_t at = 0; slot->waiters != NULL && key_log_next(log, &at, &entry);) {
-        if (key_use_changes_key(entry.use)) {
+        if (key_use_changes_key(entry.use) && entry.use != KEY_USE_PENDING) {
             end = serve_key(worker, slot, entry.database, entry.key, end);
         } else if (entry.use == KEY_USE_SWAP) {
             try_all_again(slot);
