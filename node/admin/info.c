@@ -217,7 +217,8 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)node_objects_freed(node));
     uint64_t reserved = 0;
     for (enum account account = 0; account < ACCOUNTS; account++) {
-        reserved += ledger_balance(&node->ledger, account);
+        /* An idle log keeps a few spare batches. */
+        reserved += account == ACCOUNT_LOG ? 0 : ledger_balance(&node->ledger, account);
     }
     buf_append_format(out, "memory_reserved:%llu\r\nmemory_waiters:%u\r\n",
                       (unsigned long long)reserved, atomic_load(&node->ledger.waiters));

@@ -43,6 +43,7 @@ enum call_outcome {
     CALL_TAKES_LONG,  /* a helper thread must run the command: see call_defer */
     CALL_NEEDS_SLOTS, /* a script wants a key of another slot, and was undone */
     CALL_WAITS,       /* a transaction has locked a slot: the handler is called again */
+    CALL_BACKLOGGED,  /* the handler was not called: see requests/execute/backlog.h */
     CALL_REWRITTEN,   /* another command is executed in its place: see requests/execute/rewrite.h */
     CALL_REPLIES_LATER, /* see requests/replies/async_reply.h */
 };

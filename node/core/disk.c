@@ -1,11 +1,42 @@
 #include "node/core/disk.h"
 
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+
+#include <assert.h>
+
 #define LARGE_OP_SIZE (DISK_BATCH_SIZE / 4)
 #ifndef DISK_QUEUE_BYTES_MAX
 #define DISK_QUEUE_BYTES_MAX (64u * 1024 * 1024)
 #endif
+#define CHECK_BYTES (DISK_BATCH_SIZE / 4) /* of operations, between two looks at the bound */
+#define BOUND_MIN (4 * (uint64_t)DISK_BATCH_SIZE)
 
-/* With `always` the queue is bounded as a replica's stream is: by refusing writes. */
+void disk_init(struct disk *disk, struct node *node)
+{
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_mutex_init(&disk->mutex, NULL);
+    pthread_cond_init(&disk->kicked, NULL);
+    pthread_cond_init(&disk->advanced, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    disk->node = node;
+}
+
+/* ---- the bound ---- */
+
+uint64_t disk_bound(const struct disk *disk)
+{
+    uint64_t bound = ledger_allowance(disk->node) / 2;
+    if (disk_is_awaited(disk) && bound > STREAM_BACKLOG_SIZE_MAX) {
+        bound = STREAM_BACKLOG_SIZE_MAX;
+    }
+    return bound > BOUND_MIN ? bound : BOUND_MIN;
+}
+
+/* Where memory is plentiful, a long queue breaks the log before any write has to wait. With
+ * `always` only disk_bound applies. */
 void disk_limit_queue(struct disk *disk)
 {
     if (disk_is_awaited(disk) || disk->log->queued == 0 || disk->log->queued_max == UINT64_MAX) {
@@ -13,30 +44,102 @@ void disk_limit_queue(struct disk *disk)
     }
 }
 
+/* `lock` held. True if the queue is crowded. */
+static bool follow_bound_locked(struct disk *disk)
+{
+    struct disk_log *log = disk->log;
+    if (disk_is_crowded(disk)) {
+        if (log->held > disk->held_max) {
+            disk_log_break(log);
+        }
+        return log->done < disk->crowded_until;
+    }
+    /* Also count operations that the log has dropped: their keys take memory from the queue. */
+    if (log->position < disk->check_at) {
+        return false;
+    }
+    disk->check_at = log->position + CHECK_BYTES;
+    if (log->held <= disk_bound(disk)) {
+        return false;
+    }
+    disk->crowded_until = log->end;
+    disk->held_max = log->held + disk_bound(disk);
+    return log->done < log->end;
+}
+
 void disk_unlock(struct disk *disk)
 {
+    const struct disk_log *log = disk->log;
     const bool is_awaited = disk_is_awaited(disk);
-    const bool is_broken = disk->log->state == DISK_LOG_BROKEN;
+    const bool was_crowded = disk_is_crowded(disk);
+    const bool is_crowded = follow_bound_locked(disk);
+    const bool is_broken = log->state == DISK_LOG_BROKEN;
     const bool has_just_broken = is_broken && disk->was_open;
-    disk->was_open = disk_log_is_open(disk->log);
+    const bool has_advanced = log->done != atomic_load_explicit(&disk->done, memory_order_relaxed);
+    disk->was_open = disk_log_is_open(log);
     disk->holds_acks = disk->holds_acks || (is_awaited && is_broken);
-    atomic_store_explicit(&disk->listens, disk->was_open || is_awaited, memory_order_relaxed);
-    atomic_store_explicit(&disk->stream->backlog_size, disk->log->queued, memory_order_relaxed);
+    if (disk->counted != disk_log_memory(log)) {
+        ledger_enter(disk->node, ACCOUNT_LOG, (int64_t)(disk_log_memory(log) - disk->counted));
+        disk->counted = disk_log_memory(log);
+    }
+    if (is_crowded != was_crowded) {
+        atomic_store(&disk->crowded_ms, is_crowded ? clock_monotonic_ms() : 0);
+    }
+    if (has_advanced) {
+        atomic_store(&disk->done, log->done);
+    }
+    atomic_store_explicit(&disk->listens, disk->was_open || is_awaited || log->first != NULL,
+                          memory_order_relaxed);
+    atomic_store_explicit(&disk->stream->backlog_size, log->queued, memory_order_relaxed);
     spin_unlock(&disk->lock);
     if (has_just_broken) {
         disk_wake_control(disk);
     }
+    if (is_crowded != was_crowded) {
+        is_crowded ? disk_kick(disk) : workers_look_again(disk->node);
+    }
+    if (has_advanced && atomic_load(&disk->awaiters) > 0) {
+        pthread_mutex_lock(&disk->mutex);
+        pthread_cond_broadcast(&disk->advanced);
+        pthread_mutex_unlock(&disk->mutex);
+    }
 }
 
-uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause)
+/* With `always` the writes keep waiting, since their replies would wait for the disk anyway. */
+static bool has_lost_patience(const struct disk *disk)
 {
-    /* Dropping is safe: after the log is opened, a checkpoint writes each slot under its lock. */
-    if (!atomic_load_explicit(&disk->listens, memory_order_relaxed)) {
-        return 0;
-    }
-    struct disk_batch *large = op_size(op) >= LARGE_OP_SIZE ? disk_batch_create(op) : NULL;
+    const uint64_t since_ms = atomic_load(&disk->crowded_ms);
+    return since_ms != 0 && !disk_is_awaited(disk) &&
+           clock_monotonic_ms() >= since_ms + DISK_PATIENCE_MS;
+}
+
+void disk_review(struct disk *disk)
+{
     spin_lock(&disk->lock);
-    if (large != NULL && op_size(op) > disk->log->queued_max / 4) {
+    if (has_lost_patience(disk)) {
+        disk_log_break(disk->log);
+    }
+    disk->check_at = 0; /* the bound may have shrunk */
+    disk_unlock(disk);
+}
+
+bool disk_stays_crowded(struct disk *disk)
+{
+    if (has_lost_patience(disk)) {
+        disk_review(disk);
+    }
+    return disk_is_crowded(disk);
+}
+
+/* ---- operations ---- */
+
+/* Takes `large` over, which may be NULL. Sets *is_queued if the log has queued `large`. */
+static uint64_t add(struct disk *disk, const struct op *op, enum disk_cause cause,
+                    struct disk_batch *large, bool *is_queued)
+{
+    const bool has_batch = large != NULL;
+    spin_lock(&disk->lock);
+    if (has_batch && op_size(op) > disk->log->queued_max / 4) {
         disk->log->queued_max += 2 * op_size(op); /* see disk_limit_queue */
     }
     disk_log_add(disk->log, op, cause, &large);
@@ -47,10 +150,73 @@ uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause)
     if (is_due) {
         atomic_store_explicit(&disk->wants_kick, true, memory_order_release);
     }
+    *is_queued = has_batch && large == NULL;
     if (large != NULL) {
         disk_batch_destroy(large);
     }
     return position;
+}
+
+uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause)
+{
+    /* Dropping is safe: after the log is opened, a checkpoint writes each slot under its lock. */
+    if (!atomic_load_explicit(&disk->listens, memory_order_relaxed)) {
+        return 0;
+    }
+    bool is_queued = false;
+    return add(disk, op, cause, op_size(op) >= LARGE_OP_SIZE ? disk_batch_create(op, false) : NULL,
+               &is_queued);
+}
+
+/* The loan goes on while the writer writes DISK_SYNC_BYTES in each DISK_PATIENCE_MS. */
+static uint64_t lend(struct worker *helper, const struct op *op, enum disk_cause cause)
+{
+    struct disk *disk = &helper->node->disk;
+    bool is_lent = false;
+    assert(helper->is_helper);
+    const uint64_t position = add(disk, op, cause, disk_batch_create(op, true), &is_lent);
+    uint64_t written = atomic_load(&disk->written);
+    while (is_lent && !disk_await(disk, position)) {
+        activity_advance(&helper->activity);
+        spin_lock(&disk->lock);
+        if (atomic_load(&disk->written) < written + DISK_SYNC_BYTES && disk->log->done < position) {
+            disk_log_break(disk->log);
+        }
+        written = atomic_load(&disk->written);
+        disk_unlock(disk);
+    }
+    return position;
+}
+
+uint64_t disk_add_or_lend(struct disk *disk, struct worker *thread, const struct op *op,
+                          enum disk_cause cause)
+{
+    struct node *node = disk->node;
+    if (TORC_LIKELY(thread == NULL || !thread->is_helper) || op_size(op) < LARGE_OP_SIZE ||
+        !spin_is_held_long(&node->slots[op->slot].lock) || !atomic_load(&disk->listens)) {
+        return disk_add(disk, op, cause);
+    }
+    const int64_t size = (int64_t)op_size(op);
+    ledger_enter(node, ACCOUNT_LOG, size); /* first, so that other helpers see the copy coming */
+    const bool fits = ledger_balance(&node->ledger, ACCOUNT_LOG) <= disk_bound(disk);
+    const uint64_t position = fits ? disk_add(disk, op, cause) : 0;
+    ledger_enter(node, ACCOUNT_LOG, -size);
+    return fits ? position : lend(thread, op, cause);
+}
+
+bool disk_await(struct disk *disk, uint64_t position)
+{
+    const uint64_t until_ms = clock_monotonic_ms() + DISK_PATIENCE_MS;
+    const struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
+    disk_kick(disk);
+    pthread_mutex_lock(&disk->mutex);
+    atomic_fetch_add(&disk->awaiters, 1);
+    while (atomic_load(&disk->done) < position &&
+           pthread_cond_timedwait(&disk->advanced, &disk->mutex, &until) == 0) {
+    }
+    atomic_fetch_sub(&disk->awaiters, 1);
+    pthread_mutex_unlock(&disk->mutex);
+    return atomic_load(&disk->done) >= position;
 }
 
 uint64_t disk_position(struct disk *disk)

@@ -6,7 +6,17 @@
  *      slots ─► disk_add ─► queue ─► the writer ─► files
  *                                        └─ a sync acknowledges `stream`, as a replica would
  *
- * Lock order: slot, then `lock`. `mutex` is taken alone.
+ * The queue's memory is in ACCOUNT_LOG, so it costs no key. Its *bound* is half of what the ledger
+ * allows. The other half is for operations that cannot wait, such as expiries.
+ *
+ *                   the queue outgrows its bound
+ *          free ──────────────────────────────────► crowded: writes and replication streams wait
+ *            ▲                                         │
+ *            ├─────────────────────────────────────────┤ all that was queued then is written
+ *            └──────────── the log breaks ◄────────────┘ the other half is full too, or, except
+ *                                                        with `always`, DISK_PATIENCE_MS is over
+ *
+ * Lock order: slot, then `lock` or `mutex`. Nothing is taken under these two.
  */
 #ifndef TORC_NODE_CORE_DISK_H
 #define TORC_NODE_CORE_DISK_H
@@ -22,12 +32,21 @@
 #define DISK_KICK_BYTES DISK_BATCH_SIZE /* so much wakes the writer, even if no reply waits */
 #endif
 
+#ifndef DISK_SYNC_BYTES
+#define DISK_SYNC_BYTES (4u * 1024 * 1024) /* the most that is unsynced, so each sync is short */
+#endif
+/* The log breaks if the writer keeps others waiting for so long. */
+#define DISK_PATIENCE_MS 1000
+
 struct checkpoint;
+struct node;
 struct task;
+struct worker;
 struct writer;
 
 struct disk {
     /* constant */
+    struct node *node;
     struct replica_stream *stream;  /* only its acknowledgements are used */
     struct writer *writer;          /* see persistence/files/writer.h */
     struct checkpoint *checkpoints; /* one for each worker: see persistence/files/checkpoint.h */
@@ -37,14 +56,23 @@ struct disk {
     /* lock */
     struct spinlock lock;
     struct disk_log *log;
-    uint64_t taken;  /* position up to which the writer has taken the queue */
-    bool was_open;   /* the log, at the last disk_unlock */
-    bool holds_acks; /* the files lack earlier writes, so a sync acknowledges nothing */
+    uint64_t taken;         /* position up to which the writer has taken the queue */
+    bool was_open;          /* the log, at the last disk_unlock */
+    bool holds_acks;        /* the files lack earlier writes, so a sync acknowledges nothing */
+    uint64_t counted;       /* bytes in ACCOUNT_LOG */
+    uint64_t check_at;      /* the position at which the queue is next compared with its bound */
+    uint64_t crowded_until; /* the queue is crowded until log.done reaches this position */
+    uint64_t held_max;      /* while the queue is crowded, more than this breaks the log */
 
     /* any thread */
-    _Atomic bool is_used;        /* persistence is on, or has been on in this run */
-    _Atomic bool listens;        /* disk_add has work: the log is open, or `is_awaited` */
-    _Atomic bool is_awaited;     /* --persist always: replies and acknowledgements wait for syncs */
+    _Atomic uint64_t
+        crowded_ms;            /* when the queue became crowded; monotonic clock; 0 = it is free */
+    _Atomic uint64_t done;     /* copy of log.done */
+    _Atomic uint64_t written;  /* bytes of batches that the writer has passed to the files */
+    _Atomic uint32_t awaiters; /* threads in disk_await */
+    _Atomic bool is_used;      /* persistence is on, or has been on in this run */
+    _Atomic bool listens;      /* the log is open or has a queue, or `is_awaited` */
+    _Atomic bool is_awaited;   /* --persist always: replies and acknowledgements wait for syncs */
     _Atomic bool refuses_writes; /* --persist always, and the disk fails */
     _Atomic bool is_recovering;  /* no slot is taken over, since files may be about to bring it */
     _Atomic uint64_t left_out_epoch;  /* the last epoch in which a slot had no owner up */
@@ -57,11 +85,26 @@ struct disk {
     /* mutex */
     pthread_mutex_t mutex;
     pthread_cond_t kicked;
+    pthread_cond_t advanced; /* `done` has grown */
     bool is_kicked;
 };
 
+/* Prepares the locks. writer.c creates all else. */
+void disk_init(struct disk *disk, struct node *node);
 /* Slot lock held. Offers an operation to the log, and returns its position. */
 uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
+/* As disk_add. But a helper that holds the slot for long lends an operation that does not fit into
+ * the bound, and waits until it is written or the log breaks. `thread` is the caller, or NULL. */
+uint64_t disk_add_or_lend(struct disk *disk, struct worker *thread, const struct op *op,
+                          enum disk_cause cause);
+/* The most memory that the queue may take before writes wait. */
+uint64_t disk_bound(const struct disk *disk);
+/* Applies the bound and the patience although the queue has not changed. No lock held. */
+void disk_review(struct disk *disk);
+/* The slow path of disk_holds_writes. */
+bool disk_stays_crowded(struct disk *disk);
+/* Blocks until log.done has reached the position. False: DISK_PATIENCE_MS is over. */
+bool disk_await(struct disk *disk, uint64_t position);
 /* The position after all operations that were offered so far. */
 uint64_t disk_position(struct disk *disk);
 /* The size of all effects that the log has ever queued. */
@@ -69,13 +112,22 @@ uint64_t disk_effect_bytes(struct disk *disk);
 /* `lock` held. Sets the limit of the queue anew, unless a large operation has raised the limit and
  * may still be queued. */
 void disk_limit_queue(struct disk *disk);
-/* Releases `lock` after a call that may have opened, closed or broken the log. */
+/* Releases `lock` after a call that may have changed the log, and wakes those who wait for that. */
 void disk_unlock(struct disk *disk);
-/* Wakes the writer. No lock held. */
+/* Wakes the writer. `lock` is not held. */
 void disk_kick(struct disk *disk);
 /* Any thread. Tells the control thread that something has happened for persistence. */
 void disk_wake_control(struct disk *disk);
 
+static inline bool disk_is_crowded(const struct disk *disk)
+{
+    return TORC_UNLIKELY(atomic_load_explicit(&disk->crowded_ms, memory_order_relaxed) != 0);
+}
+/* True if a write must wait. When the wait ends, all workers retry what they hold. */
+static inline bool disk_holds_writes(struct disk *disk)
+{
+    return disk_is_crowded(disk) && disk_stays_crowded(disk);
+}
 static inline bool disk_is_awaited(const struct disk *disk)
 {
     return TORC_UNLIKELY(atomic_load_explicit(&disk->is_awaited, memory_order_relaxed));

@@ -1,6 +1,7 @@
 #include "node/core/streams.h"
 
 #include "base/error.h"
+#include "node/core/node.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -53,6 +54,15 @@ void replica_stream_close(struct replica_stream *stream)
         stream_end(&stream->stream);
     }
     spin_unlock(&stream->lock);
+}
+
+bool replica_stream_is_crowded(const struct node *node, const struct replica_stream *stream,
+                               unsigned factor)
+{
+    const uint64_t own = atomic_load(&stream->backlog_size);
+    const uint64_t all = ledger_balance(&node->ledger, ACCOUNT_BACKLOG); /* it lags behind `own` */
+    return own * factor > STREAM_BACKLOG_SIZE_SHORT &&
+           (own > all ? own : all) * factor > ledger_allowance(node) / 2;
 }
 
 static const struct ack_range *ranges_of(const struct ack_set *set)

@@ -3,6 +3,10 @@
  * peer. Stream k carries the slots with slot % workers == k, and worker k sends it, so that no
  * other thread takes part in sending. Any worker may append to it under the slot's lock.
  *
+ * A stream's *backlog* is what its replica has not acknowledged yet. It is in ACCOUNT_BACKLOG, so
+ * it costs no key. While the backlogs take more than half of what the ledger allows, each stream
+ * with a long backlog is *crowded*, and writes to its slots wait.
+ *
  * Lock order: slot, then stream. No other lock is taken while a stream's lock is held.
  */
 #ifndef TORC_NODE_CORE_STREAMS_H
@@ -18,6 +22,12 @@
 #include <stdint.h>
 
 #define ACK_SET_INLINE 4 /* so many streams fit into an ack_set without allocating */
+#ifndef STREAM_BACKLOG_SIZE_SHORT
+/* A backlog up to this size is not long. The parts of a large operation stay below it. */
+#define STREAM_BACKLOG_SIZE_SHORT (STREAM_BACKLOG_SIZE_MAX / 400)
+#endif
+
+struct node;
 
 /* The slots that this node owns by the newest view. The control thread writes them, before it
  * closes the streams that the view ends. */
@@ -64,6 +74,9 @@ struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint
 void replica_stream_destroy(struct replica_stream *stream);
 /* From now on no reply waits for the replica. */
 void replica_stream_close(struct replica_stream *stream);
+/* True if the stream would be crowded if all backlogs were `factor` times as long. Any thread. */
+bool replica_stream_is_crowded(const struct node *node, const struct replica_stream *stream,
+                               unsigned factor);
 /* Sets skipped_any if need be. Lock held. */
 void replica_stream_note_skipped(struct replica_stream *stream);
 

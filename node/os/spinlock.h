@@ -63,6 +63,11 @@ static inline void spin_is_long(struct spinlock *lock)
 {
     atomic_fetch_or_explicit(&lock->word, SPIN_LONG, memory_order_relaxed);
 }
+/* For the holder: true if it has called spin_is_long. */
+static inline bool spin_is_held_long(const struct spinlock *lock)
+{
+    return (atomic_load_explicit(&lock->word, memory_order_relaxed) & SPIN_LONG) != 0;
+}
 /* Instead of spin_unlock, after spin_is_long. */
 static inline void spin_unlock_long(struct spinlock *lock)
 {

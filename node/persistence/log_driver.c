@@ -329,6 +329,7 @@ static void sync_regularly(struct persistence_driver *driver, uint64_t now_ms)
         return;
     }
     if (now_ms >= log->sync_at_ms) {
+        disk_review(&driver->node->disk);
         log_driver_order(driver);
         log->sync_at_ms = now_ms + SYNC_PERIOD_MS;
     }

@@ -54,8 +54,8 @@ static bool stream_ended(void *context, struct replica_stream *stream)
 static bool stream_has_room(void *context, struct replica_stream *stream)
 {
     const struct copy_adapter *adapter = context;
-    return atomic_load_explicit(&stream->backlog_size, memory_order_relaxed) <
-           refills_backlog_max(adapter->worker);
+    return atomic_load(&stream->backlog_size) < refills_backlog_max(adapter->worker) &&
+           !replica_stream_is_crowded(adapter->node, stream, 2); /* or refills starve writes */
 }
 
 /* True for the last steps of a decided transaction. They can ride along with the next operation,
@@ -403,7 +403,8 @@ static void find_keys(void *context, struct effects *effects)
 static uint64_t add_to_disk(void *context, const struct op *op, bool is_checkpoint)
 {
     const struct copy_adapter *adapter = context;
-    return disk_add(&adapter->node->disk, op, is_checkpoint ? DISK_CHECKPOINT : DISK_CHANGE);
+    return disk_add_or_lend(&adapter->node->disk, adapter->worker, op,
+                            is_checkpoint ? DISK_CHECKPOINT : DISK_CHANGE);
 }
 
 static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)

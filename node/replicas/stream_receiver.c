@@ -60,6 +60,9 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
     struct worker *worker = bus->worker;
     struct copy_adapter *adapter = worker->adapter;
     struct slot *slot = &worker->node->slots[op->slot];
+    if (disk_holds_writes(&worker->node->disk)) {
+        return COPY_LATER;
+    }
     if (!slot_try_lock(slot)) {
         struct bytes bytes =
             encoded->whole != NULL
@@ -244,9 +247,12 @@ static bool advance_acked(struct bus_connection *bus)
 
 void stream_receiver_tick(struct bus_connection *bus)
 {
-    /* Send a sign of life while a helper applies an effect, but not while the disk hangs. */
+    /* Send a sign of life while a helper applies an effect, or the log's queue holds the stream.
+     * With `always`, send none while the disk hangs. */
+    const struct disk *disk = &bus->worker->node->disk;
     if (advance_acked(bus) || bus->reported_full != reports_full(bus->worker->node) ||
-        (bus->acked != bus->position && bus->unsynced_count == 0)) {
+        (bus->acked != bus->position && bus->unsynced_count == 0) ||
+        (bus->held && disk_is_crowded(disk) && !disk_is_awaited(disk))) {
         acknowledge(bus);
     }
 }

@@ -31,6 +31,7 @@ struct stream_sender {
     uint64_t retry_at_ms;
     uint64_t opened_ms;
     uint64_t sent_ms; /* when everything was sent last */
+    uint64_t counted; /* bytes in ACCOUNT_BACKLOG */
 };
 
 static const struct transport_owner sender_owner;
@@ -51,6 +52,18 @@ static void note_full(struct stream_sender *sender, bool is_full)
         sender->replica_is_full = is_full;
         atomic_store(&sender->stream->replica_is_full, is_full);
         atomic_fetch_add(&sender->worker->node->ledger.full_count, is_full ? 1 : -1);
+    }
+}
+
+/* Rounds down, so that a short backlog causes no writes to the ledger, which all threads share. */
+static void count_backlog(struct stream_sender *sender)
+{
+    const uint64_t step = STREAM_BACKLOG_SIZE_SHORT / 16;
+    const uint64_t size =
+        sender->stream == NULL ? 0 : atomic_load(&sender->stream->backlog_size) / step * step;
+    if (size != sender->counted) {
+        ledger_enter(sender->worker->node, ACCOUNT_BACKLOG, (int64_t)(size - sender->counted));
+        sender->counted = size;
     }
 }
 
@@ -163,6 +176,7 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
         sender->retry_at_ms = 0;
         sender->stream = stream;
     }
+    count_backlog(sender);
     if (stream == NULL) {
         return;
     }
@@ -200,6 +214,7 @@ static void wake_waiting(struct stream_sender *sender)
 {
     uint64_t waiting = atomic_exchange(&sender->stream->waiting, 0);
     struct node *node = sender->worker->node;
+    count_backlog(sender);
     if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held))) {
         atomic_store(&sender->stream->wakes_held, false);
         workers_look_again(node);

@@ -14,6 +14,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/execute/backlog.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/min_replicas.h"
@@ -262,6 +263,12 @@ static void run_step(struct call *call, bool has_voted)
         slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
     if (!slot_enter(call->worker, slot)) {
         reply_integer(call->reply, waits);
+        return;
+    }
+    if ((command->flags & COMMAND_WRITE) != 0 && slot_leads(slot) &&
+        backlog_holds(backlog_judge(call->worker->node, slot))) {
+        reply_integer(call->reply, STEP_WAITS);
+        slot_leave(call->worker, slot);
         return;
     }
     const bool locks = head.hold == 0;

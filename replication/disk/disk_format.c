@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 
+#include <stdlib.h>
 #include <xxhash.h>
 
 #define MAGIC "TORCDATA"
@@ -105,7 +106,38 @@ uint64_t batch_size(const char *header)
 uint8_t batch_check(struct bytes batch, uint64_t seed, uint64_t offset)
 {
     const uint64_t sum = XXH3_64bits_withSeed(batch.data + 8, batch.size - 8, seed + offset);
-    return get_u64(batch.data) == sum ? (uint8_t)batch.data[8] : 0;
+    return get_u64(batch.data) == sum ? batch_kind_of(batch.data) : 0;
+}
+
+struct batch_sum {
+    XXH3_state_t *state;
+    char size_and_kind[8];
+};
+
+struct batch_sum *batch_sum_create(uint64_t size, uint8_t kind, uint64_t seed, uint64_t offset)
+{
+    struct batch_sum *sum = malloc(sizeof(*sum));
+    if (sum == NULL || (sum->state = XXH3_createState()) == NULL) {
+        free(sum);
+        return NULL;
+    }
+    put_u64(sum->size_and_kind, size << 8 | kind);
+    XXH3_64bits_reset_withSeed(sum->state, seed + offset);
+    XXH3_64bits_update(sum->state, sum->size_and_kind, 8);
+    return sum;
+}
+
+void batch_sum_add(struct batch_sum *sum, struct bytes piece)
+{
+    XXH3_64bits_update(sum->state, piece.data, piece.size);
+}
+
+void batch_sum_finish(struct batch_sum *sum, char header[BATCH_HEADER_SIZE])
+{
+    put_u64(header, XXH3_64bits_digest(sum->state));
+    memcpy(header + 8, sum->size_and_kind, 8);
+    XXH3_freeState(sum->state);
+    free(sum);
 }
 
 /* ---- claims ---- */

@@ -64,8 +64,22 @@ enum batch_kind { BATCH_OPS = 1, BATCH_CLAIM = 2 };
 void batch_seal(char *batch, size_t size, enum batch_kind kind, uint64_t seed, uint64_t offset);
 /* The size of the batch with this header, the header included. Unchecked. */
 uint64_t batch_size(const char *header);
+/* The kind of the batch with this header. Unchecked. */
+static inline uint8_t batch_kind_of(const char *header)
+{
+    return (uint8_t)header[8];
+}
 /* Returns the batch's kind; 0 if the checksum is wrong. */
 uint8_t batch_check(struct bytes batch, uint64_t seed, uint64_t offset);
+
+/* As batch_seal, for a batch that passes through memory in pieces. */
+struct batch_sum;
+/* NULL without memory. */
+struct batch_sum *batch_sum_create(uint64_t size, uint8_t kind, uint64_t seed, uint64_t offset);
+/* Adds the next piece of what follows the header. */
+void batch_sum_add(struct batch_sum *sum, struct bytes piece);
+/* Writes the batch's header, and destroys `sum`. */
+void batch_sum_finish(struct batch_sum *sum, char header[BATCH_HEADER_SIZE]);
 
 /* A record in the log which says: the log before this record can give `slots` as they were at the
  * cut. */

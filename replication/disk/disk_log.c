@@ -27,14 +27,29 @@ static void begin_batch(struct disk_batch *batch, enum batch_kind kind)
     buf_commit(&batch->bytes, BATCH_HEADER_SIZE);
 }
 
-struct disk_batch *disk_batch_create(const struct op *op)
+struct disk_batch *disk_batch_create(const struct op *op, bool is_lent)
 {
-    struct disk_batch *batch = create_empty(BATCH_HEADER_SIZE + op_size(op));
-    if (batch != NULL) {
-        begin_batch(batch, BATCH_OPS);
-        op_encode(&batch->bytes, op);
+    struct disk_batch *batch =
+        create_empty(BATCH_HEADER_SIZE + (is_lent ? OP_HEADER_SIZE : op_size(op)));
+    if (batch == NULL) {
+        return NULL;
+    }
+    begin_batch(batch, BATCH_OPS);
+    (is_lent ? op_encode_header : op_encode)(&batch->bytes, op);
+    if (is_lent) {
+        batch->lent[0] = op->payload;
+        memcpy(batch->lent + 1, op->more, sizeof(op->more));
     }
     return batch;
+}
+
+uint64_t disk_batch_size(const struct disk_batch *batch)
+{
+    uint64_t size = buf_size(&batch->bytes);
+    for (size_t i = 0; i <= OP_MORE; i++) {
+        size += batch->lent[i].size;
+    }
+    return size;
 }
 
 void disk_batch_destroy(struct disk_batch *batch)
@@ -51,7 +66,20 @@ static void enqueue(struct disk_log *log, struct disk_batch *batch)
     batch->segment = log->segment;
     *(log->last == NULL ? &log->first : &log->last->next) = batch;
     log->last = batch;
+    log->end = batch->end = log->position;
     log->queued += buf_size(&batch->bytes);
+    log->held += batch->bytes.capacity;
+}
+
+/* Counts what was appended to the last batch since it was as `before`. */
+static void count_growth(struct disk_log *log, const struct buf *before)
+{
+    log->end = log->last->end = log->position;
+    log->queued += buf_size(&log->last->bytes) - buf_size(before);
+    log->held += log->last->bytes.capacity - before->capacity;
+    if (log->last->bytes.failed) {
+        disk_log_break(log);
+    }
 }
 
 /* False: the log is broken. */
@@ -75,20 +103,24 @@ static bool add_batch(struct disk_log *log, enum batch_kind kind)
 
 struct disk_batch *disk_log_take(struct disk_log *log)
 {
-    struct disk_batch *all = log->first;
-    log->first = log->last = NULL;
-    return all;
+    struct disk_batch *batch = log->first;
+    log->first = batch == NULL ? NULL : batch->next;
+    log->last = log->first == NULL ? NULL : log->last;
+    return batch;
 }
 
 struct disk_batch *disk_log_give_back(struct disk_log *log, struct disk_batch *batch)
 {
     assert(log->queued >= buf_size(&batch->bytes));
+    assert(log->held >= batch->bytes.capacity);
     log->queued -= buf_size(&batch->bytes);
+    log->held -= batch->bytes.capacity;
+    log->done = batch->end > log->done ? batch->end : log->done;
     if (!disk_log_is_open(log) || log->spare_count == SPARE_MAX ||
-        batch->bytes.capacity < DISK_BATCH_SIZE ||
-        batch->bytes.capacity > 2 * (size_t)DISK_BATCH_SIZE) {
+        batch->bytes.capacity != DISK_BATCH_SIZE) {
         return batch;
     }
+    assert(disk_batch_size(batch) == buf_size(&batch->bytes));
     batch->next = log->spare;
     log->spare = batch;
     log->spare_count++;
@@ -127,11 +159,10 @@ void disk_log_close(struct disk_log *log)
 void disk_log_break(struct disk_log *log)
 {
     enter(log, DISK_LOG_BROKEN);
-    for (struct disk_batch *batch = disk_log_take(log); batch != NULL;) {
-        struct disk_batch *next = batch->next;
-        disk_batch_destroy(disk_log_give_back(log, batch));
-        batch = next;
+    while (log->first != NULL) {
+        disk_batch_destroy(disk_log_give_back(log, disk_log_take(log)));
     }
+    log->done = log->end; /* also ends a loan that the writer has begun to copy */
 }
 
 void disk_log_reset(struct disk_log *log)
@@ -198,16 +229,13 @@ static void append(struct disk_log *log, const struct op *op, struct disk_batch 
         return;
     }
     const bool fits = last != NULL && last->kind == BATCH_OPS && last->segment == log->segment &&
-                      buf_room(&last->bytes) >= size;
+                      last->bytes.capacity == DISK_BATCH_SIZE && buf_room(&last->bytes) >= size;
     if (!fits && !add_batch(log, BATCH_OPS)) {
         return;
     }
-    const size_t before = buf_size(&log->last->bytes);
+    const struct buf before = log->last->bytes;
     op_encode(&log->last->bytes, op);
-    log->queued += buf_size(&log->last->bytes) - before;
-    if (log->last->bytes.failed) {
-        disk_log_break(log);
-    }
+    count_growth(log, &before);
 }
 
 void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
@@ -244,13 +272,11 @@ void disk_log_claim(struct disk_log *log, const struct disk_claim *claim)
         log->claim_segment == log->segment &&
         memcmp(&claim->slots, &log->claim.slots, sizeof(claim->slots)) == 0 &&
         memcmp(&claim->left_out, &log->claim.left_out, sizeof(claim->left_out)) == 0;
+    const struct buf before = log->last->bytes;
     disk_claim_encode(claim, same_sets, &log->last->bytes);
-    log->queued += buf_size(&log->last->bytes) - BATCH_HEADER_SIZE;
     log->claim = *claim;
     log->claim_segment = log->segment;
-    if (log->last->bytes.failed) {
-        disk_log_break(log);
-    }
+    count_growth(log, &before);
 }
 
 bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots, uint64_t cut)

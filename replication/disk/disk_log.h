@@ -12,6 +12,9 @@
  * A closed log may break too, if the writer fails at what was still queued. A log that is not open
  * drops operations, so each *opening* begins without chains. A *position* counts the bytes of all
  * operations that were offered, including the dropped ones.
+ *
+ * A large operation can be *lent*: its batch then points to the owner's bytes, which must stay as
+ * they are until `done` has reached the operation's position.
  */
 #ifndef TORC_REPLICATION_DISK_DISK_LOG_H
 #define TORC_REPLICATION_DISK_DISK_LOG_H
@@ -27,7 +30,10 @@ struct disk_batch {
     struct disk_batch *next;
     uint32_t segment;
     uint8_t kind;     /* enum batch_kind */
+    uint64_t end;     /* the position after its last operation */
     struct buf bytes; /* they begin with room for the header */
+    /* They follow `bytes`. They may be read only under the log's lock, while log.done < end. */
+    struct bytes lent[1 + OP_MORE];
 };
 
 struct disk_chain {
@@ -54,6 +60,9 @@ struct disk_log {
     uint64_t highest_count; /* of all operations that were ever queued */
     uint64_t queued;        /* bytes in batches that the writer has not given back yet */
     uint64_t queued_max;    /* a longer queue breaks the log */
+    uint64_t held;          /* the memory of the batches that `queued` counts */
+    uint64_t end;           /* the position after the last operation that was queued */
+    uint64_t done;          /* all batches up to this position were given back or dropped */
     struct disk_batch *first, *last;
     struct disk_batch *spare;
     unsigned spare_count;
@@ -80,8 +89,17 @@ static inline bool disk_log_is_open(const struct disk_log *log)
     return log->state == DISK_LOG_OPEN;
 }
 
-/* A batch for one large operation, so that it is copied without the lock. NULL without memory. */
-struct disk_batch *disk_batch_create(const struct op *op);
+/* All memory of batches, including the spare ones. */
+static inline uint64_t disk_log_memory(const struct disk_log *log)
+{
+    return log->held + (uint64_t)log->spare_count * DISK_BATCH_SIZE;
+}
+
+/* A batch for one large operation, which is copied without the lock, or lent. NULL without
+ * memory. */
+struct disk_batch *disk_batch_create(const struct op *op, bool is_lent);
+/* The size of the batch in the file. */
+uint64_t disk_batch_size(const struct disk_batch *batch);
 void disk_batch_destroy(struct disk_batch *batch); /* NULL is allowed */
 
 enum disk_cause {
@@ -113,7 +131,8 @@ bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots
 /* The oldest segment that is needed once the cut is durable; 0 = all are. */
 uint32_t disk_log_needs(const struct disk_log *log, uint64_t cut);
 
-/* Takes all batches, the oldest first. The caller gives each back when it is written. */
+/* Takes the oldest batch; NULL = there is none. The caller gives it back before it takes the next
+ * batch, so a break frees all the other batches, even while the disk hangs. */
 struct disk_batch *disk_log_take(struct disk_log *log);
 /* Returns the batch if the caller is to destroy it, else NULL. */
 struct disk_batch *disk_log_give_back(struct disk_log *log, struct disk_batch *batch);

@@ -2,6 +2,8 @@
 
 #include "base/error.h"
 
+#include <string.h>
+
 #ifndef DISK_READ_SIZE
 #define DISK_READ_SIZE (1024u * 1024)
 #endif
@@ -35,7 +37,8 @@ int segment_reader_open(struct segment_reader *reader, const struct disk_source 
                         uint32_t segment)
 {
     buf_reset(&reader->ahead, 2 * (size_t)DISK_READ_SIZE);
-    *reader = (struct segment_reader){.source = source, .ahead = reader->ahead};
+    *reader = (struct segment_reader){
+        .only_checks = reader->only_checks, .source = source, .ahead = reader->ahead};
     int result = source->open(source->context, segment, &reader->size);
     if (result == TORC_OK) {
         result = read_ahead(
@@ -50,7 +53,38 @@ int segment_reader_open(struct segment_reader *reader, const struct disk_source 
     return result == TORC_OK && reader->header.number != segment ? TORC_ECORRUPT : result;
 }
 
-/* Leaves out->kind at 0 if there is no good batch. */
+/* Reads past the batch of `size` bytes whose header is in `ahead`, unless the batch is bad. */
+static int check_in_pieces(struct segment_reader *reader, uint64_t size, struct read_batch *out)
+{
+    const uint64_t begin = reader->offset;
+    char found[BATCH_HEADER_SIZE];
+    char expected[BATCH_HEADER_SIZE];
+    memcpy(found, buf_head(&reader->ahead), sizeof(found));
+    struct batch_sum *sum =
+        batch_sum_create(size, batch_kind_of(found), segment_seed(&reader->header), begin);
+    if (sum == NULL) {
+        return TORC_ENOMEM;
+    }
+    int result = TORC_OK;
+    skip(reader, BATCH_HEADER_SIZE);
+    while (reader->offset < begin + size &&
+           (result = read_ahead(reader, 1, DISK_READ_SIZE)) == TORC_OK) {
+        struct bytes piece = buf_bytes(&reader->ahead);
+        const uint64_t left = begin + size - reader->offset;
+        piece.size = piece.size < left ? piece.size : (size_t)left;
+        batch_sum_add(sum, piece);
+        skip(reader, piece.size);
+    }
+    batch_sum_finish(sum, expected);
+    out->kind = memcmp(found, expected, sizeof(found)) == 0 ? batch_kind_of(found) : 0;
+    if (out->kind == 0) {
+        reader->offset = begin;
+        buf_consume(&reader->ahead, buf_size(&reader->ahead));
+    }
+    return result;
+}
+
+/* Reads past the next batch. Leaves out->kind at 0 if there is no good batch. */
 static int read_batch(struct segment_reader *reader, struct read_batch *out)
 {
     const uint64_t left = reader->size - reader->offset;
@@ -62,6 +96,9 @@ static int read_batch(struct segment_reader *reader, struct read_batch *out)
     if (size < BATCH_HEADER_SIZE || size > left) {
         return result;
     }
+    if (reader->only_checks) {
+        return check_in_pieces(reader, size, out);
+    }
     result = read_ahead(reader, size, DISK_READ_SIZE);
     if (result == TORC_OK) {
         const struct bytes batch = {buf_head(&reader->ahead), (size_t)size};
@@ -69,6 +106,7 @@ static int read_batch(struct segment_reader *reader, struct read_batch *out)
         out->place = disk_place(reader->header.number, reader->offset + BATCH_HEADER_SIZE);
         out->content =
             (struct bytes){batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE};
+        skip(reader, out->kind == 0 ? 0 : batch.size);
     }
     return result;
 }
@@ -77,14 +115,8 @@ int segment_reader_next(struct segment_reader *reader, struct read_batch *out)
 {
     *out = (struct read_batch){0};
     const int result = read_batch(reader, out);
-    if (result != TORC_OK) {
-        return result;
-    }
-    if (out->kind == 0) {
-        return reader->offset < reader->synced ? TORC_ECORRUPT : TORC_OK;
-    }
-    skip(reader, BATCH_HEADER_SIZE + out->content.size);
-    return TORC_OK;
+    return result == TORC_OK && out->kind == 0 && reader->offset < reader->synced ? TORC_ECORRUPT
+                                                                                  : result;
 }
 
 bool segment_error_is_damage(int error)

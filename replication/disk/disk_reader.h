@@ -17,6 +17,7 @@ struct disk_source {
 
 /* Zeroed = none is open. */
 struct segment_reader {
+    bool only_checks; /* set by the owner: batches have no content, and large ones take no memory */
     const struct disk_source *source;
     struct segment_header header;
     uint64_t size, synced; /* of the file */

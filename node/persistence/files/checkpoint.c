@@ -7,10 +7,14 @@
 #include "replication/copy_lock.h"
 
 #include <assert.h>
-#include <time.h>
 
 #ifndef CHECKPOINT_SLICE_BYTES
 #define CHECKPOINT_SLICE_BYTES (32u * 1024) /* under a slot's lock */
+#endif
+#ifndef CHECKPOINT_QUEUE_BYTES
+#define CHECKPOINT_QUEUE_BYTES                                                                     \
+    (2u * 1024 * 1024) /* a checkpoint pauses while so much is queued                              \
+                        */
 #endif
 #define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn */
 #define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* when writes outrun the checkpoint */
@@ -20,7 +24,6 @@
 /* For so long after a command, the worker counts as having clients. */
 #define HAS_CLIENTS_US 50000
 #define RETRY_US 10000 /* for slots that were busy */
-#define QUEUE_LOOK_NS 200000
 
 /* ---- one slot ---- */
 
@@ -28,17 +31,24 @@ enum slot_progress { SLOT_DONE, SLOT_MORE, SLOT_LATER };
 
 struct log_look {
     bool is_open;
-    uint64_t position, queued, effect_bytes;
+    uint64_t position, done, queued, effect_bytes;
 };
 
 static struct log_look look_at_log(struct disk *disk)
 {
     spin_lock(&disk->lock);
     const struct disk_log *log = disk->log;
-    const struct log_look look = {disk_log_is_open(log), log->position, log->queued,
+    const struct log_look look = {disk_log_is_open(log), log->position, log->done, log->queued,
                                   log->effect_bytes};
     spin_unlock(&disk->lock);
     return look;
+}
+
+uint64_t checkpoint_room(const struct disk *disk, uint64_t queued)
+{
+    const uint64_t half = disk_bound(disk) / 2;
+    const uint64_t most = half < CHECKPOINT_QUEUE_BYTES ? half : CHECKPOINT_QUEUE_BYTES;
+    return queued < most ? most - queued : 0;
 }
 
 /* Slot lock held. */
@@ -160,9 +170,10 @@ static void go_on(struct worker *worker, struct checkpoint *part)
         part->counted_us = now_us;
         part->effect_bytes = log.effect_bytes;
     }
-    const int64_t budget = count_allowance(worker, part, &log, now_us);
-    if (part->awaited == NULL &&
-        (budget == 0 || now_us < part->rest_until_us || log.queued >= CHECKPOINT_QUEUE_BYTES)) {
+    const int64_t allowance = count_allowance(worker, part, &log, now_us);
+    const int64_t room = (int64_t)checkpoint_room(disk, log.queued);
+    const int64_t budget = allowance < room ? allowance : room;
+    if (part->awaited == NULL && (budget == 0 || now_us < part->rest_until_us)) {
         return;
     }
     int64_t written = 0;
@@ -236,8 +247,9 @@ bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter)
             if (atomic_exchange(&disk->wants_kick, false)) {
                 disk_kick(disk);
             }
-            while (look_at_log(disk).queued >= 2 * (uint64_t)CHECKPOINT_QUEUE_BYTES) {
-                nanosleep(&(struct timespec){.tv_nsec = QUEUE_LOOK_NS}, NULL);
+            for (struct log_look log = look_at_log(disk);
+                 checkpoint_room(disk, log.queued) == 0 && log.is_open; log = look_at_log(disk)) {
+                (void)disk_await(disk, log.done + 1);
             }
         }
         if (!copy->complete &&

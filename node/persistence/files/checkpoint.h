@@ -9,11 +9,6 @@
 
 #include "node/core/worker.h"
 
-#ifndef CHECKPOINT_QUEUE_BYTES
-/* A checkpoint pauses while so much is queued. */
-#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024)
-#endif
-
 /* One worker's part. Only that worker touches it, unless said. */
 struct checkpoint {
     _Atomic uint64_t done; /* any thread: the number of the last checkpoint that it has finished */
@@ -42,6 +37,9 @@ static inline bool checkpoint_has_work(const struct worker *worker)
 {
     return disk_is_used(worker->node) && worker->node->disk.checkpoints[worker->index].again;
 }
+
+/* How much a checkpoint may add to a queue of `queued` bytes. It leaves room for the writes. */
+uint64_t checkpoint_room(const struct disk *disk, uint64_t queued);
 
 /* For each round of a worker's loop: goes on with the checkpoint, and wakes the writer. */
 void disk_step(struct worker *worker);

@@ -6,15 +6,13 @@
 #include "node/os/data_file.h"
 #include "node/os/thread.h"
 #include "node/persistence/files/checkpoint.h"
+#include "node/persistence/files/loan.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#ifndef DISK_SYNC_BYTES
-#define DISK_SYNC_BYTES (4u * 1024 * 1024) /* the most that is unsynced, so each sync is short */
-#endif
 #ifndef DISK_ROOM_KEPT
 #define DISK_ROOM_KEPT (8u * 1024 * 1024) /* for the node's votes and settings */
 #endif
@@ -198,7 +196,7 @@ static int append(struct writer *writer, struct bytes bytes)
     const int result = data_file_write(open->fd, open->size, bytes);
     open->size += bytes.size;
     writer->draft.file_bytes += bytes.size;
-    writer->draft.written_bytes += bytes.size;
+    atomic_fetch_add_explicit(&writer->node->disk.written, bytes.size, memory_order_relaxed);
     return result;
 }
 
@@ -255,6 +253,21 @@ static void rely_on_segment(struct writer *writer)
     }
 }
 
+/* TORC_ECLOSED: the log has broken, and the file is as it was before. */
+static int append_lent(struct writer *writer, const struct disk_batch *batch)
+{
+    struct open_segment *open = &writer->open;
+    const uint64_t size = disk_batch_size(batch);
+    int result = check_room(writer, size);
+    if (result == TORC_OK) {
+        result = loan_write(&writer->node->disk, batch,
+                            (struct loan_target){open->fd, open->size, open->seed});
+    }
+    open->size += result == TORC_OK ? size : 0;
+    writer->draft.file_bytes += result == TORC_OK ? size : 0;
+    return result;
+}
+
 static int write_batch(struct writer *writer, struct disk_batch *batch)
 {
     struct open_segment *open = &writer->open;
@@ -264,12 +277,16 @@ static int write_batch(struct writer *writer, struct disk_batch *batch)
         }
     }
     assert(open->fd >= 0 && open->number == batch->segment);
-    batch_seal(buf_head(&batch->bytes), buf_size(&batch->bytes), (enum batch_kind)batch->kind,
-               open->seed, open->size);
+    const bool is_lent = disk_batch_size(batch) > buf_size(&batch->bytes);
+    if (!is_lent) {
+        batch_seal(buf_head(&batch->bytes), buf_size(&batch->bytes), (enum batch_kind)batch->kind,
+                   open->seed, open->size);
+    }
     if (batch->kind == BATCH_CLAIM) {
         rely_on_segment(writer);
     }
-    const int result = append(writer, buf_bytes(&batch->bytes));
+    const int result =
+        is_lent ? append_lent(writer, batch) : append(writer, buf_bytes(&batch->bytes));
     return result == TORC_OK && open->size >= open->synced + DISK_SYNC_BYTES
                ? sync_segment(writer, false)
                : result;
@@ -426,36 +443,50 @@ static void acknowledge(struct writer *writer)
     wake_workers(writer->node, grows ? atomic_exchange(&disk->stream->waiting, 0) : 0);
 }
 
+/* Writes the batches up to the position `end`. TORC_ECLOSED: a break has dropped some of them. */
+static int write_batches(struct writer *writer, uint64_t end)
+{
+    struct disk *disk = &writer->node->disk;
+    /* A write would make a segment that was cut short as long as expected, and hide the loss. */
+    int result = check_open_segment(writer);
+    if (result == TORC_ENOTFOUND) {
+        (void)check_closed_segments(writer); /* so that one failure covers all that is lost */
+    }
+    for (uint64_t written = 0; result == TORC_OK && written < end;) {
+        spin_lock(&disk->lock);
+        struct disk_batch *batch = disk->log->done < end ? disk_log_take(disk->log) : NULL;
+        spin_unlock(&disk->lock);
+        if (batch == NULL) {
+            return TORC_ECLOSED;
+        }
+        result = write_batch(writer, batch);
+        written = batch->end;
+        const int error = errno;
+        spin_lock(&disk->lock);
+        const bool has_paused = checkpoint_room(disk, disk->log->queued) == 0;
+        batch = disk_log_give_back(disk->log, batch);
+        const bool resumes = has_paused && checkpoint_room(disk, disk->log->queued) > 0;
+        disk_unlock(disk);
+        disk_batch_destroy(batch);
+        wake_workers(writer->node, resumes ? UINT64_MAX : 0);
+        errno = error;
+    }
+    return result;
+}
+
 static int write_queue(struct writer *writer, bool wants_sync)
 {
     struct disk *disk = &writer->node->disk;
     spin_lock(&disk->lock);
-    struct disk_batch *batch = disk_log_take(disk->log);
+    const uint64_t end = disk->log->first == NULL ? 0 : disk->log->end;
     const uint64_t position = disk->taken = disk->log->position;
-    const uint32_t opening = disk->log->state == DISK_LOG_BROKEN ? 0 : disk->log->opening;
+    uint32_t opening = disk->log->state == DISK_LOG_BROKEN ? 0 : disk->log->opening;
     spin_unlock(&disk->lock);
-    /* A write would make a segment that was cut short as long as expected, and hide the loss. */
-    int result = batch == NULL ? TORC_OK : check_open_segment(writer);
-    if (result == TORC_ENOTFOUND) {
-        (void)check_closed_segments(writer); /* so that one failure covers all that is lost */
+    int result = end == 0 ? TORC_OK : write_batches(writer, end);
+    if (result == TORC_ECLOSED) {
+        result = TORC_OK;
+        opening = 0;
     }
-    int error = errno;
-    bool was_crowded = false;
-    while (batch != NULL) {
-        struct disk_batch *next = batch->next;
-        if (result == TORC_OK) {
-            result = write_batch(writer, batch);
-            error = errno;
-        }
-        spin_lock(&disk->lock);
-        was_crowded = was_crowded || disk->log->queued >= CHECKPOINT_QUEUE_BYTES;
-        batch = disk_log_give_back(disk->log, batch);
-        disk_unlock(disk);
-        disk_batch_destroy(batch);
-        batch = next;
-    }
-    errno = error;
-    wake_workers(writer->node, was_crowded ? UINT64_MAX : 0);
     if (result != TORC_OK || !(wants_sync || disk_is_awaited(disk))) {
         return result;
     }
@@ -538,8 +569,9 @@ static bool read_on(struct read_back *back, int *result)
         if (disk_place(back->segment, back->reader.offset) >= back->end) {
             return true;
         }
+        const uint64_t before = back->reader.offset;
         *result = segment_reader_next(&back->reader, &batch);
-        read += BATCH_HEADER_SIZE + batch.content.size;
+        read += back->reader.offset - before;
         if (*result == TORC_OK && batch.kind == 0) {
             *result =
                 back->segment == disk_place_segment(back->end)
@@ -570,6 +602,7 @@ static int read_back(struct writer *writer)
             return TORC_OK;
         }
         back->keep_from = back->segment = keep_from;
+        back->reader.only_checks = true;
         back->end = disk_place(writer->open.number, writer->open.synced);
         result = segment_reader_open(&back->reader, &back->files.source, keep_from);
     }
@@ -620,6 +653,7 @@ static void end_step(struct writer *writer)
 {
     struct disk *disk = &writer->node->disk;
     writer->draft.followed = writer->following.number;
+    writer->draft.written_bytes = atomic_load(&disk->written);
     writer->draft.is_idle = writer->read_back.keep_from == 0;
     pthread_mutex_lock(&disk->mutex);
     const bool matters = matters_to_control(&writer->report, &writer->draft);
@@ -705,8 +739,7 @@ void writer_stop(struct node *node)
 int disk_create(struct node *node)
 {
     struct disk *disk = &node->disk;
-    pthread_mutex_init(&disk->mutex, NULL);
-    pthread_cond_init(&disk->kicked, NULL);
+    disk_init(disk, node);
     disk->stream = replica_stream_create(PEER_NONE, 0, 0, NULL);
     disk->log = calloc(1, sizeof(*disk->log));
     disk->checkpoints = calloc(node->config.threads, sizeof(*disk->checkpoints));

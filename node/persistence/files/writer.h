@@ -1,6 +1,6 @@
 /*
- * The writer: the one thread that changes the data files and the manifest. No other thread waits
- * for it, except when the node stops. Each time it is woken it takes one *step*:
+ * The writer: the one thread that changes the data files and the manifest. core/disk.h says who
+ * waits for it. Each time it is woken it takes one *step*:
  *
  *      1. write the queue of the log (core/disk.h)
  *      2. if there are new orders, or replies wait: sync, and check that the files still exist

@@ -1,4 +1,5 @@
 #include "node/requests/execute/execute.h"
+#include "node/requests/execute/backlog.h"
 #include "node/requests/execute/call_acks.h"
 #include "node/requests/execute/call_counts.h"
 
@@ -103,20 +104,6 @@ static inline void take_messages(struct worker *worker, const struct execution *
     }
 }
 
-/* True if a replica is so far behind that no more writes should be accepted. */
-static bool replicas_overloaded(const struct slot *slot)
-{
-    for (unsigned i = 0; i < slot->copy.member_count; i++) {
-        const struct replica_stream *stream = slot->copy.members[i].stream;
-        bool waited_for = slot->copy.members[i].stage == MEMBER_ATTACHED;
-        if (waited_for && atomic_load_explicit(&stream->backlog_size, memory_order_relaxed) >
-                              STREAM_BACKLOG_SIZE_MAX) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Replies and returns true if the request has crashed another node, or was executed before. */
 static inline __attribute__((always_inline)) bool answer_known(struct node *node,
                                                                const struct slot *slot,
@@ -156,7 +143,20 @@ static bool refuse_without_replicas(struct call *call)
     return true;
 }
 
-/* Replies with an error and returns true if the write cannot be applied now. Slot lock held. */
+/* True if it has replied, or the write must wait. A helper's write has waited at its worker. */
+static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, struct call *call)
+{
+    const enum backlog_verdict verdict = backlog_judge(call->worker->node, slot);
+    if (verdict == BACKLOG_REFUSES) {
+        reply_error(call->reply, REPLICA_BEHIND_ERROR, slot->copy.index);
+    } else if (backlog_holds(verdict) && !call->worker->is_helper) {
+        call->outcome = CALL_BACKLOGGED;
+    }
+    return verdict == BACKLOG_REFUSES || call->outcome == CALL_BACKLOGGED;
+}
+
+/* True if the write cannot be applied now. It has then replied with an error, or set the outcome
+ * CALL_BACKLOGGED. Slot lock held. */
 static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
                                                                struct call *call, bool no_memory)
 {
@@ -169,14 +169,7 @@ static inline __attribute__((always_inline)) bool refuse_write(const struct slot
     if ((call->command->flags & COMMAND_WRITE) == 0) {
         return false;
     }
-    if (TORC_UNLIKELY(slot->copy.disk != NULL) &&
-        atomic_load(&slot->copy.disk->stream->backlog_size) > STREAM_BACKLOG_SIZE_MAX) {
-        reply_error(call->reply, "TRYAGAIN the disk is too far behind");
-        return true;
-    }
-    if (TORC_UNLIKELY(replicas_overloaded(slot))) {
-        reply_error(call->reply, "TRYAGAIN a replica of slot %u is too far behind",
-                    slot->copy.index);
+    if (TORC_UNLIKELY(backlog_is_long(call->worker->node, slot)) && stop_for_backlog(slot, call)) {
         return true;
     }
     return TORC_UNLIKELY(slot_lacks_replicas(call->worker->node, slot)) &&
@@ -438,7 +431,7 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
     }
 }
 
-/* False: it has replied without the handler. */
+/* False: it has replied without the handler, or the outcome is CALL_BACKLOGGED. */
 static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
                                                            const struct execution *execution,
                                                            struct call *call, struct run run,
@@ -463,7 +456,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
         }
     }
     const bool refused = is_new && refuse_write(slot, call, run.no_memory);
-    if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {
+    if (TORC_UNLIKELY(refused) && execution->write_name != NULL && call->outcome == CALL_REPLIED) {
         outcome_publish_unchanged(slot, execution, call, before);
     }
     return !refused;
@@ -535,6 +528,9 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     call.wait = may_block ? &wait : NULL;
     prepare_call(worker, &call, run, &large);
     if (TORC_UNLIKELY(!may_call(slot, execution, &call, run, before))) {
+        if (call.outcome == CALL_BACKLOGGED) {
+            return CALL_BACKLOGGED;
+        }
         call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
         end_call(slot, execution, &call, run.mode, before);
         count_refusal(worker, &call, before);
@@ -626,6 +622,7 @@ static inline enum executed executed_after(enum call_outcome outcome)
            : outcome == CALL_NEEDS_SLOTS ? EXECUTE_OVER_SLOTS
            : outcome == CALL_BLOCKS      ? EXECUTE_BLOCKS
            : outcome == CALL_WAITS       ? EXECUTE_LATER
+           : outcome == CALL_BACKLOGGED  ? EXECUTE_BACKLOGGED
                                          : EXECUTED;
 }
 
@@ -639,7 +636,9 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
                         !fingerprint_any_banned(worker->node);
     if (((slot_serves(slot) || queues) && worker->has_lease) ||
         replica_may_read_stale(slot, execution)) {
-        return EXECUTE_BY_HELPER;
+        const bool writes = (execution->command->flags & COMMAND_WRITE) != 0;
+        return writes && backlog_holds(backlog_judge(worker->node, slot)) ? EXECUTE_BACKLOGGED
+                                                                          : EXECUTE_BY_HELPER;
     }
     if (slot_leads(slot)) { /* the test saves touching the field's cache line */
         slot->wanted = true;

@@ -13,6 +13,7 @@
 #include "node/core/long_hold.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/backlog.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/execute/key_uses.h"
@@ -170,6 +171,16 @@ static bool is_locked(struct slot *slot)
     return locked;
 }
 
+static enum backlog_verdict backlog_of(struct node *node, struct slot *slot)
+{
+    enum backlog_verdict verdict = BACKLOG_ADMITS;
+    if (slot_try_lock(slot)) {
+        verdict = slot_leads(slot) ? backlog_judge(node, slot) : BACKLOG_ADMITS;
+        slot_unlock(slot);
+    }
+    return verdict;
+}
+
 /* Fails a request that no node has answered in time. */
 static bool give_up(struct request *request)
 {
@@ -180,7 +191,14 @@ static bool give_up(struct request *request)
     if (request->slot == FRAME_NO_SLOT) {
         return fail(request, "CLUSTERDOWN a node that must answer this is not reachable");
     }
-    if (is_locked(&request->worker->node->slots[request->slot])) {
+    struct slot *slot = &request->worker->node->slots[request->slot];
+    const enum backlog_verdict backlog = backlog_of(request->worker->node, slot);
+    if (backlog == BACKLOG_OF_DISK) {
+        return fail(request, DISK_BEHIND_ERROR);
+    }
+    if (backlog != BACKLOG_ADMITS) {
+        snprintf(error, sizeof(error), REPLICA_BEHIND_ERROR, request->slot);
+    } else if (is_locked(slot)) {
         snprintf(error, sizeof(error),
                  "BUSY a script or a transaction still has slot %u; SCRIPT KILL ends a script",
                  request->slot);
@@ -389,6 +407,7 @@ static bool try_here(struct request *request)
     case EXECUTE_OVER_SLOTS: request->crosses = true; return hand_on(request);
     case EXECUTE_BY_HELPER: return hand_on(request);
     case EXECUTE_LATER: return wait_for(request, WAIT_SLOT);
+    case EXECUTE_BACKLOGGED: return wait_for(request, WAIT_BACKLOG);
     case EXECUTE_ELSEWHERE: break;
     }
     return find_leader(request);

@@ -19,10 +19,10 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
     if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
         return true; /* a helper may be writing the answer, so do not read it */
     }
-    /* This node, not the peer, times out a wait for a transaction. */
+    /* This node, not the peer, times out a wait for a transaction or for a backlog. */
     return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
            request->wait == WAIT_EARLIER || request->wait == WAIT_TRANSACTION ||
-           slot_makes_progress(&node->slots[request->slot]);
+           request->wait == WAIT_BACKLOG || slot_makes_progress(&node->slots[request->slot]);
 }
 
 void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)

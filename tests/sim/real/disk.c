@@ -336,14 +336,16 @@ void disk_remove_files(const struct host *host, bool all)
 
 /* ---- what the node calls ---- */
 
-/* A few writes are to overflow the queue while the disk stalls, and large ones at no other time. */
+/* A few writes are to overflow the queue while the disk stalls, and large ones at no other time.
+ * With --memory the node's own bound is small enough. */
 void __real_disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
                          struct disk_batch **large);
 REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk_cause cause,
         struct disk_batch **large)
 {
     const uint64_t usual = log->queued_max;
-    if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX) {
+    if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX &&
+        ledger_mark(host_self()->node, MARK_LIMIT) == 0) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
     }
     __real_disk_log_add(log, op, cause, large);

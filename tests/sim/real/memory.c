@@ -1,9 +1,14 @@
 /* A cluster whose memory is full while faults happen. Every node must stay within --memory and its
  * overshoot, and must release all that it has reserved. */
-#include "node/core/ledger.h"
-#include "tests/sim/real/scenario.h"
+#include "tests/sim/real/memory.h"
+
+#include "node/core/node.h"
+#include "tests/sim/real/disk.h"
+#include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +17,8 @@
 #define SHORT_ID_SIZE 8
 #define LOOK_EVERY (20 * MS)
 #define RELEASE_LIMIT (5 * SECOND)
+#define PATIENCE (DISK_PATIENCE_MS * MS)
+#define LENT_SIZE 700000
 
 static unsigned written;
 static unsigned tags = UINT_MAX; /* with few hash tags, copies gather at some nodes */
@@ -91,7 +98,8 @@ static void watch_node(struct client *client)
         const long resident = figure(info, "used_memory_rss:");
         const long limit = figure(info, "maxmemory:");
         if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0) {
-            fail("memory", "%s takes %ld %% of --memory", host->name, resident * 100 / limit);
+            fail("memory", "%s takes %ld %% of --memory: %s", host->name, resident * 100 / limit,
+                 info->text);
         }
         if (scenario.phase == PHASE_SETTLING && limit > 0) {
             relieve(client, host, limit);
@@ -103,29 +111,53 @@ static void watch_node(struct client *client)
     }
 }
 
+static void watch_nodes(void)
+{
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        struct client *watcher = scenario_add_listener("memory watcher", watch_node);
+        watcher->context = host_at(i);
+        watcher->is_steady = true;
+    }
+}
+
+/* Many short stalls make a slow disk. A long stall outlasts the log's patience. */
+static void stall_disks(struct client *client)
+{
+    (void)client;
+    while (scenario.phase == PHASE_LOAD) {
+        const uint64_t time = chance(0.9) ? draw(MS, 100 * MS) : draw(PATIENCE / 2, 2 * PATIENCE);
+        disk_misbehave(scenario_any_host(), DISK_STALLS, time);
+        fiber_sleep(time + draw(MS, 100 * MS));
+    }
+}
+
+/* How many fillers fill the memory of the cluster. */
+static unsigned fitting_count(void)
+{
+    const unsigned copies =
+        scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;
+    return (unsigned)(MEMORY_LIMIT / VALUE_SIZE) * scenario.node_count / copies;
+}
+
 /* A large value is a quarter of this limit, and the overshoot is not promised for that. */
 static void start(struct client *client)
 {
     if (!scenario.memory_is_limited || scenario.has_large_values) {
         return;
     }
-    for (unsigned i = 0; i < NODE_HOSTS; i++) {
-        struct client *watcher = scenario_add_listener("memory watcher", watch_node);
-        watcher->context = host_at(i);
-        watcher->is_steady = true;
-    }
+    watch_nodes();
     /* The voters would misjudge such slots in a ring change. */
     if (scenario.is_calm && chance(0.5)) {
         tags = (unsigned)draw(2, 6);
     }
-    const unsigned copies =
-        scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;
-    const unsigned fitting = (unsigned)(MEMORY_LIMIT / VALUE_SIZE) * scenario.node_count / copies;
-    while (written < fitting + fitting / 4) {
+    while (written < fitting_count() + fitting_count() / 4) {
         write_batch(client);
     }
     if (chance(0.7)) {
         scenario_add_client("filler", write_now_and_then);
+    }
+    if (scenario.persist != PERSIST_OFF && !scenario.is_calm) {
+        scenario_add_listener("slow disks", stall_disks);
     }
 }
 
@@ -144,3 +176,160 @@ static void check(struct client *client)
 }
 
 const struct workload memory_workload = {"full memory", 1, start, check};
+
+void memory_set_up_disks(void)
+{
+    scenario.memory_is_limited = true;
+    scenario.has_large_values = false;
+    scenario.persist = (enum persist_mode)draw(1, PERSIST_ALWAYS);
+}
+
+/* ---- a disk hangs, or a replica is slow ---- */
+
+static char hot_tag[16]; /* "" = the keys that are overwritten lie in several slots */
+
+static void set_up(unsigned node_count, enum persist_mode persist)
+{
+    scenario = (struct scenario){.node_count = node_count,
+                                 .copies = 2,
+                                 .threads = 2,
+                                 .memory_is_limited = true,
+                                 .persist = persist};
+}
+
+static void fill_to(struct client *client, unsigned percent)
+{
+    client_connect(client);
+    while (written < fitting_count() * percent / 100) {
+        write_batch(client);
+    }
+}
+
+/* Overwrites ten keys with several times --memory, unless the time is over before. */
+static void overwrite(struct client *client, uint64_t time, bool may_fail)
+{
+    const uint64_t until = world_now() + time;
+    for (unsigned sent = 0; sent < 2 * fitting_count() && world_now() < until; sent += BATCH) {
+        client_connect_to(client, host_at(0));
+        for (unsigned i = 0; i < BATCH; i++) {
+            client_queue(client, "SET hot:%u%s #%d", i % 10, hot_tag, VALUE_SIZE);
+        }
+        for (unsigned i = 0; i < BATCH; i++) {
+            const struct reply *reply = client_read(client);
+            if (outcome_of(client, reply) != OUTCOME_DONE &&
+                (!may_fail || (reply != NULL && strncmp(reply->text, "OOM", 3) == 0))) {
+                fail("memory", "a write gets %s", reply == NULL ? "no reply" : reply->text);
+            }
+        }
+    }
+}
+
+static void check_all_keys_stay(struct client *client)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        const long evicted = figure(ask(client, host_at(i), "INFO stats"), "evicted_keys:");
+        if (evicted != 0) {
+            fail("memory", "%s has evicted %ld keys", host_at(i)->name, evicted);
+        }
+    }
+    const int64_t count = must(client, client_call(client, "DBSIZE"))->number;
+    if (count != written + 10) {
+        fail("memory", "%ld of %u keys are left", (long)count, written + 10);
+    }
+}
+
+void memory_set_up_one_hanging_disk(void)
+{
+    set_up(chance(0.5) ? 1 : 3, (enum persist_mode)draw(1, PERSIST_ALWAYS));
+}
+
+/* The log's queue once counted as overhead, and the node evicted most of its keys for it. */
+void memory_beside_a_hanging_disk(struct client *client)
+{
+    struct client saver = {.name = "saver", .is_steady = true};
+    fill_to(client, 45);
+    watch_nodes();
+    disk_misbehave(scenario_any_host(), DISK_STALLS, 3 * PATIENCE);
+    if (scenario.persist == PERSIST_SNAPSHOT) {
+        (void)ask(&saver, host_at(0), "BGSAVE");
+        client_close(&saver);
+    }
+    overwrite(client, 3 * PATIENCE, scenario.persist == PERSIST_ALWAYS);
+    fiber_sleep(3 * PATIENCE);
+    healing_await(client);
+    overwrite(client, NEVER / 2, false); /* the disk is healthy again */
+    check_all_keys_stay(client);
+    scenario_end_load(client);
+}
+
+void memory_set_up_without_acks(void)
+{
+    set_up(2, PERSIST_OFF);
+    APPEND(scenario.options, "--acks primary ");
+}
+
+/* No reply waits for the replica here, so only the bound on the backlog stops the writes. */
+void memory_beside_a_slow_replica(struct client *client)
+{
+    struct route *route = network_route(host_at(1), host_at(0));
+    fill_to(client, 45);
+    watch_nodes();
+    for (unsigned i = 0, slot = 0; i == 0 || !slot_leads(&host_at(0)->node->slots[slot]); i++) {
+        snprintf(hot_tag, sizeof(hot_tag), "{%u}", i);
+        slot = (unsigned)must(client, client_call(client, "CLUSTER KEYSLOT %s", hot_tag))->number;
+    }
+    route->delay = LEASE / 4;
+    overwrite(client, SECOND, false);
+    route->delay = 0;
+    check_all_keys_stay(client);
+    scenario_end_load(client);
+}
+
+/* ---- large values ---- */
+
+void memory_set_up_one_node(void)
+{
+    set_up(1, PERSIST_ALWAYS);
+}
+
+static void watch_log(struct client *client)
+{
+    (void)client;
+    for (; scenario.phase == PHASE_LOAD; fiber_sleep(MS)) {
+        const struct node *node = host_runs(host_at(0)) ? host_at(0)->node : NULL;
+        if (node != NULL && ledger_balance(&node->ledger, ACCOUNT_LOG) >= LENT_SIZE &&
+            disk_log_memory(node->disk.log) >= LENT_SIZE) {
+            fail("memory", "the log has copied a large value");
+        }
+    }
+}
+
+/* Values that the log has no room to copy, while the disk stalls at any point of their loans. The
+ * last value that was acknowledged, or a later value, survives a power cut. */
+void memory_with_lent_values(struct client *client)
+{
+    int64_t acknowledged = 0;
+    fill_to(client, 50);
+    scenario_add_listener("log watcher", watch_log);
+    for (int size = LENT_SIZE; size < LENT_SIZE + 3; size++) {
+        client_connect(client);
+        client_queue(client, "SET large #%d", size);
+        client_send(client);
+        for (uint64_t until = world_now() + draw(0, 300 * MS); world_now() < until;) {
+            fiber_sleep(MS);
+            client_send(client);
+        }
+        disk_misbehave(host_at(0), DISK_STALLS, chance(0.7) ? draw(1, 100 * MS) : 5 * PATIENCE / 2);
+        acknowledged =
+            outcome_of(client, client_read(client)) == OUTCOME_DONE ? size : acknowledged;
+        fiber_sleep(draw(0, 3 * PATIENCE));
+    }
+    client_close(client);
+    scenario.phase = PHASE_SETTLING;
+    host_kill(host_at(0), true);
+    scenario_start_node(host_at(0));
+    scenario_end_load(client);
+    if (must(client, client_call(client, "STRLEN large"))->number < acknowledged) {
+        fail("outage", "a large value that was acknowledged is lost");
+    }
+}

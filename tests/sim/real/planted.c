@@ -102,6 +102,8 @@ enum {
     FAREWELL_ANY_RUN,  /* a watcher's farewell counts only for the run that it names */
     FAREWELL_STALE,    /* a watcher's farewell names no epoch */
     DEATHS_APART,      /* with persistence, nodes that die together go down in one view */
+    QUEUE_UNBOUNDED,   /* the log's queue stays within what the ledger allows */
+    BACKLOG_UNBOUNDED, /* writes wait for a replica whose backlog has outgrown its bound */
     FAULTS
 };
 
@@ -174,6 +176,8 @@ const struct planted_fault planted_faults[] = {
     [FAREWELL_ANY_RUN] = {"farewell-any-run", "watcher-after-a-restart"},
     [FAREWELL_STALE] = {"farewell-stale", "watcher-beside-an-old-copy"},
     [DEATHS_APART] = {"deaths-apart", "watchers-of-two-nodes"},
+    [QUEUE_UNBOUNDED] = {"queue-unbounded", "memory-beside-a-hanging-disk"},
+    [BACKLOG_UNBOUNDED] = {"backlog-unbounded", "memory-beside-a-slow-replica"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -720,11 +724,21 @@ REPLACE(int, segment_reader_next, struct segment_reader *reader, struct read_bat
     return is_planted(DAMAGE_IS_END) && result == TORC_ECORRUPT ? TORC_OK : result;
 }
 
-uint64_t __real_disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
-REPLACE(uint64_t, disk_add, struct disk *disk, const struct op *op, enum disk_cause cause)
+uint64_t __real_disk_add_or_lend(struct disk *disk, struct worker *thread, const struct op *op,
+                                 enum disk_cause cause);
+REPLACE(uint64_t, disk_add_or_lend, struct disk *disk, struct worker *thread, const struct op *op,
+        enum disk_cause cause)
 {
-    const uint64_t position = __real_disk_add(disk, op, cause);
+    const uint64_t position = __real_disk_add_or_lend(disk, thread, op, cause);
     return is_planted(REPLY_UNSYNCED) ? 0 : position;
+}
+
+uint64_t __real_ledger_allowance(const struct node *node);
+REPLACE(uint64_t, ledger_allowance, const struct node *node)
+{
+    return is_planted(QUEUE_UNBOUNDED) || is_planted(BACKLOG_UNBOUNDED)
+               ? UINT64_MAX
+               : __real_ledger_allowance(node);
 }
 
 static struct disk_target all_of_files[NODE_HOSTS];

@@ -9,6 +9,7 @@
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/losses.h"
+#include "tests/sim/real/memory.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
 #include "tests/sim/real/outages.h"
@@ -552,6 +553,10 @@ static void with_persistence(void)
 
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
+    {"full-memory-on-disks", memory_set_up_disks, NULL},
+    {"memory-beside-a-hanging-disk", memory_set_up_one_hanging_disk, memory_beside_a_hanging_disk},
+    {"memory-beside-a-slow-replica", memory_set_up_without_acks, memory_beside_a_slow_replica},
+    {"memory-with-lent-values", memory_set_up_one_node, memory_with_lent_values},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},

@@ -142,7 +142,9 @@ REPLACE(uint64_t, allocator_resident_bytes, void)
 {
     const struct node *node = host_self()->node;
     return node_memory(node) + atomic_load(&node->ledger.filled) +
-           ledger_balance(&node->ledger, ACCOUNT_REPLIES);
+           ledger_balance(&node->ledger, ACCOUNT_REPLIES) +
+           (node->disk.log == NULL ? 0 : disk_log_memory(node->disk.log)) +
+           ledger_balance(&node->ledger, ACCOUNT_BACKLOG);
 }
 
 REPLACE(bool, allocator_is_known, void)

@@ -4,6 +4,7 @@
 #include "tests/sim/real/fiber.h"
 #include "tests/sim/real/host.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -192,6 +193,20 @@ REPLACE(int, pthread_cond_wait, pthread_cond_t *condition, pthread_mutex_t *mute
 {
     __wrap_pthread_mutex_unlock(mutex);
     wait_in((struct queue *)condition, NEVER);
+    return __wrap_pthread_mutex_lock(mutex);
+}
+
+/* The condition uses the monotonic clock. */
+REPLACE(int, pthread_cond_timedwait, pthread_cond_t *condition, pthread_mutex_t *mutex,
+        const struct timespec *until)
+{
+    const uint64_t until_ns = (uint64_t)until->tv_sec * 1000000000 + (uint64_t)until->tv_nsec;
+    const uint64_t now_ns = host_monotonic_ns(host_self());
+    if (now_ns >= until_ns) {
+        return ETIMEDOUT;
+    }
+    __wrap_pthread_mutex_unlock(mutex);
+    wait_in((struct queue *)condition, (until_ns - now_ns) / 1000 + 1);
     return __wrap_pthread_mutex_lock(mutex);
 }
 

@@ -27,20 +27,32 @@ static void tear_down(void)
 }
 
 /* The number of good batches, or the error. */
-static int read_all(uint32_t segment)
+static int read_as(uint32_t segment, bool only_checks)
 {
     const struct disk_source source = memory_source(&files);
-    struct segment_reader reader = {0};
+    struct segment_reader reader = {.only_checks = only_checks};
     struct read_batch batch = {0};
     int count = 0;
     int result = segment_reader_open(&reader, &source, segment);
     while (result == TORC_OK && (result = segment_reader_next(&reader, &batch)) == TORC_OK &&
            batch.kind != 0) {
-        ck_assert(bytes_equal(batch.content, BYTES_LITERAL("content")));
-        ck_assert_uint_eq(batch.place, disk_place(segment, ends[count++] - batch.content.size));
+        ck_assert_uint_eq(reader.offset, ends[count++]);
+        if (!only_checks) {
+            ck_assert(bytes_equal(batch.content, BYTES_LITERAL("content")));
+            ck_assert_uint_eq(batch.place,
+                              disk_place(segment, ends[count - 1] - batch.content.size));
+        }
     }
     segment_reader_deinit(&reader);
     return result == TORC_OK ? count : result;
+}
+
+/* A reader that only checks must come to the same verdict. */
+static int read_all(uint32_t segment)
+{
+    const int result = read_as(segment, false);
+    ck_assert_int_eq(read_as(segment, true), result);
+    return result;
 }
 
 START_TEST(a_header_comes_back)

@@ -38,13 +38,14 @@ static void add_whole(uint64_t count, enum disk_cause cause)
 static unsigned drain(size_t *last_size)
 {
     unsigned count = 0;
-    for (struct disk_batch *batch = disk_log_take(disk); batch != NULL; count++) {
-        struct disk_batch *next = batch->next;
-        *last_size = buf_size(&batch->bytes) - BATCH_HEADER_SIZE;
+    for (; disk->first != NULL; count++) {
+        struct disk_batch *batch = disk_log_take(disk);
+        *last_size = disk_batch_size(batch) - BATCH_HEADER_SIZE;
         disk_batch_destroy(disk_log_give_back(disk, batch));
-        batch = next;
     }
     ck_assert_uint_eq(disk->queued, 0);
+    ck_assert_uint_eq(disk->held, 0);
+    ck_assert_uint_eq(disk->done, disk->end);
     return count;
 }
 
@@ -136,7 +137,7 @@ END_TEST
 START_TEST(a_large_batch_is_moved_only_if_it_is_taken)
 {
     const struct op op = {.kind = OP_EFFECT, .payload = BYTES_LITERAL("large")};
-    struct disk_batch *large = disk_batch_create(&op);
+    struct disk_batch *large = disk_batch_create(&op, false);
     size_t size = 0;
     disk_log_add(disk, &op, DISK_CHANGE, &large);
     ck_assert_ptr_nonnull(large);
@@ -145,6 +146,27 @@ START_TEST(a_large_batch_is_moved_only_if_it_is_taken)
     ck_assert_ptr_null(large);
     ck_assert_uint_eq(drain(&size), 2);
     ck_assert_uint_eq(size, op_size(&op));
+}
+END_TEST
+
+START_TEST(a_break_ends_a_loan_and_frees_all_but_the_batch_that_is_being_written)
+{
+    static const char value[2 * DISK_BATCH_SIZE];
+    const struct op op = {.kind = OP_EFFECT, .more = {{value, sizeof(value)}}};
+    struct disk_batch *lent = disk_batch_create(&op, true);
+    size_t size = 0;
+    add_whole(1, DISK_CHECKPOINT);
+    drain(&size);
+    disk_log_add(disk, &op, DISK_CHANGE, &lent);
+    ck_assert_uint_lt(disk->held, DISK_BATCH_SIZE);
+    ck_assert(add(OP_EFFECT, 1, DISK_CHANGE));
+    lent = disk_log_take(disk);
+    ck_assert_uint_eq(disk_batch_size(lent), BATCH_HEADER_SIZE + op_size(&op));
+    ck_assert_uint_lt(disk->done, lent->end);
+    disk_log_break(disk);
+    ck_assert_uint_ge(disk->done, lent->end);
+    ck_assert_uint_eq(disk_log_memory(disk), lent->bytes.capacity);
+    disk_batch_destroy(disk_log_give_back(disk, lent));
 }
 END_TEST
 
@@ -177,6 +199,7 @@ int main(void)
     tcase_add_test(tests, a_queue_over_its_limit_breaks_the_log);
     tcase_add_test(tests, operations_share_a_batch_within_a_segment);
     tcase_add_test(tests, a_large_batch_is_moved_only_if_it_is_taken);
+    tcase_add_test(tests, a_break_ends_a_loan_and_frees_all_but_the_batch_that_is_being_written);
     tcase_add_test(tests, a_claim_has_its_sets_when_they_change_and_in_each_segment);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -1,0 +1,44 @@
+/* Writes to a slot wait while the log's queue (core/disk.h) or the stream to one of the slot's
+ * replicas (core/streams.h) is crowded, so that a slow disk or replica cannot fill the memory. */
+#ifndef TORC_NODE_REQUESTS_EXECUTE_BACKLOG_H
+#define TORC_NODE_REQUESTS_EXECUTE_BACKLOG_H
+
+#include "node/core/node.h"
+#include "node/core/slot.h"
+
+#include <stdbool.h>
+
+/* The errors for a write that has waited in vain. The second takes the slot's number. */
+#define DISK_BEHIND_ERROR "TRYAGAIN the disk is too far behind"
+#define REPLICA_BEHIND_ERROR "TRYAGAIN a replica of slot %u is too far behind"
+
+enum backlog_verdict {
+    BACKLOG_ADMITS,
+    BACKLOG_OF_DISK,    /* the write waits; the worker is woken when the queue is free */
+    BACKLOG_OF_REPLICA, /* the write waits; the worker is woken at the next acknowledgement */
+    BACKLOG_REFUSES,    /* a replica lags by more than STREAM_BACKLOG_SIZE_MAX */
+};
+
+/* A quick test before backlog_judge. False: a write may go on. Slot lock held. */
+static inline bool backlog_is_long(const struct node *node, const struct slot *slot)
+{
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (member->stage == MEMBER_ATTACHED &&
+            atomic_load_explicit(&member->stream->backlog_size, memory_order_relaxed) >
+                STREAM_BACKLOG_SIZE_SHORT) {
+            return true;
+        }
+    }
+    return disk_is_crowded(&node->disk);
+}
+
+/* For a write to a slot that this node leads. Slot lock held. */
+enum backlog_verdict backlog_judge(struct node *node, const struct slot *slot);
+
+static inline bool backlog_holds(enum backlog_verdict verdict)
+{
+    return verdict == BACKLOG_OF_DISK || verdict == BACKLOG_OF_REPLICA;
+}
+
+#endif

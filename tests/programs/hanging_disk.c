@@ -1,0 +1,22 @@
+/* Loaded into a node with LD_PRELOAD: writes to its data files hang while the file
+ * TORC_TEST_HANG_FILE.PID exists. */
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+ssize_t pwrite(int fd, const void *data, size_t size, off_t offset)
+{
+    const char *prefix = getenv("TORC_TEST_HANG_FILE");
+    char path[PATH_MAX];
+    char thread[16] = "";
+    prctl(PR_GET_NAME, thread);
+    snprintf(path, sizeof(path), "%s.%d", prefix == NULL ? "" : prefix, (int)getpid());
+    while (strcmp(thread, "torc-writer") == 0 && access(path, F_OK) == 0) {
+        usleep(1000);
+    }
+    return syscall(SYS_pwrite64, fd, data, size, offset);
+}
