@@ -24,6 +24,8 @@ struct hold {
     struct buf keys;        /* the keys that the transaction may have changed; bytes32 each */
     struct key_index index; /* of `keys` */
     struct buf effects;
+    struct bytes value; /* borrowed, and missing from `effects`: see copy_note_effects */
+    size_t value_at;    /* the offset in `effects` at which `value` belongs */
 };
 
 static inline bool copy_has_hold(const struct copy *copy, const struct transaction_name *name)

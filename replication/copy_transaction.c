@@ -6,6 +6,11 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
+
+#define LATER_EFFECTS_BYTES                                                                        \
+    (1024u * 1024) /* room behind a large value; untouched pages are free                          \
+                    */
 
 /* ---- executing ---- */
 
@@ -41,6 +46,7 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     }
     host->data_journal_end(host->context, copy->index, true);
     buf_reset(&hold->effects, 0);
+    hold->value = (struct bytes){NULL, 0};
     /* Its keys stay blocked for reads: it will write them again, and must not be overtaken
      * again. */
     hold->is_repeated = true;
@@ -65,14 +71,33 @@ bool copy_was_overtaken(const struct copy *copy, const struct transaction_name *
     return copy_has_hold(copy, name) && copy->hold->was_overtaken;
 }
 
-void copy_note_effects(struct copy *copy, const struct effects *effects)
+static void append_with_value(struct hold *hold, const struct effects *effects, bool borrows)
+{
+    const struct bytes value = effects->value;
+    /* Reserve once, because growing would copy the value. The buffer remembers a failure. */
+    (void)!buf_reserve(&hold->effects,
+                       effects->text.size + (borrows ? 0 : value.size + LATER_EFFECTS_BYTES));
+    buf_append_consuming(&hold->effects, effects->text.data, effects->value_at);
+    if (borrows) {
+        assert(hold->value.size == 0);
+        hold->value = value;
+        hold->value_at = buf_size(&hold->effects);
+    } else {
+        buf_append_consuming(&hold->effects, value.data, value.size);
+    }
+    buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
+                         effects->text.size - effects->value_at);
+}
+
+void copy_note_effects(struct copy *copy, const struct effects *effects, bool borrows)
 {
     struct hold *hold = copy->hold;
     copy_drop_shares(copy);
-    buf_append(&hold->effects, effects->text.data, effects->value_at);
-    buf_append(&hold->effects, effects->value.data, effects->value.size);
-    buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
-                         effects->text.size - effects->value_at);
+    if (effects->value.size > 0) {
+        append_with_value(hold, effects, borrows);
+    } else {
+        buf_append_consuming(&hold->effects, effects->text.data, effects->text.size);
+    }
     for (size_t i = 0; i < effects->key_count && !hold->keys.failed; i++) {
         look_for_reads(hold, effects->keys[i]);
         write_bytes32(&hold->keys, effects->keys[i]);
@@ -80,6 +105,19 @@ void copy_note_effects(struct copy *copy, const struct effects *effects)
     hold->key_count += effects->key_count;
     if (hold->effects.failed || hold->keys.failed) {
         abort(); /* the copies would differ */
+    }
+}
+
+void copy_outline_effects(const struct copy *copy, struct buf *out)
+{
+    const struct hold *hold = copy->hold;
+    if (hold != NULL && hold->value.size > 0) {
+        const struct bytes text = buf_bytes(&hold->effects);
+        const char *header = memrchr(text.data, '$', hold->value_at);
+        assert(header != NULL);
+        buf_append(out, text.data, (size_t)(header - text.data));
+        buf_append_text(out, "$0\r\n");
+        buf_append(out, text.data + hold->value_at, text.size - hold->value_at);
     }
 }
 
@@ -95,7 +133,8 @@ bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint6
 /* ---- telling the members ---- */
 
 /* Numbers a commit step and sends it to the members. `payload` begins with the step, and op.more
- * follows. `applied` is what the step changes in the data; NULL = nothing. */
+ * follows. `applied` is what the step changes in the data; NULL = nothing. If its effects lack a
+ * value, op.more is the effects before the value, the value, and the effects after the value. */
 static void send_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
                       struct op op, const struct prepared_effects *applied)
 {
@@ -120,6 +159,8 @@ static void send_step(struct copy *copy, const struct copy_host *host, const str
         keys[i] = read_bytes32(&reader, SIZE_MAX);
     }
     const struct effects effects = {.text = applied->effects,
+                                    .value = op.more[1],
+                                    .value_at = op.more[1].size > 0 ? op.more[0].size : 0,
                                     .keys = keys,
                                     .key_count = applied->key_count,
                                     .database = DATABASE_ANY};
@@ -144,6 +185,7 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
 {
     struct prepared_effects prepared;
     struct buf payload = {0};
+    assert(copy->hold->value.size == 0); /* only a home slot borrows */
     (void)copy_pending_effects(copy, &prepared);
     write_u8(&payload, OP_STEP_PREPARE);
     prepared_encode_head(&payload, &prepared);
@@ -213,6 +255,12 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
     if (prepared.size > 0 || effects.effects.size > 0) {
         const struct decided decided = {*name, prepared};
         struct op op = {.more = {effects.effects}};
+        if (copy->hold->value.size > 0) {
+            const size_t at = copy->hold->value_at;
+            op.more[0].size = at;
+            op.more[1] = copy->hold->value;
+            op.more[2] = (struct bytes){effects.effects.data + at, effects.effects.size - at};
+        }
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);

@@ -22,8 +22,12 @@ bool copy_is_held_at(const struct copy *copy, const struct transaction_name *nam
 void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock);
 /* Notes what a command of the transaction has changed, after it was executed. The text is consumed
- * (base/consume.h). */
-void copy_note_effects(struct copy *copy, const struct effects *effects);
+ * (base/consume.h), and so is effects->value, unless `borrows`. Then the value must stay unchanged
+ * until the hold ends. A hold can borrow one value. */
+void copy_note_effects(struct copy *copy, const struct effects *effects, bool borrows);
+/* If the hold has borrowed a value, appends its effects with an empty string in that value's place.
+ * Unlike those of copy_pending_effects, these effects can be parsed. */
+void copy_outline_effects(const struct copy *copy, struct buf *out);
 /* True if the transaction has written a key that another client may have read since the
  * transaction's clock was set. The transaction is then ordered after that read, and must not act on
  * an earlier time. */
@@ -79,7 +83,7 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name);
 
 /* The uncommitted effects of the transaction that has the hold or has prepared; borrowed until the
- * slot changes. False: there is no such transaction. */
+ * slot changes. They lack a borrowed value. False: there is no such transaction. */
 bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out);
 
 #endif

@@ -26,8 +26,11 @@ static __attribute__((noinline)) bool store_large(struct call *call, struct byte
     }
     keyspace_touch(call->keys, object, call->now_ms);
     bytes_consume(data, value.data, value.size);
-    call->large->stays = (struct bytes){data, value.size};
-    effect_set(call, call->argv[1], call->large->stays, expire_at_ms);
+    const struct bytes stored = {data, value.size};
+    if (call->clock == NULL) { /* a transaction's next command may change the stored value */
+        call->large->stays = stored;
+    }
+    effect_set(call, call->argv[1], stored, expire_at_ms);
     return true;
 }
 

@@ -347,7 +347,9 @@ static uint64_t argument_copies(const struct call *call)
         largest = call->argv[i].size > largest.size ? call->argv[i] : largest;
     }
     const uint64_t stored = call->may_consume && command_consumes_value(call->command) ? 0 : all;
-    const uint64_t sent = call_may_refer_to(call, largest) ? all - largest.size : all;
+    /* A transaction's effect cannot refer to a value that was consumed. */
+    const bool refers = call_may_refer_to(call, largest) && (stored > 0 || call->clock == NULL);
+    const uint64_t sent = refers ? all - largest.size : all;
     return stored + (call->effects != NULL ? sent : 0);
 }
 

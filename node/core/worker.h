@@ -116,6 +116,9 @@ struct worker_transactions {
     struct store *scratch;             /* where values of several slots are brought together */
     struct guesses *guesses;           /* predicted replies for scripts over several slots */
     uint64_t last_attempt;             /* numbers the attempts of this worker's transactions */
+    /* While a helper executes a step for its own coordinator: the argument that the slot may
+     * borrow until the transaction ends. Size 0 at other times. See transactions/long_work.c. */
+    struct bytes lent;
     bool pops_first; /* the last pop from several slots found a value at its first key */
 };
 

@@ -70,7 +70,7 @@ static enum kind kind_of(const struct command *command)
     return command_moves_value(command)                  ? KIND_MOVE
            : strcmp(command->name, "smove") == 0         ? KIND_MOVE_MEMBER
            : strcmp(command->name, "copy") == 0          ? KIND_COPY
-           : strcmp(command->name, "msetex") == 0        ? KIND_MSETEX
+           : combine_msetex_handles(command)             ? KIND_MSETEX
            : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
            : strstr(command->name, "pop") != NULL        ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS

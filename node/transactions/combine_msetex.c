@@ -2,10 +2,30 @@
 
 #include "base/error.h"
 #include "node/commands/command.h"
+#include "node/commands/command_errors.h"
+#include "node/commands/handlers.h"
 #include "node/commands/string_options.h"
 #include "node/core/worker.h"
 #include "node/resp/number.h"
 #include "node/transactions/probe.h"
+
+bool combine_msetex_handles(const struct command *command)
+{
+    return command->handler == msetex_command || command->handler == msetnx_command;
+}
+
+/* False after it has replied with an error. */
+static bool read_options(struct call *call, struct msetex_options *out)
+{
+    if (call->command->handler == msetex_command) {
+        return msetex_options_parse(call, out);
+    }
+    *out = (struct msetex_options){.end = call->argc, .flags = STRING_IF_ABSENT};
+    if (call->argc % 2 == 0) {
+        reply_wrong_arity(call->reply, call->command);
+    }
+    return call->argc % 2 != 0;
+}
 
 /* Adds the command in `argv` once for each key, with the key in argv[1] and its value in
  * argv[2]. */
@@ -14,7 +34,7 @@ static int add_for_each(const struct call *call, size_t end, struct plan *plan, 
 {
     const struct command *command = command_find(call->worker->node->commands, argv[0]);
     int result = TORC_OK;
-    for (size_t i = MSETEX_FIRST_KEY; i < end && result == TORC_OK; i += 2) {
+    for (size_t i = (size_t)call->command->first_key; i < end && result == TORC_OK; i += 2) {
         argv[1] = call->argv[i];
         argv[2] = call->argv[i + 1];
         result = (command->flags & COMMAND_READONLY) != 0
@@ -43,7 +63,7 @@ static int add_sets(const struct call *call, const struct msetex_options *option
 static bool all_replied(const struct call *call, size_t end, struct plan *plan, const char *reply)
 {
     bool all = true;
-    for (size_t i = MSETEX_FIRST_KEY; i < end && all; i += 2) {
+    for (size_t i = (size_t)call->command->first_key; i < end && all; i += 2) {
         all = bytes_equal(plan_take(plan, plan_slot(plan, call->argv[i])), bytes_of(reply));
     }
     plan_clear_steps(plan);
@@ -53,7 +73,7 @@ static bool all_replied(const struct call *call, size_t end, struct plan *plan, 
 int combine_msetex_next(struct call *call, unsigned round, struct plan *plan)
 {
     struct msetex_options options;
-    if (!msetex_options_parse(call, &options)) {
+    if (!read_options(call, &options)) {
         return TORC_OK;
     }
     const bool asks = (options.flags & STRING_CONDITION) != 0;

@@ -255,6 +255,7 @@ static void begin_execution(struct coordinator *self, bool shares_clock)
     self->clock = (struct transaction_clock){.now_us = now_us, .same_until_us = UINT64_MAX};
     self->head.clock_us = self->head.latest_us = shares_clock ? now_us : 0;
     self->plans_on_helper = false;
+    self->has_lent = false;
     self->reply_bytes = 0;
     self->checked_bytes = 0;
 }
@@ -380,7 +381,9 @@ static void ask_step(struct coordinator *self, struct step *step, bool is_last)
                             .protocol = step->protocol,
                             .database = plan_database(self->plan),
                             .encoded = &step->request,
+                            .reply = step->is_executed ? &step->reply : NULL,
                             .context = step};
+    step->is_executed = false;
     if (!(step->command != NULL
               ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)
               : rpc_send(&self->rpcs, &rpc))) {

@@ -1,4 +1,5 @@
 /* The parts of a long transaction that a coordinator hands to a helper thread. */
+#include "base/consume.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"
@@ -68,6 +69,54 @@ static bool may_have_room(struct coordinator *self, struct worker *helper)
     return headroom_is_possible(helper, plan_copies(self->plan) * values, kept);
 }
 
+/* The step's largest argument, if the home slot may borrow it from the client's request; otherwise
+ * size 0. The coordinator keeps that request until it has unlocked the home slot. */
+static struct bytes find_lent(const struct coordinator *self, const struct step *step)
+{
+    struct bytes largest = {NULL, 0};
+    if (step->slot != self->head.slot || self->head.mode != LOCK_EXCLUSIVE || self->has_lent) {
+        return largest;
+    }
+    bool is_key = false;
+    for (size_t i = 0; i < step->argc; i++) {
+        const struct bytes argument = step->argv[i];
+        if (argument.size >= CONSUME_SIZE_MIN && argument.size > largest.size &&
+            buf_contains(&self->request->text, argument.data)) {
+            largest = argument;
+            is_key = false;
+        } else if (argument.data == largest.data) {
+            is_key = true; /* a batch repeats its keys */
+        }
+    }
+    /* The slot finds the changed keys in its effects, so they must be there. */
+    return is_key ? (struct bytes){NULL, 0} : largest;
+}
+
+/* Encodes the step's request. But a step with a large value for the home slot is executed at once.
+ * That saves two copies of the value: in the step's request, and in its effects. */
+static void prepare_step(struct coordinator *self, struct step *step, struct worker *helper)
+{
+    const struct transaction_head head = step_head(self, step);
+    const struct rpc rpc = {.command = "torc.txn.run.long",
+                            .head = &head,
+                            .argv = step->argv,
+                            .argc = step->argc,
+                            .protocol = step->protocol,
+                            .database = plan_database(self->plan)};
+    const struct bytes lent = find_lent(self, step);
+    if (lent.size > 0) {
+        helper->transactions.lent = lent;
+        rpc_execute(helper, &rpc, &step->reply);
+        helper->transactions.lent = (struct bytes){NULL, 0};
+        step->is_executed = true;
+        /* After a refusal, which is a number, the step is tried again. */
+        self->has_lent = !bytes_begin_with(buf_bytes(&step->reply), BYTES_LITERAL(":"));
+        extend_deadline(self);
+    } else if (headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
+        rpc_encode(&step->request, &rpc);
+    }
+}
+
 static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
 {
     struct coordinator *self = (struct coordinator *)task;
@@ -82,14 +131,9 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
         extend_deadline(self);
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        if (self->state == PLAN_STEPS && self->is_long && !step->asked && step->command == NULL &&
-            headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
-            const struct transaction_head head = step_head(self, step);
-            const struct rpc rpc = {.command = "torc.txn.run.long",
-                                    .head = &head,
-                                    .argv = step->argv,
-                                    .argc = step->argc};
-            rpc_encode(&step->request, &rpc);
+        if (self->state == PLAN_STEPS && self->is_long && !stopping && !step->asked &&
+            !step->is_executed && step->command == NULL && !helper->headroom.refused) {
+            prepare_step(self, step, helper);
         }
     }
     if (helper->headroom.refused) {

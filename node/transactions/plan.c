@@ -17,6 +17,7 @@
 #include "node/transactions/all_nodes.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/combine.h"
+#include "node/transactions/combine_msetex.h"
 #include "node/transactions/plan_tally.h"
 #include "node/transactions/script_steps.h"
 #include "node/transactions/transaction.h"
@@ -191,10 +192,13 @@ void plan_commit_tally(struct plan *plan, struct worker *thread)
 
 unsigned plan_copies(const struct plan *plan)
 {
-    if (plan->combine != NULL || plan->script != NULL || (!plan->begun && !plan->is_batch)) {
+    const struct command *command = command_find(plan->owner->node->commands, *plan->argv);
+    const bool only_passes_on =
+        plan->is_batch || (command != NULL && combine_msetex_handles(command));
+    if (plan->combine != NULL || plan->script != NULL || (!plan->begun && !only_passes_on)) {
         return 3; /* a step's request, the stored value, and the effect */
     }
-    return plan->begun ? 0 : 1; /* a batch makes only the step's request here */
+    return plan->begun ? 0 : 1; /* a step's request, or the value stored in the home slot */
 }
 
 enum plan_state plan_fail(struct plan *plan, const char *error)

@@ -38,7 +38,8 @@ struct step {
     struct buf reply;    /* filled in by the coordinator */
     struct buf request;  /* for the coordinator */
     bool asked, replied; /* for the coordinator */
-    struct bytes left;   /* the part of `reply` that the plan has not used yet */
+    bool is_executed; /* for the coordinator: `reply` is that of rpc_execute, and not checked yet */
+    struct bytes left; /* the part of `reply` that the plan has not used yet */
 };
 
 struct plan;

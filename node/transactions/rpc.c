@@ -31,30 +31,53 @@ uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
     return *here || peer == NULL ? PEER_NONE : peer->index;
 }
 
-/* Executes an RPC to this node inline. False: it must wait for its slot, as an ordinary request. */
-static bool execute_here(struct request *request, const struct rpc *rpc)
+/* `head` is scratch space. */
+static enum executed execute(struct worker *thread, const struct command *command,
+                             const struct rpc *rpc, struct buf *head, struct answer *answer)
 {
     struct bytes *argv = malloc((rpc->argc + 2) * sizeof(*argv));
-    transaction_head_encode(&request->text, rpc->head);
-    if (argv == NULL || request->text.failed) {
+    transaction_head_encode(head, rpc->head);
+    if (argv == NULL || head->failed) {
         free(argv);
-        request_fail(request, "ERR out of memory");
-        return true;
+        buf_append_text(&answer->bytes, "-ERR out of memory\r\n");
+        return EXECUTED;
     }
-    argv[0] = bytes_of(request->command->name);
-    argv[1] = buf_bytes(&request->text);
+    argv[0] = bytes_of(command->name);
+    argv[1] = buf_bytes(head);
     if (rpc->argc > 0) {
         memcpy(argv + 2, rpc->argv, rpc->argc * sizeof(*argv));
     }
-    const struct execution execution = {.command = request->command,
+    const struct execution execution = {.command = command,
                                         .argv = argv,
                                         .argc = rpc->argc + 2,
-                                        .database = request->database,
-                                        .session = &request->worker->peer_session,
-                                        .protocol = request->protocol,
-                                        .answer = &request->answer};
-    const enum executed executed = execute_local(request->worker, &execution);
+                                        .database = rpc->database,
+                                        .session = &thread->peer_session,
+                                        .protocol = rpc->protocol == 0 ? 2 : rpc->protocol,
+                                        .answer = answer};
+    const enum executed executed = execute_local(thread, &execution);
     free(argv);
+    return executed;
+}
+
+void rpc_execute(struct worker *helper, const struct rpc *rpc, struct buf *reply)
+{
+    const struct command *command = command_find(helper->node->commands, bytes_of(rpc->command));
+    struct buf head = {0};
+    struct answer answer = {0};
+    const enum executed executed = execute(helper, command, rpc, &head, &answer);
+    assert(executed == EXECUTED); /* a helper never waits for a slot */
+    buf_deinit(reply);
+    *reply = answer.bytes;
+    buf_init(&answer.bytes);
+    answer_deinit(&answer);
+    buf_deinit(&head);
+}
+
+/* Executes an RPC to this node inline. False: it must wait for its slot, as an ordinary request. */
+static bool execute_here(struct request *request, const struct rpc *rpc)
+{
+    const enum executed executed =
+        execute(request->worker, request->command, rpc, &request->text, &request->answer);
     if (executed == EXECUTE_LATER) {
         buf_reset(&request->text, REQUEST_BUFFER_KEPT);
         return false;
@@ -95,6 +118,13 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     child->protocol = rpc->protocol == 0 ? 2 : rpc->protocol;
     child->database = rpc->database;
     child->target = peer;
+    if (rpc->reply != NULL) {
+        buf_deinit(&child->answer.bytes);
+        child->answer.bytes = *rpc->reply;
+        buf_init(rpc->reply);
+        request_finish(child);
+        return true;
+    }
     if (here && (child->command->flags & COMMAND_LONG) == 0 && execute_here(child, rpc)) {
         return true;
     }

@@ -28,6 +28,7 @@ struct rpc {
     int protocol;        /* of the reply; 0 = RESP2 */
     uint16_t database;   /* of the commands among the arguments */
     struct buf *encoded; /* optional: the result of rpc_encode, which the RPC takes over */
+    struct buf *reply;   /* optional: the result of rpc_execute, which the RPC only delivers */
     void *context;       /* becomes the child's context */
 };
 
@@ -48,6 +49,9 @@ struct bytes rpc_reply(const struct request *child);
 
 /* Encodes the request in advance, so that a helper can do this for a large one. Any thread. */
 void rpc_encode(struct buf *out, const struct rpc *rpc);
+/* Executes an RPC for a slot of this node at once, without a copy of its arguments, and sets
+ * *reply. The reply must not need acknowledgements. */
+void rpc_execute(struct worker *helper, const struct rpc *rpc, struct buf *reply);
 /* The peer that is the slot's primary in the present view. PEER_NONE if the slot has no primary, or
  * if this node is the primary, which sets *here. */
 uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here);

@@ -379,7 +379,15 @@ static void log_changes(struct worker *worker, const struct slot *slot,
     struct prepared_effects pending;
     if (slot_is_listened(worker->node, slot) && copy_pending_effects(&slot->copy, &pending) &&
         transaction_name_equal(&pending.name, name)) {
-        copy_adapter_log_keys(worker, pending.effects, log);
+        struct buf outline = {0};
+        copy_outline_effects(&slot->copy, &outline);
+        if (outline.failed) {
+            log->buffer->failed = true;
+        } else {
+            copy_adapter_log_keys(
+                worker, buf_size(&outline) > 0 ? buf_bytes(&outline) : pending.effects, log);
+        }
+        buf_deinit(&outline);
     }
 }
 

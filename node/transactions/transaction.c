@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
+#include "node/core/node.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>
@@ -18,6 +19,10 @@ struct span {
 
 #define FIRST_BYTES 768  /* initial room in the two large lists, enough for a few commands */
 #define POSTPONED_HEAD 2 /* arguments that are copied at once, because EVALSHA replaces them */
+
+/* The ledger counts a queue in these steps, so that small transactions never touch it. */
+#define COUNTED_STEP 4096u
+#define MEMORY_SHARE 4 /* of --memory: the limit of the ledger's account */
 
 /* A command with so many arguments that their spans are built later, on a helper. */
 struct postponed {
@@ -62,6 +67,9 @@ static bool is_copied(const struct buf *kept, struct bytes argument, size_t borr
 void transaction_destroy(struct transaction *transaction)
 {
     if (transaction != NULL) {
+        if (transaction->counted > 0) {
+            ledger_enter(transaction->node, ACCOUNT_READ_AHEAD, -(int64_t)transaction->counted);
+        }
         for (; last_kept(transaction) != NULL; transaction->kept.end -= sizeof(struct buf)) {
             buf_deinit(last_kept(transaction));
         }
@@ -80,6 +88,47 @@ void transaction_destroy(struct transaction *transaction)
         buf_deinit(&transaction->local);
         buf_deinit(&transaction->counts);
         free(transaction);
+    }
+}
+
+static size_t memory_of(const struct transaction *transaction)
+{
+    size_t size = transaction->kept_size + buf_size(&transaction->bytes) +
+                  buf_size(&transaction->keys) + buf_size(&transaction->watched) +
+                  buf_size(&transaction->commands) + buf_size(&transaction->local) +
+                  buf_size(&transaction->counts);
+    size_t count;
+    const struct postponed *postponed = postponed_of(transaction, &count);
+    for (size_t i = 0; i < count; i++) {
+        size += postponed[i].arguments.count * sizeof(struct bytes);
+    }
+    return size;
+}
+
+bool transaction_has_room(const struct transaction *transaction, const struct node *node,
+                          size_t size)
+{
+    if (transaction->counted == 0 && size < COUNTED_STEP) {
+        return true;
+    }
+    const uint64_t limit =
+        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    const size_t largest =
+        size > transaction->largest_request ? size : transaction->largest_request;
+    return limit == 0 || ledger_balance(&node->ledger, ACCOUNT_READ_AHEAD) + size <=
+                             limit / MEMORY_SHARE + largest;
+}
+
+void transaction_count_memory(struct transaction *transaction, struct node *node, size_t size)
+{
+    const size_t counted = memory_of(transaction) / COUNTED_STEP * COUNTED_STEP;
+    if (counted != transaction->counted) {
+        ledger_enter(node, ACCOUNT_READ_AHEAD, (int64_t)counted - (int64_t)transaction->counted);
+        transaction->counted = counted;
+        transaction->node = node;
+    }
+    if (size > transaction->largest_request) {
+        transaction->largest_request = size;
     }
 }
 
@@ -319,6 +368,21 @@ bool transaction_names_moving_key(const struct transaction *transaction,
            has_moving_key(transaction, groups, &transaction->watched, 2);
 }
 
+size_t transaction_key_count(const struct transaction *transaction)
+{
+    return buf_size(&transaction->keys) / sizeof(struct span);
+}
+
+void transaction_choose_home(struct transaction *transaction, size_t index)
+{
+    if (index < transaction_key_count(transaction)) {
+        struct span *keys = (struct span *)(void *)buf_head(&transaction->keys);
+        const struct span first = keys[0];
+        keys[0] = keys[index];
+        keys[index] = first;
+    }
+}
+
 int transaction_place(struct transaction *transaction, struct bytes key)
 {
     add(transaction, &transaction->keys, key);
@@ -339,7 +403,7 @@ struct bytes *transaction_arguments(struct transaction *transaction, const char 
         insert_postponed(transaction, true);
         insert_postponed(transaction, false);
     }
-    const size_t keys = buf_size(&transaction->keys) / sizeof(struct span);
+    const size_t keys = transaction_key_count(transaction);
     const struct span counts[] = {keep_number(transaction, keys + transaction->watched_count),
                                   keep_number(transaction, transaction->watched_count)};
     const size_t most = 3 + keys + 3 * transaction->watched_count +

@@ -13,11 +13,16 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct node;
+
 struct transaction {
     struct buf bytes;                   /* storage for the arguments in the lists below */
     struct buf keys, watched, commands; /* of struct span: arguments of a batch, see batch.h */
     struct buf kept;                    /* of struct buf: see transaction_keep */
     size_t kept_size;
+    size_t largest_request; /* bytes */
+    struct node *node;      /* whose ledger has `counted` bytes for the queue; NULL while none */
+    size_t counted;
     struct buf postponed; /* see transaction_postpone */
     /* Of uint16_t: command->number of each script command as the client sent it. */
     struct buf scripts;
@@ -37,6 +42,13 @@ struct transaction {
 
 struct transaction *transaction_create(void); /* NULL without memory */
 void transaction_destroy(struct transaction *transaction);
+/* False if the node has no room to queue a request of `size` bytes. All input that waits may take a
+ * quarter of --memory, plus one request. A short queue always has room. */
+bool transaction_has_room(const struct transaction *transaction, const struct node *node,
+                          size_t size);
+/* Enters the queue's memory in the node's ledger, until transaction_destroy. Call it after queueing
+ * a request of `size` bytes. */
+void transaction_count_memory(struct transaction *transaction, struct node *node, size_t size);
 /* Lets the transaction own the buffer of the request that is queued next, so that the arguments
  * need no copy. Returns where the caller must move the buffer; NULL if there is no room. */
 struct buf *transaction_keep(struct transaction *transaction, size_t size);
@@ -60,6 +72,10 @@ int transaction_watch(struct transaction *transaction, struct bytes key,
                       struct bytes state) TORC_MUST_USE;
 void transaction_unwatch(struct transaction *transaction);
 bool transaction_has_keys(const struct transaction *transaction);
+/* The number of keys that the queued commands name, except for postponed commands. */
+size_t transaction_key_count(const struct transaction *transaction);
+/* Makes the slot of the key with that index the home slot, if there is such a key. */
+void transaction_choose_home(struct transaction *transaction, size_t index);
 /* Routes a transaction without keys to the slot of `key`. 0 or TORC_ENOMEM. */
 int transaction_place(struct transaction *transaction, struct bytes key) TORC_MUST_USE;
 /* The slot of all keys that the transaction names or watches. FRAME_NO_SLOT if it has no keys, keys

@@ -233,9 +233,14 @@ static const char *queue_request(struct connection *connection, const struct pre
     struct session *session = &connection->session;
     const struct command *command = prepared->command;
     const size_t large = connection->large_request.size;
+    const size_t size = prepared->request.consumed;
+    if (!transaction_has_room(session->transaction, worker->node, size)) {
+        return NO_MEMORY_ERROR;
+    }
     struct buf *place = large > 0 ? transaction_keep(session->transaction, large) : NULL;
     if (place != NULL) {
         connection_take_request(connection, place);
+        ledger_release(worker->node, &connection->large.intake); /* the queue is counted instead */
     }
     const size_t argc = prepared->request.count;
     session->transaction->is_fence =
@@ -244,8 +249,15 @@ static const char *queue_request(struct connection *connection, const struct pre
          (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
         place != NULL && command->first_key > 0 && large_route_is_due(worker, argc);
-    return queue(worker, session, command, prepared->argv, argc,
-                 postpones ? &worker->arguments : NULL);
+    const size_t first_key = transaction_key_count(session->transaction);
+    const char *fault = queue(worker, session, command, prepared->argv, argc,
+                              postpones ? &worker->arguments : NULL);
+    /* A value for the home slot needs the fewest copies: see long_work.c. */
+    if (large > 0 && size > session->transaction->largest_request) {
+        transaction_choose_home(session->transaction, first_key);
+    }
+    transaction_count_memory(session->transaction, worker->node, size);
+    return fault;
 }
 
 static bool is_exec(const struct command *command)

@@ -2,6 +2,7 @@
 #include "node/requests/execute/backlog.h"
 #include "node/requests/execute/call_acks.h"
 #include "node/requests/execute/call_counts.h"
+#include "node/requests/execute/call_lending.h"
 
 #include "base/error.h"
 #include "node/commands/messages.h"
@@ -347,16 +348,6 @@ static inline bool lacks_memory(struct worker *worker, const struct execution *e
                          execution->intake != NULL ? execution->intake->bytes : 0);
 }
 
-/* On a helper, all arguments lie in one request buffer, which lasts until the effects are sent. */
-static void lend_request(struct call *call, struct large_value *large)
-{
-    const char *first = call->argv->data;
-    const struct bytes last = call->argv[call->argc - 1];
-    large->request = (struct bytes){first, (size_t)(last.data - first) + last.size};
-    call->large = large;
-    call->may_consume = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may be restarted */
-}
-
 /* Notes in the slot what the call has changed. */
 static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
 {
@@ -364,9 +355,13 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     if (worker->effects.failed) {
         stop_without_memory(worker);
     }
+    if (call->large != NULL) {
+        effects.value = call->large->effect;
+        effects.value_at = call->large->effect_at;
+    }
     struct bytes *keys = changed_keys(worker, call, &effects.key_count);
     effects.keys = keys;
-    copy_note_effects(&slot->copy, &effects);
+    copy_note_effects(&slot->copy, &effects, worker->transactions.lent.size > 0);
     free(keys);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
@@ -414,7 +409,9 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
         call->events = run.events;
         call->log.buffer = &worker->key_log;
         call->may_defer = !worker->is_helper;
-        call->may_consume = worker->is_helper; /* a step is never repeated */
+        if (worker->is_helper) {
+            lend_step(worker, call, large);
+        }
         break;
     case RUN_REPLICA:
         call->may_defer = call->for_primary = true;

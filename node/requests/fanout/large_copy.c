@@ -2,6 +2,7 @@
 
 #include "base/consume.h"
 #include "base/error.h"
+#include "base/limits.h"
 #include "node/memory/deferred_free.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/advance.h"
@@ -59,6 +60,12 @@ void large_copy_write(struct connection *connection, struct request *request, si
     struct reply_writer writer = {.out = out, .protocol = 2};
     if (!reserve(connection, request, argc, argv)) {
         request_append(out, argc, argv);
+        /* An EXEC has no reservation, and its queue is about to leave the ledger. */
+        if (buf_size(out) >= REQUEST_LARGE && (request->command->flags & COMMAND_BATCH) != 0 &&
+            connection->large.intake.bytes == 0) {
+            ledger_adopt(request->worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
+                         buf_size(out));
+        }
         return;
     }
     reply_array(&writer, argc);

@@ -109,7 +109,7 @@ static void execute(const char *effect)
     const struct bytes key = {effect, 1};
     const struct effects effects = {.text = bytes_of(effect), .keys = &key, .key_count = 1};
     ck_assert(host_at(0)->data_apply(host_at(0)->context, slot, effects.text) == APPLY_DONE);
-    copy_note_effects(copy_at(0), &effects);
+    copy_note_effects(copy_at(0), &effects, false);
 }
 
 static void expect_open(char expected)
