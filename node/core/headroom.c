@@ -317,6 +317,9 @@ void headroom_pass_turn(struct worker *helper)
 static bool make_room(struct call *call, uint64_t size)
 {
     struct worker *helper = call->worker;
+    if (helper->headroom.loads) {
+        return true;
+    }
     const bool grows = (call->command->flags & COMMAND_DENYOOM) != 0;
     /* Eviction spares the command's own slot. A scratch keyspace belongs to no slot. */
     const bool is_led = call->copy != NULL && call->copy->role == COPY_PRIMARY;
@@ -325,8 +328,7 @@ static bool make_room(struct call *call, uint64_t size)
         return headroom_await(helper, size, kept);
     }
     const bool is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
-    const struct need need = {size, kept, .certain = !helper->headroom.loads, .is_reply = is_reply,
-                              .is_local = true};
+    const struct need need = {size, kept, .certain = true, .is_reply = is_reply, .is_local = true};
     const bool is_blocked = await_room(helper, need) == ROOM_BLOCKED;
     helper->headroom.refused = helper->headroom.refused || is_blocked;
     return !is_blocked;

@@ -45,7 +45,7 @@ struct headroom {
     uint64_t unasked;  /* bytes of small copies since it last asked for room */
     uint64_t asked_ms; /* when it last got an answer */
     bool can_undo;     /* a script or a transaction runs, which fails as a whole if `refused` */
-    bool loads;        /* it loads data files; nobody evicts then, so only compaction makes room */
+    bool loads;        /* it loads data files, and makes room itself: see files/load.h */
     bool refused;
 };
 

@@ -63,6 +63,7 @@ enum account {
     /* The node never evicts for the next two accounts, and ledger_allowance bounds them. */
     ACCOUNT_LOG,     /* the queue of the write-ahead log: see core/disk.h */
     ACCOUNT_BACKLOG, /* operations that replicas have not acknowledged: see core/streams.h */
+    ACCOUNT_LOADING, /* the index and buffers for data files: see persistence/files/load.h */
     ACCOUNTS
 };
 

@@ -251,7 +251,10 @@ static bool compact_some(struct worker *worker)
         atomic_load_explicit(&node->compact_tables, memory_order_relaxed) ? NULL : &moved;
     if (slot_try_lock(slot)) {
         uint64_t place;
-        struct keyspace *keys = databases_at(slot_keys(slot), worker->compact_cursor, &place);
+        /* The loader compacts its own slots, and knows when the limit leaves room for that. */
+        struct keyspace *keys = slot->copy.is_loading
+                                    ? NULL
+                                    : databases_at(slot_keys(slot), worker->compact_cursor, &place);
         worker->compact_cursor =
             keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, counter));
         slot_unlock(slot);
