@@ -23,6 +23,12 @@ struct span {
     uint64_t limit; /* of the counts of effects; 0 = the span is a full copy */
 };
 
+/* An operation that has a batch of its own, and is larger than the reader's usual buffer. */
+struct large_op {
+    struct op op; /* without its payload */
+    uint64_t place, size;
+};
+
 /* True for the operations that extend a chain. All others are parts of a full copy. */
 static bool follows_whole_copy(const struct op *op)
 {
@@ -99,6 +105,11 @@ static int note_ops(struct disk_index *index, const struct read_batch *batch)
             note_op(index, &op, batch->place + at) != TORC_OK) {
             return TORC_ECORRUPT;
         }
+        if (size == all.size && size > DISK_READ_SIZE) {
+            op.payload = (struct bytes){NULL, 0};
+            const struct large_op large = {op, batch->place, size};
+            buf_append(&index->large_ops, &large, sizeof(large));
+        }
     }
     return TORC_OK;
 }
@@ -163,8 +174,9 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
     segment_reader_deinit(&reader);
     if (result == TORC_OK) {
         expect(index, synced);
-        result = index->anchors.failed || index->damages.failed || index->ends.failed ? TORC_ENOMEM
-                                                                                      : TORC_OK;
+        const bool has_failed = index->anchors.failed || index->damages.failed ||
+                                index->ends.failed || index->large_ops.failed;
+        result = has_failed ? TORC_ENOMEM : TORC_OK;
     }
     if (result != TORC_OK) {
         disk_index_destroy(index);
@@ -195,8 +207,15 @@ void disk_index_destroy(struct disk_index *index)
         buf_deinit(&index->damages);
         buf_deinit(&index->anchors);
         buf_deinit(&index->ends);
+        buf_deinit(&index->large_ops);
         free(index);
     }
+}
+
+size_t disk_index_memory(const struct disk_index *index)
+{
+    return sizeof(*index) + index->damages.capacity + index->anchors.capacity +
+           index->ends.capacity + index->large_ops.capacity;
 }
 
 /* ---- what it can give ---- */
@@ -297,6 +316,8 @@ struct walk {
     uint32_t first[SLOT_COUNT]; /* index of the slot's latest span */
     uint32_t left[SLOT_COUNT];  /* how many have not been passed */
     uint64_t from, to;          /* of all of them */
+    const struct disk_target *targets;
+    struct bytes large_ops; /* those that have not been passed; struct large_op each */
     disk_op_visitor *visit;
     void *context;
 };
@@ -307,7 +328,7 @@ static bool is_wanted(struct walk *walk, const struct op *op, uint64_t place)
         const struct span *spans = (const void *)buf_head(&walk->spans);
         const struct span *span = &spans[walk->first[op->slot] + *left - 1];
         if (place < span->to) {
-            return place >= span->from &&
+            return place >= span->from && walk->targets[op->slot].place != 0 &&
                    (follows_whole_copy(op) ? op->view_epoch < span->limit : span->limit == 0);
         }
     }
@@ -330,6 +351,26 @@ static int visit_ops(struct walk *walk, const struct read_batch *batch)
     return TORC_OK;
 }
 
+/* Passes over the next batch if it is a large operation that no target needs. Reading the batch
+ * would take its size in memory. */
+static bool skips_large_op(struct walk *walk, struct segment_reader *reader)
+{
+    const uint64_t place = disk_place(reader->header.number, reader->offset + BATCH_HEADER_SIZE);
+    while (walk->large_ops.size > 0) {
+        const struct large_op *large = (const void *)walk->large_ops.data;
+        if (large->place > place) {
+            break;
+        }
+        walk->large_ops.data += sizeof(*large);
+        walk->large_ops.size -= sizeof(*large);
+        if (large->place == place && !is_wanted(walk, &large->op, place)) {
+            segment_reader_skip(reader, BATCH_HEADER_SIZE + large->size);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Up to `end`, which disk_index_create has reached. */
 static int visit_segment(struct walk *walk, struct segment_reader *reader,
                          const struct disk_source *source, uint64_t end)
@@ -339,6 +380,9 @@ static int visit_segment(struct walk *walk, struct segment_reader *reader,
     }
     int result = segment_reader_open(reader, source, disk_place_segment(end));
     while (result == TORC_OK && reader->offset < disk_place_offset(end)) {
+        if (skips_large_op(walk, reader)) {
+            continue;
+        }
         struct read_batch batch;
         result = segment_reader_next(reader, &batch);
         if (result == TORC_OK && batch.kind != BATCH_CLAIM) {
@@ -357,6 +401,8 @@ int disk_index_visit(const struct disk_index *index, const struct disk_source *s
         return TORC_ENOMEM;
     }
     walk->from = UINT64_MAX;
+    walk->targets = targets;
+    walk->large_ops = buf_bytes(&index->large_ops);
     walk->visit = visit;
     walk->context = context;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {

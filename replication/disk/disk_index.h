@@ -49,6 +49,7 @@ struct disk_index {
     uint32_t newest[SLOT_COUNT]; /* 1 + the index of the slot's last anchor; 0 = none */
     uint64_t begun[SLOT_COUNT];  /* place of a full copy that has not ended yet */
     struct buf ends;             /* the place where each segment ends, u64 each */
+    struct buf large_ops;        /* the operations that a visit reads only if it needs them */
 };
 
 /* Reads the segments `first` to `last`; none if first > last. `synced` is a place that they are
@@ -56,6 +57,8 @@ struct disk_index {
 int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t last,
                       uint64_t synced, struct disk_index **out) TORC_MUST_USE;
 void disk_index_destroy(struct disk_index *index); /* NULL is allowed */
+/* The bytes that the index takes. They do not change. */
+size_t disk_index_memory(const struct disk_index *index);
 
 /* Adds a claim of `cut` for all slots at the end of the files. See manifest_cut for the reason. */
 void disk_index_assume_cut(struct disk_index *index, uint64_t cut);
@@ -76,7 +79,8 @@ uint32_t disk_index_needs(const struct disk_index *index, uint16_t slot, struct 
 /* The visitor may use and overwrite the payload until it returns. */
 typedef void disk_op_visitor(void *context, const struct op *op);
 /* Visits the operations for targets[slot], of all slots in one reading. Each target is none, or a
- * state that the files can give. Errors are those of segment_reader_next. */
+ * state that the files can give. The caller may set a target to none meanwhile, which ends the
+ * visit of that slot. Errors are those of segment_reader_next. */
 int disk_index_visit(const struct disk_index *index, const struct disk_source *source,
                      const struct disk_target targets[SLOT_COUNT], disk_op_visitor *visit,
                      void *context) TORC_MUST_USE;

@@ -4,9 +4,7 @@
 
 #include <string.h>
 
-#ifndef DISK_READ_SIZE
-#define DISK_READ_SIZE (1024u * 1024)
-#endif
+#define AHEAD_KEPT (2 * (size_t)DISK_READ_SIZE) /* a larger buffer is freed after its batch */
 
 /* Reads until `ahead` has at least `size` bytes. The file must be long enough. */
 static int read_ahead(struct segment_reader *reader, uint64_t size, uint64_t usual_size)
@@ -36,7 +34,7 @@ static void skip(struct segment_reader *reader, size_t size)
 int segment_reader_open(struct segment_reader *reader, const struct disk_source *source,
                         uint32_t segment)
 {
-    buf_reset(&reader->ahead, 2 * (size_t)DISK_READ_SIZE);
+    buf_reset(&reader->ahead, AHEAD_KEPT);
     *reader = (struct segment_reader){
         .only_checks = reader->only_checks, .source = source, .ahead = reader->ahead};
     int result = source->open(source->context, segment, &reader->size);
@@ -114,9 +112,18 @@ static int read_batch(struct segment_reader *reader, struct read_batch *out)
 int segment_reader_next(struct segment_reader *reader, struct read_batch *out)
 {
     *out = (struct read_batch){0};
+    if (reader->ahead.capacity > AHEAD_KEPT) {
+        segment_reader_skip(reader, 0);
+    }
     const int result = read_batch(reader, out);
     return result == TORC_OK && out->kind == 0 && reader->offset < reader->synced ? TORC_ECORRUPT
                                                                                   : result;
+}
+
+void segment_reader_skip(struct segment_reader *reader, uint64_t size)
+{
+    buf_reset(&reader->ahead, AHEAD_KEPT);
+    reader->offset += size < reader->size - reader->offset ? size : reader->size - reader->offset;
 }
 
 bool segment_error_is_damage(int error)

@@ -5,6 +5,10 @@
 
 #include "replication/disk/disk_format.h"
 
+#ifndef DISK_READ_SIZE
+#define DISK_READ_SIZE (512u * 1024) /* bytes of one read, unless a batch is larger */
+#endif
+
 /* The files of one node. One segment is open at a time. */
 struct disk_source {
     void *context;
@@ -36,6 +40,8 @@ struct read_batch {
 int segment_reader_open(struct segment_reader *reader, const struct disk_source *source,
                         uint32_t segment) TORC_MUST_USE;
 int segment_reader_next(struct segment_reader *reader, struct read_batch *out) TORC_MUST_USE;
+/* Passes over the next `size` bytes without reading them. They must be whole batches. */
+void segment_reader_skip(struct segment_reader *reader, uint64_t size);
 bool segment_error_is_damage(int error);
 void segment_reader_deinit(struct segment_reader *reader);
 
