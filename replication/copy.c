@@ -14,10 +14,15 @@ int standing_compare(const struct standing *a, const struct standing *b)
     if (a->complete != b->complete) {
         return a->complete ? 1 : -1;
     }
-    if (a->effect_epoch != b->effect_epoch) {
-        return a->effect_epoch > b->effect_epoch ? 1 : -1;
+    const uint64_t a_epoch = thinning_plain_epoch(a->effect_epoch);
+    const uint64_t b_epoch = thinning_plain_epoch(b->effect_epoch);
+    if (a_epoch != b_epoch) {
+        return a_epoch > b_epoch ? 1 : -1;
     }
-    return (a->sequence > b->sequence) - (a->sequence < b->sequence);
+    if (a->sequence != b->sequence) {
+        return a->sequence > b->sequence ? 1 : -1;
+    }
+    return (a->effect_epoch > b->effect_epoch) - (a->effect_epoch < b->effect_epoch);
 }
 
 void copy_init(struct copy *copy, uint16_t index)

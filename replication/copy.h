@@ -29,6 +29,7 @@
 #include "replication/op.h"
 #include "replication/outcomes.h"
 #include "replication/pieces.h"
+#include "replication/thinning.h"
 #include "replication/transactions.h"
 #include "replication/unfinished.h"
 #include "ring/view.h"
@@ -47,11 +48,12 @@ struct effect_history;
 /* A copy's replication position. Copies of equal standing have equal data. */
 struct standing {
     bool complete;         /* the copy is whole */
-    uint64_t effect_epoch; /* of the view under which the last effect was made */
+    uint64_t effect_epoch; /* of the view under which the last effect was made; see thinning.h */
     uint64_t sequence;     /* of the last effect */
 };
 /* < 0 if `a` is behind `b`, 0 if they are equal, > 0 if `a` is ahead. A complete copy is ahead of
- * every incomplete copy. */
+ * every incomplete copy. Of two copies with the same effects, the one that was thinned more is
+ * ahead, because it fits into both nodes. */
 int standing_compare(const struct standing *a, const struct standing *b);
 
 enum copy_role {

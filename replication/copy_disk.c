@@ -144,6 +144,22 @@ bool copy_load(struct copy *copy, const struct copy_host *host, const struct op 
     return verdict == COPY_APPLIED;
 }
 
+void copy_restart_load(struct copy *copy, const struct copy_host *host)
+{
+    assert(copy->is_loading);
+    const uint64_t restored_epoch = copy->restored_epoch;
+    copy_forget_data(copy, host);
+    copy->is_loading = true;
+    copy->restored_epoch = restored_epoch;
+}
+
+void copy_note_thinned(struct copy *copy, struct thinning thinning)
+{
+    assert(copy->is_loading);
+    assert(!copy->has_history);
+    copy->effect_epoch = thinning_note(copy->effect_epoch, thinning);
+}
+
 void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whole)
 {
     if (copy->is_loading && is_whole) {

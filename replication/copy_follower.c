@@ -76,7 +76,7 @@ struct bytes copy_peek_effects(const struct op *op)
 enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host *host,
                                       const struct op *op)
 {
-    if (op->sequence <= copy->sequence && op->epoch <= copy->effect_epoch) {
+    if (op->sequence <= copy->sequence && op->epoch <= thinning_plain_epoch(copy->effect_epoch)) {
         return COPY_APPLIED; /* sent again after a reconnect, or from a history */
     }
     if (op->sequence != copy->sequence + 1) {

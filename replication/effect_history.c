@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "replication/thinning.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -203,7 +204,7 @@ int effect_outline_find(struct bytes outline, uint64_t sequence, struct effect_i
     *out = last;
     while (!reader.failed && reader_left(&reader) > 0) {
         const struct effect_id next = read_id(&reader);
-        if (next.sequence <= last.sequence || next.epoch < last.epoch) {
+        if (next.sequence <= last.sequence || next.epoch < thinning_plain_epoch(last.epoch)) {
             return TORC_ECORRUPT;
         }
         if (sequence > last.sequence) {

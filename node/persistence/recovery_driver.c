@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/os/clock.h"
+#include "node/persistence/files/checkpoint.h"
 #include "node/persistence/files/slot_text.h"
 #include "node/persistence/persistence_state.h"
 
@@ -92,7 +93,7 @@ static void plan_anew(struct persistence_driver *driver)
     driver->recovery.has_plan = false;
     driver->recovery.ask_at_ms = 0;
     atomic_store(&driver->node->disk.is_recovering,
-                 is_needed(driver) || loader_is_busy(&driver->recovery.loader));
+                 is_needed(driver) || uses_loader(driver->recovery.stage));
 }
 
 void recovery_driver_accept_loss(struct persistence_driver *driver)
@@ -263,17 +264,31 @@ static void let_takeover_go_on(struct persistence_driver *driver)
     }
 }
 
+static void say_too_big(const struct node *node, uint64_t needed_bytes)
+{
+    char remedy[80] = "One slot alone is too large: start with more memory";
+    if (needed_bytes != 0) {
+        snprintf(remedy, sizeof(remedy), "Start with --memory %llumb or more",
+                 (unsigned long long)(needed_bytes >> 20) + 1);
+    }
+    log_error(&node->log,
+              "the keys in %s do not fit --memory, and too few of them may be evicted: stopping. "
+              "The files keep all keys. %s",
+              node->config.data_dir, remedy);
+}
+
 static void end_load(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct node *node = driver->node;
     const struct loader *loader = &driver->recovery.loader;
     if (loader->result == TORC_ETOOBIG) {
-        log_error(&node->log,
-                  "the keys in %s do not fit --memory, and --eviction lets none go: stopping. "
-                  "Start with more memory",
-                  node->config.data_dir);
+        say_too_big(node, loader->needed_bytes);
         driver->host.fail(driver->host.context, TORC_ETOOBIG);
         return;
+    }
+    if (slot_set_count(&loader->thinned) > 0) {
+        log_warning(&node->log, "the keys in %s do not fit --memory: %llu were evicted",
+                    node->config.data_dir, (unsigned long long)loader->evicted_keys);
     }
     if (slot_set_count(&loader->loaded) > 0) {
         log_info(&node->log, "loaded %u slots in %.1f s; the node has %zu keys",
@@ -337,11 +352,48 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
     }
 }
 
+/* A load that has thinned slots ends with a checkpoint of them. Until then the node takes no slot
+ * over and answers no takeover request, so these slots get no effect. */
+static bool has_ended(struct persistence_driver *driver)
+{
+    struct recovery_driver *recovery = &driver->recovery;
+    struct node *node = driver->node;
+    if (loader_is_busy(&recovery->loader)) {
+        return false;
+    }
+    if (recovery->stage != RECOVERY_LOADING || slot_set_count(&recovery->loader.thinned) == 0) {
+        return true;
+    }
+    if (!recovery->writes_thinned) {
+        checkpoint_begin(node, atomic_load(&node->disk.checkpoint_from));
+    }
+    recovery->writes_thinned = !checkpoint_is_done(node);
+    return !recovery->writes_thinned;
+}
+
+static void say_progress(const struct persistence_driver *driver)
+{
+    const struct recovery_driver *recovery = &driver->recovery;
+    const unsigned pass = atomic_load(&recovery->loader.pass);
+    char text[64] = "loading";
+    if (recovery->writes_thinned) {
+        log_info(&driver->node->log, "loading: writing the keys that fit --memory");
+        return;
+    }
+    if (pass > 1) {
+        snprintf(text, sizeof(text), "loading, pass %u", pass);
+    }
+    log_info(&driver->node->log, "%s: %llu of %llu MB",
+             recovery->stage == RECOVERY_READING ? "reading the data files" : text,
+             (unsigned long long)atomic_load(&recovery->loader.read_bytes) >> 20,
+             (unsigned long long)recovery->total_bytes >> 20);
+}
+
 /* True if there is nothing more to do until the loader is done, or because the node stops. */
 static bool follow_loader(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct recovery_driver *recovery = &driver->recovery;
-    if (!loader_is_busy(&recovery->loader)) {
+    if (has_ended(driver)) {
         if (recovery->stage == RECOVERY_LOADING) {
             end_load(driver, now_ms);
         } else if (recovery->loader.index != NULL) {
@@ -352,10 +404,7 @@ static bool follow_loader(struct persistence_driver *driver, uint64_t now_ms)
     }
     if (now_ms >= recovery->say_at_ms) {
         recovery->say_at_ms = now_ms + SAY_PROGRESS_MS;
-        log_info(&driver->node->log, "%s: %llu of %llu MB",
-                 recovery->stage == RECOVERY_READING ? "reading the data files" : "loading",
-                 (unsigned long long)atomic_load(&recovery->loader.read_bytes) >> 20,
-                 (unsigned long long)recovery->total_bytes >> 20);
+        say_progress(driver);
     }
     persistence_step_at(driver, recovery->say_at_ms);
     return true;
@@ -368,8 +417,7 @@ static void end_recovery(struct persistence_driver *driver, uint64_t now_ms)
     recovery->waiting_slots = 0;
     let_takeover_go_on(driver);
     if (driver->serves) {
-        disk_index_destroy(recovery->loader.index);
-        recovery->loader.index = NULL;
+        loader_drop_index(&recovery->loader);
     }
 }
 

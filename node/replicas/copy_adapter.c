@@ -260,6 +260,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     if (command == NULL) {
         return false;
     }
+    const struct copy *copy = &slot_of(adapter, application->slot)->copy;
     struct reply_writer writer = {.out = &worker->effects, .protocol = 2};
     struct call call = {.command = command,
                         .argv = argv,
@@ -270,9 +271,8 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .worker = worker,
                         .may_defer = application->may_defer,
                         .applying = true,
-                        /* the disk gets the effect afterwards */
-                        .may_consume = worker->is_helper &&
-                                       !slot_of(adapter, application->slot)->copy.is_logged};
+                        /* the disk gets the effect afterwards, unless it came from there */
+                        .may_consume = worker->is_helper && (!copy->is_logged || copy->is_loading)};
     /* After a failover: the events stayed at the previous primary, so raise them here. */
     if (TORC_UNLIKELY(adapter->settles) &&
         slot_of(adapter, application->slot)->held_events == NULL) {

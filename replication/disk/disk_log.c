@@ -260,6 +260,13 @@ void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_se
     }
 }
 
+void disk_log_end_chains(struct disk_log *log, const struct slot_set *slots)
+{
+    for (size_t i = 0; i < sizeof(slots->bits); i++) {
+        log->chained.bits[i] &= (uint8_t)~slots->bits[i];
+    }
+}
+
 /* ---- cuts ---- */
 
 void disk_log_claim(struct disk_log *log, const struct disk_claim *claim)

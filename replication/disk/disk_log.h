@@ -115,6 +115,9 @@ void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cau
 /* Queues an OP_STORED_RESUME: the slot continues a chain of an earlier run, whose full copy begins
  * in `base_segment`. */
 void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment);
+/* These slots no longer continue their chains, so their effects are dropped until a checkpoint has
+ * written the slots. Nothing is queued: the chains stay valid in the files. */
+void disk_log_end_chains(struct disk_log *log, const struct slot_set *slots);
 /* Queues a claim. The log must have all effects below the cut in the claim's slots. */
 void disk_log_claim(struct disk_log *log, const struct disk_claim *claim);
 

@@ -74,7 +74,8 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
     if (holds_acks && copy->receiving && (!has_refill || (copy->complete && !is_written))) {
         copy_stop_receiving(copy, host);
     }
-    if (copy->checkpoint == NULL && (is_written || !copy->complete || copy->role == COPY_NONE)) {
+    const bool has_left = copy->role == COPY_NONE && copy->restored_epoch == 0;
+    if (copy->checkpoint == NULL && (is_written || !copy->complete || has_left)) {
         return copy->receiving && !has_refill ? SLOT_LATER : SLOT_DONE;
     }
     /* A transaction that holds this slot may wait for the held acknowledgements: it must let go. */

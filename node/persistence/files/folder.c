@@ -94,8 +94,9 @@ static int open_segment(void *context, uint32_t segment, uint64_t *size)
 static int read_segment(void *context, uint64_t offset, char *out, size_t size)
 {
     const struct folder_source *files = context;
-    const int result = data_file_read(files->fd, offset, out, size);
-    return files->goes_on == NULL || files->goes_on(files->context, size) ? result : TORC_ECLOSED;
+    return files->goes_on == NULL || files->goes_on(files->context, size)
+               ? data_file_read(files->fd, offset, out, size)
+               : TORC_ECLOSED;
 }
 
 void folder_source_init(struct folder_source *files, const char *folder)

@@ -66,7 +66,7 @@ struct folder_source {
     const char *folder;
     int fd;
     bool syncs; /* syncs each file first: a killed process may have left data in the page cache */
-    /* Optional. Called after each read; false ends the reading. */
+    /* Optional. Called before each read; false ends the reading. */
     bool (*goes_on)(void *context, size_t size);
     void *context;
 };

@@ -3,69 +3,66 @@
 #include "base/error.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/persistence/files/load.h"
 #include "node/replicas/copy_adapter.h"
 #include "replication/copy_disk.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-#define LOCK_LOOK_NS 100000
-
-struct load {
+/* A scan or a load, while it runs. */
+struct job {
     struct loader *loader;
     struct worker *helper;
-    struct folder_source files;
-    struct disk_target *targets; /* by slot */
-    bool is_too_big;
+    struct disk_target *targets; /* of a load, by slot */
 };
 
-/* A node that is full is a little over its limit, and must be able to restart with the same limit.
- */
-static bool is_over_limit(const struct node *node)
+bool loader_note_read(struct loader *loader, struct worker *helper, size_t size)
 {
-    const uint64_t limit = atomic_load(&node->config.memory_bytes_max);
-    return limit != 0 && node_kept_memory(node) > (int64_t)(limit + limit / 10);
-}
-
-static bool goes_on(void *context, size_t size)
-{
-    struct load *load = context;
-    const struct node *node = load->loader->node;
-    activity_advance(&load->helper->activity);
-    atomic_fetch_add(&load->loader->read_bytes, size);
-    load->is_too_big = load->targets != NULL &&
-                       atomic_load(&node->config.eviction) == EVICTION_NONE && is_over_limit(node);
-    return !atomic_load(&node->stopping) && !load->is_too_big;
-}
-
-static void load_init(struct load *load, struct loader *loader, struct worker *helper)
-{
-    assert(loader_is_busy(loader));
-    *load = (struct load){.loader = loader, .helper = helper};
-    folder_source_init(&load->files, loader->node->config.data_dir);
-    load->files.goes_on = goes_on;
-    load->files.context = load;
+    activity_advance(&helper->activity);
+    atomic_fetch_add(&loader->read_bytes, size);
+    return !atomic_load(&loader->node->stopping);
 }
 
 /* ---- what the files hold ---- */
+
+static bool before_read(void *context, size_t size)
+{
+    const struct job *job = context;
+    return loader_note_read(job->loader, job->helper, size);
+}
 
 static void scan(struct task *task, struct worker *helper, bool stopping)
 {
     struct loader *loader = (struct loader *)task;
     const struct manifest *manifest = &loader->manifest;
-    struct load load;
-    load_init(&load, loader, helper);
-    load.files.syncs = true;
+    struct job job = {.loader = loader, .helper = helper};
+    struct folder_source files;
+    assert(loader_is_busy(loader));
+    folder_source_init(&files, loader->node->config.data_dir);
+    files.goes_on = before_read;
+    files.context = &job;
+    files.syncs = true;
     loader->result = stopping ? TORC_ECLOSED
-                              : disk_index_create(&load.files.source, manifest->first,
-                                                  manifest->last, manifest->synced, &loader->index);
+                              : disk_index_create(&files.source, manifest->first, manifest->last,
+                                                  manifest->synced, &loader->index);
     if (loader->result == TORC_OK && manifest_cut(manifest) != 0) {
         disk_index_assume_cut(loader->index, manifest_cut(manifest));
     }
     if (loader->result == TORC_OK) {
         holdings_read_index(&loader->files, loader->index);
+        ledger_enter(loader->node, ACCOUNT_LOADING, (int64_t)disk_index_memory(loader->index));
     }
-    folder_source_deinit(&load.files);
+    folder_source_deinit(&files);
+}
+
+void loader_drop_index(struct loader *loader)
+{
+    if (loader->index != NULL) {
+        ledger_enter(loader->node, ACCOUNT_LOADING, -(int64_t)disk_index_memory(loader->index));
+        disk_index_destroy(loader->index);
+        loader->index = NULL;
+    }
 }
 
 bool loader_finds_keys(const struct node *node, const struct manifest *manifest)
@@ -83,61 +80,30 @@ bool loader_finds_keys(const struct node *node, const struct manifest *manifest)
 
 /* ---- loading ---- */
 
-/* NULL: the node stops. */
-static struct slot *lock_slot(const struct load *load, uint16_t index)
+static void begin_slot(struct job *job, uint16_t index)
 {
-    struct node *node = load->loader->node;
-    while (!slot_try_lock(&node->slots[index])) {
-        if (atomic_load(&node->stopping)) {
-            return NULL;
-        }
-        helpers_sleep(load->helper, LOCK_LOOK_NS);
-    }
-    return &node->slots[index];
-}
-
-static void begin_slot(struct load *load, uint16_t index)
-{
-    struct loader *loader = load->loader;
+    struct loader *loader = job->loader;
     const enum load_kind kind = (enum load_kind)loader->plan.loads[index];
-    struct slot *slot = kind == LOAD_NOTHING ? NULL : lock_slot(load, index);
-    if (slot == NULL) {
+    if (kind == LOAD_NOTHING) {
         return;
     }
+    struct slot *slot = load_lock_slot(job->helper, index);
     const bool is_free = slot->copy.epoch == loader->epoch && !slot->copy.receiving;
     if (is_free && kind == LOAD_MEMORY) {
         copy_offer_memory(&slot->copy);
-    } else if (is_free && copy_begin_load(&slot->copy, &load->helper->adapter->copies) &&
+    } else if (is_free && copy_begin_load(&slot->copy, &job->helper->adapter->copies) &&
                !slot_set_has(&loader->unfit, index)) {
-        load->targets[index] = recovery_target(&loader->recovery, loader->index, index, kind);
+        job->targets[index] = recovery_target(&loader->recovery, loader->index, index, kind);
     }
     slot_unlock(slot);
 }
 
-static void load_op(void *context, const struct op *op)
-{
-    const struct load *load = context;
-    struct slot *slot = lock_slot(load, op->slot);
-    if (slot == NULL) {
-        return;
-    }
-    /* An effect may take long, however short it is. */
-    const bool is_long = op->kind == OP_EFFECT || op->payload.size >= REQUEST_LARGE;
-    if (is_long) {
-        slot_is_long(slot);
-    }
-    if (slot->copy.is_loading && !copy_load(&slot->copy, &load->helper->adapter->copies, op)) {
-        slot_set_put(&load->loader->unfit, op->slot, true);
-    }
-    is_long ? slot_unlock_long(slot) : slot_unlock(slot);
-}
-
 /* Logs that the slot's chain continues from the loaded state. Slot lock held. */
-static void log_loaded(const struct load *load, uint16_t index)
+static void log_loaded(const struct job *job, uint16_t index)
 {
-    struct loader *loader = load->loader;
+    struct loader *loader = job->loader;
     struct disk *disk = &loader->node->disk;
-    const struct disk_target target = load->targets[index];
+    const struct disk_target target = job->targets[index];
     struct op op = {.slot = index,
                     .view_epoch = slot_set_has(&loader->plan.decided, index)
                                       ? loader->recovery.result - 1
@@ -159,20 +125,23 @@ static void log_loaded(const struct load *load, uint16_t index)
     disk_unlock(disk);
 }
 
-static void end_slot(const struct load *load, uint16_t index)
+static void end_slot(const struct job *job, uint16_t index)
 {
-    struct loader *loader = load->loader;
-    struct slot *slot = loader->plan.loads[index] == LOAD_NOTHING ? NULL : lock_slot(load, index);
-    if (slot == NULL) {
+    struct loader *loader = job->loader;
+    if (loader->plan.loads[index] == LOAD_NOTHING) {
         return;
     }
+    struct slot *slot = load_lock_slot(job->helper, index);
     if (slot->copy.is_loading && loader->result == TORC_OK) {
-        log_loaded(load, index);
-    } else if (load->targets[index].place != 0 && loader->result != TORC_ETOOBIG &&
+        log_loaded(job, index);
+    } else if (job->targets[index].place != 0 && loader->result != TORC_ETOOBIG &&
                segment_error_is_damage(loader->result)) {
         slot_set_put(&loader->unfit, index, true);
     }
-    copy_end_load(&slot->copy, &load->helper->adapter->copies, loader->result == TORC_OK);
+    if (!slot->copy.is_loading || loader->result != TORC_OK) {
+        slot_set_put(&loader->thinned, index, false);
+    }
+    copy_end_load(&slot->copy, &job->helper->adapter->copies, loader->result == TORC_OK);
     node_note_transaction(loader->node, slot);
     slot_unlock(slot);
 }
@@ -198,36 +167,45 @@ static void claim_result(struct loader *loader)
     disk_unlock(disk);
 }
 
+/* The chain of a thinned slot leads to the slot with all its keys. That state is sound, but no
+ * effect may be added to it: the slot needs a new full copy first. */
+static void end_chains_of_thinned(struct loader *loader)
+{
+    struct disk *disk = &loader->node->disk;
+    spin_lock(&disk->lock);
+    disk_log_end_chains(disk->log, &loader->thinned);
+    disk_unlock(disk);
+}
+
 static void load_slots(struct task *task, struct worker *helper, bool stopping)
 {
     struct loader *loader = (struct loader *)task;
-    struct load load;
-    load_init(&load, loader, helper);
+    struct job job = {.loader = loader, .helper = helper};
+    assert(loader_is_busy(loader));
     helper->headroom.loads = true;
-    load.targets = stopping ? NULL : calloc(SLOT_COUNT, sizeof(*load.targets));
-    loader->loaded = loader->emptied = (struct slot_set){0};
-    loader->result = stopping ? TORC_ECLOSED : load.targets == NULL ? TORC_ENOMEM : TORC_OK;
-    if (load.targets == NULL) {
+    job.targets = stopping ? NULL : calloc(SLOT_COUNT, sizeof(*job.targets));
+    loader->loaded = loader->emptied = loader->thinned = (struct slot_set){0};
+    loader->evicted_keys = loader->needed_bytes = 0;
+    loader->result = stopping ? TORC_ECLOSED : job.targets == NULL ? TORC_ENOMEM : TORC_OK;
+    if (job.targets == NULL) {
         return;
     }
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        begin_slot(&load, (uint16_t)slot);
+        begin_slot(&job, (uint16_t)slot);
     }
     if (loader->index != NULL) {
-        loader->result =
-            disk_index_visit(loader->index, &load.files.source, load.targets, load_op, &load);
+        loader->result = load_targets(loader, helper, job.targets);
     }
-    if (load.is_too_big || (!node_may_evict(loader->node) && is_over_limit(loader->node))) {
-        loader->result = TORC_ETOOBIG;
-    } else if (atomic_load(&loader->node->stopping)) {
+    if (loader->result == TORC_OK && atomic_load(&loader->node->stopping)) {
         loader->result = TORC_ECLOSED;
     }
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        end_slot(&load, (uint16_t)slot);
+        end_slot(&job, (uint16_t)slot);
     }
     claim_result(loader);
-    folder_source_deinit(&load.files);
-    free(load.targets);
+    end_chains_of_thinned(loader);
+    stat_add(&helper->stats.evicted, loader->result == TORC_OK ? loader->evicted_keys : 0);
+    free(job.targets);
 }
 
 /* ---- the control thread ---- */
@@ -244,6 +222,7 @@ static void begin(struct loader *loader, void (*run)(struct task *, struct worke
     assert(!loader_is_busy(loader));
     loader->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
     atomic_store(&loader->read_bytes, 0);
+    atomic_store(&loader->pass, 0);
     atomic_store(&loader->is_busy, true);
     atomic_store(&loader->node->disk.job, &loader->task);
     worker_wake(loader->node->workers[0]);

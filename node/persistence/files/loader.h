@@ -1,8 +1,8 @@
 /*
  * Reads the files that earlier runs of the node have left. A *scan* learns what they hold, and a
- * *load* fills slots by a plan (replication/disk/recovery.h). A helper thread does both, and the
- * control thread is woken at the end. The control thread owns the loader, and changes nothing in it
- * while loader_is_busy.
+ * *load* fills slots by a plan (replication/disk/recovery.h, load.h). A helper thread does both,
+ * and the control thread is woken at the end. The control thread owns the loader, and changes
+ * nothing in it while loader_is_busy.
  */
 #ifndef TORC_NODE_PERSISTENCE_FILES_LOADER_H
 #define TORC_NODE_PERSISTENCE_FILES_LOADER_H
@@ -18,7 +18,8 @@ struct loader {
 
     /* any thread */
     _Atomic bool is_busy;
-    _Atomic uint64_t read_bytes; /* by the present scan or load */
+    _Atomic uint64_t read_bytes; /* by the present scan, or the present pass of a load */
+    _Atomic unsigned pass;       /* of the present load; 1 is the first */
 
     /* for loader_begin_load */
     struct recovery_plan plan;
@@ -32,6 +33,10 @@ struct loader {
     struct slot_set loaded, emptied; /* by the last load: from the files, or without any keys */
     uint64_t whole_cut;              /* see manifest_cut */
     struct slot_set unfit;           /* slots whose chains could not be applied */
+    /* Slots of which the last load has evicted keys. They need a checkpoint before any effect. */
+    struct slot_set thinned;
+    uint64_t evicted_keys;
+    uint64_t needed_bytes; /* with TORC_ETOOBIG: a --memory that is enough; 0 = not known */
 };
 
 void loader_begin_scan(struct loader *loader);
@@ -40,6 +45,10 @@ static inline bool loader_is_busy(const struct loader *loader)
 {
     return atomic_load(&loader->is_busy);
 }
+/* Frees the index, if there is one. */
+void loader_drop_index(struct loader *loader);
+/* On the helper, before it reads so many bytes. False: the node stops. */
+bool loader_note_read(struct loader *loader, struct worker *helper, size_t size);
 /* Reads the files in the caller's thread. True unless the files surely have no key. */
 bool loader_finds_keys(const struct node *node, const struct manifest *manifest);
 

@@ -19,6 +19,9 @@ static bool needs_room(const struct node *node, uint64_t asked_ms, uint64_t now_
 static void ask_for_room(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
+    if (atomic_load(&node->disk.is_recovering)) {
+        atomic_store(&node->room_request, 0); /* a load fills the memory only for a while */
+    }
     uint64_t request = atomic_load_explicit(&node->room_request, memory_order_relaxed);
     if (request == 0 ||
         (request == worker->room_request && now_ms < worker->room_request_ms + REPEAT_MS)) {
@@ -46,7 +49,9 @@ static void ask_for_room(struct worker *worker, uint64_t now_ms)
 static void give_credit(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    const uint64_t credit = memory_credit(node);
+    const uint64_t free = memory_credit(node);
+    /* A load from the data files counts on all free memory. */
+    const uint64_t credit = free != UINT64_MAX && atomic_load(&node->disk.is_recovering) ? 0 : free;
     /* A syncing node gets its slots too fast to wait for a good estimate. */
     const bool is_syncing = atomic_load(&node->ledger.missing) > 0 && credit != UINT64_MAX;
     if ((credit / 2 >= atomic_load(&node->ledger.awaited) && !is_syncing) ||

@@ -660,20 +660,6 @@ void outages_after_a_refill_to_a_bad_disk(struct client *client)
     journals_check(client);
 }
 
-/* The log brings the nodes over their new limit, and nobody evicts until it is loaded. */
-void outages_before_a_lower_limit(struct client *client)
-{
-    begin();
-    client_connect_to(client, host_at(0));
-    for (unsigned i = 0; i < 1500; i++) {
-        must(client, client_call(client, "SET filler:%u #4000", i));
-    }
-    save(client);
-    APPEND(scenario.options, " --memory 3mb");
-    lose_all_power(client);
-    scenario_end_load(client);
-}
-
 void outages_set_up_small_nodes(void)
 {
     outages_set_up_always();

@@ -27,7 +27,6 @@ void outages_set_up_always(void);
 void outages_after_a_refill_to_a_bad_disk(struct client *client);
 void outages_set_up_small_nodes(void);
 void outages_with_a_large_slot(struct client *client);
-void outages_before_a_lower_limit(struct client *client);
 void outages_after_a_save_at_a_late_node(struct client *client);
 void outages_with_proposals_at_a_late_node(struct client *client);
 

@@ -7,6 +7,7 @@
 #include "node/groups/mover.h"
 #include "node/memory/maintenance.h"
 #include "node/persistence/files/folder.h"
+#include "node/persistence/files/load_eviction.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
@@ -71,6 +72,9 @@ enum {
     DAMAGE_IS_END,     /* a bad batch in the synced part of a file is damage, not its end */
     REPLY_UNSYNCED,    /* with --persist always, a reply waits for the sync */
     VOID_RETURNS,      /* what a recovery has dropped stays void after another crash */
+    LOAD_KEEPS_ALL,    /* a load evicts the keys that do not fit --memory */
+    THINNING_UNNOTED,  /* a copy of which a load has evicted keys gets another standing */
+    THINNED_CHAINED,   /* such a copy is written anew, so that the evicted keys do not return */
     STOP_MARK_STAYS,   /* the mark of an orderly stop is removed before the node serves */
     DECIDE_EARLY,      /* a transaction is decided only when all its slots have voted */
     DECIDE_UNHELD,     /* a transaction that has lost its home slot is not decided */
@@ -145,6 +149,9 @@ const struct planted_fault planted_faults[] = {
     [DAMAGE_IS_END] = {"damage-is-end", "outages-of-one-node"},
     [REPLY_UNSYNCED] = {"reply-unsynced", "outages-of-one-node"},
     [VOID_RETURNS] = {"void-returns", "outage-after-a-late-cut"},
+    [LOAD_KEEPS_ALL] = {"load-keeps-all", "lower-limits-with-eviction"},
+    [THINNING_UNNOTED] = {"thinning-unnoted", "lower-limits-with-eviction"},
+    [THINNED_CHAINED] = {"thinned-chained", "lower-limits-with-eviction"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [DECIDE_EARLY] = {"decide-early", "commits-under-contention"},
     [DECIDE_UNHELD] = {"decide-unheld", "commits-under-contention"},
@@ -759,6 +766,26 @@ REPLACE(void, disk_log_resume, struct disk_log *log, const struct op *op, uint32
         logged.sequence = all_of_files[host_self()->index].limit;
     }
     __real_disk_log_resume(log, &logged, base_segment);
+}
+
+int __real_load_eviction_thin(struct load_eviction *eviction, struct slot *slot);
+REPLACE(int, load_eviction_thin, struct load_eviction *eviction, struct slot *slot)
+{
+    return is_planted(LOAD_KEEPS_ALL) ? TORC_OK : __real_load_eviction_thin(eviction, slot);
+}
+
+void __real_copy_note_thinned(struct copy *copy, struct thinning thinning);
+REPLACE(void, copy_note_thinned, struct copy *copy, struct thinning thinning)
+{
+    __real_copy_note_thinned(copy, is_planted(THINNING_UNNOTED) ? (struct thinning){0} : thinning);
+}
+
+void __real_disk_log_end_chains(struct disk_log *log, const struct slot_set *slots);
+REPLACE(void, disk_log_end_chains, struct disk_log *log, const struct slot_set *slots)
+{
+    if (!is_planted(THINNED_CHAINED)) {
+        __real_disk_log_end_chains(log, slots);
+    }
 }
 
 int __real_manifest_write(const struct config *config, const struct manifest *manifest);

@@ -9,6 +9,7 @@
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/losses.h"
+#include "tests/sim/real/lower_limits.h"
 #include "tests/sim/real/memory.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
@@ -638,7 +639,10 @@ const struct script scripts[] = {
     {"outage-after-a-cut-off", outages_set_up_two_copies, outages_after_the_saver_was_cut_off},
     {"outage-after-a-bad-refill", outages_set_up_two_logs, outages_after_a_refill_from_a_bad_disk},
     {"refill-to-a-bad-disk", outages_set_up_always, outages_after_a_refill_to_a_bad_disk},
-    {"outage-before-a-lower-limit", outages_set_up_two_logs, outages_before_a_lower_limit},
+    {"outage-before-a-lower-limit", outages_set_up_two_logs, lower_limits_with_plain_keys},
+    {"lower-limits-with-eviction", lower_limits_set_up, lower_limits_with_eviction},
+    {"lower-limits-without-eviction", lower_limits_set_up_no_eviction,
+     lower_limits_without_eviction},
     {"outage-with-a-large-slot", outages_set_up_small_nodes, outages_with_a_large_slot},
     {"outage-after-a-late-save", outages_set_up_two_copies, outages_after_a_save_at_a_late_node},
     {"proposals-at-a-late-node", outages_set_up_two_copies, outages_with_proposals_at_a_late_node},

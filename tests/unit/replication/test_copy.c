@@ -85,6 +85,25 @@ START_TEST(standings_are_ordered)
 }
 END_TEST
 
+START_TEST(a_thinned_copy_is_ahead_only_of_copies_with_its_effects)
+{
+    const uint64_t some = thinning_note(5, (struct thinning){.any = 10});
+    const struct standing ordered[] = {
+        {true, thinning_note(4, (struct thinning){.any = THINNING_RANKS}), 9},
+        {true, 5, 7},
+        {true, thinning_note(5, (struct thinning){.expiring = THINNING_RANKS}), 7},
+        {true, some, 7},
+        {true, thinning_note(some, (struct thinning){.expiring = 11}), 7},
+        {true, thinning_note(some, (struct thinning){.any = 11}), 7},
+        {true, 5, 8}};
+    for (size_t i = 1; i < sizeof(ordered) / sizeof(ordered[0]); i++) {
+        ck_assert_int_lt(standing_compare(&ordered[i - 1], &ordered[i]), 0);
+        ck_assert_int_gt(standing_compare(&ordered[i], &ordered[i - 1]), 0);
+    }
+    ck_assert_uint_eq(thinning_note(some, (struct thinning){.any = 9}), some);
+}
+END_TEST
+
 START_TEST(a_view_gives_the_roles)
 {
     ck_assert_int_eq(copy_at(0)->role, COPY_PRIMARY);
@@ -606,6 +625,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, standings_are_ordered);
     tcase_add_test(tcase, an_effect_that_fails_is_not_acknowledged);
+    tcase_add_test(tcase, a_thinned_copy_is_ahead_only_of_copies_with_its_effects);
     tcase_add_test(tcase, a_view_gives_the_roles);
     tcase_add_test(tcase, what_is_not_ours_is_dropped_once_the_move_is_settled);
     tcase_add_test(tcase, effects_are_taken_in_order_from_the_source_alone);

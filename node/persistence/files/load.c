@@ -1,0 +1,494 @@
+#include "node/persistence/files/load.h"
+
+#include "base/error.h"
+#include "node/core/worker.h"
+#include "node/os/allocator.h"
+#include "node/persistence/files/load_eviction.h"
+#include "node/replicas/copy_adapter.h"
+#include "node/store/keys/databases.h"
+#include "replication/copy_disk.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#define FREE_BLOCKS 1024  /* in one step */
+#define MEASURE_SHARE 256 /* of --memory: measure again after so much growth */
+#define PASS_SHARE_MIN                                                                             \
+    32                     /* of --memory: a pass may always load so much, so that passes are few  \
+                            */
+#define DEFERRED_SHARE 4   /* of the active bytes: what a pass gives up when memory is short */
+#define NEEDED_FACTOR 1.05 /* a running node also needs buffers */
+#define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
+
+enum slot_stage { SLOT_PENDING, SLOT_ACTIVE, SLOT_LOADED, SLOT_COUNTED };
+
+struct slot_load {
+    uint64_t bytes; /* of its keys, after the last operation that was applied */
+    uint64_t peak;  /* the most that the slot has taken, with the operation that was applied */
+    uint16_t index;
+    uint8_t stage; /* enum slot_stage */
+};
+
+struct load {
+    struct loader *loader;
+    struct node *node;
+    struct worker *helper;
+    struct folder_source files;
+    const struct disk_target *targets;     /* by slot */
+    struct disk_target active[SLOT_COUNT]; /* the targets of the active slots */
+    struct slot_load slots[SLOT_COUNT];    /* in the order in which they get their turn */
+    uint16_t places[SLOT_COUNT];           /* by slot: its index in `slots` */
+    size_t slot_count;
+
+    bool may_exceed; /* keys that do not fit are loaded anyway, and evicted when the node serves */
+    bool exceeds;    /* the load has given up the limit */
+    bool is_too_big;
+    uint64_t grown;      /* since the resident size was measured */
+    uint64_t large_read; /* bytes of the large operation in the read buffer; 0 = none */
+    /* The resident size is about overhead + weight * the store's size of the keys of this load. The
+     * weight is below 1 if values have spare room, whose pages are never touched. */
+    int64_t overhead;
+    double weight;
+    uint64_t loaded_bytes; /* of the slots that the filling has loaded, before they were thinned */
+    struct load_eviction eviction;
+};
+
+struct slot *load_lock_slot(struct worker *helper, uint16_t index)
+{
+    struct slot *slot = &helper->node->slots[index];
+    activity_advance(&helper->activity);
+    spin_lock(&slot->lock);
+    return slot;
+}
+
+/* For slot_unlock_long. NULL: a view or a refill has ended the slot's load. */
+static struct slot *lock_loading(const struct load *load, uint16_t index)
+{
+    struct slot *slot = load_lock_slot(load->helper, index);
+    if (!slot->copy.is_loading) {
+        slot_unlock(slot);
+        return NULL;
+    }
+    slot_is_long(slot);
+    return slot;
+}
+
+static void enter(struct load *load, struct slot_load *item, enum slot_stage next)
+{
+    item->stage = (uint8_t)next;
+    load->active[item->index] =
+        next == SLOT_ACTIVE ? load->targets[item->index] : (struct disk_target){0};
+}
+
+static void empty_slot(struct load *load, struct slot_load *item, enum slot_stage next)
+{
+    struct slot *slot = lock_loading(load, item->index);
+    if (slot != NULL) {
+        copy_restart_load(&slot->copy, &load->helper->adapter->copies);
+        slot_unlock_long(slot);
+    }
+    enter(load, item, next);
+}
+
+static bool has_pending(const struct load *load)
+{
+    bool any = false;
+    for (size_t i = 0; i < load->slot_count; i++) {
+        any = any || load->slots[i].stage == SLOT_PENDING;
+    }
+    return any;
+}
+
+/* ---- memory ---- */
+
+/* The mark as a resident size; INT64_MAX if the load has no limit. */
+static int64_t mark_of(const struct load *load, enum memory_mark mark)
+{
+    const uint64_t bytes = load->exceeds ? 0 : ledger_mark(load->node, mark);
+    return bytes == 0 ? INT64_MAX : (int64_t)bytes;
+}
+
+/* What the mark leaves for keys. As at run time, keys get some room however small --memory is. */
+static int64_t room_below(const struct load *load, enum memory_mark mark, int64_t overhead)
+{
+    const _Atomic int64_t taken = overhead;
+    const int64_t bytes = mark_of(load, mark);
+    return bytes == INT64_MAX ? bytes : (int64_t)ledger_data_part((uint64_t)bytes, &taken);
+}
+
+/* Another allocator, such as a sanitizer's, keeps what is freed. Then only the keys count. */
+static int64_t measure(struct load *load)
+{
+    load->grown = 0;
+    return (int64_t)(allocator_is_known() ? allocator_resident_bytes() : node_memory(load->node));
+}
+
+static bool has_room(struct load *load, enum memory_mark mark, uint64_t size)
+{
+    const int64_t resident = measure(load);
+    const int64_t keys = (int64_t)node_memory(load->node);
+    return keys + (int64_t)size <= room_below(load, mark, resident - keys);
+}
+
+static void free_deleted(const struct load *load)
+{
+    while (store_free_some(load->node->store, FREE_BLOCKS) +
+               store_free_some(load->node->incoming_store, FREE_BLOCKS) >
+           0) {
+        activity_advance(&load->helper->activity);
+    }
+    allocator_flush_thread();
+    allocator_purge();
+}
+
+/* A key that moves may begin a new page, so the old pages must go back as the keys move. */
+static void compact_keys(struct load *load, struct keyspace *all)
+{
+    for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
+        uint64_t cursor = 0;
+        for (bool goes_on = keyspace_count(keys) > 0; goes_on; goes_on = cursor != 0) {
+            size_t moved = 0;
+            cursor = keyspace_compact(keys, cursor, &moved);
+            load->grown += moved * (keyspace_memory(keys) / keyspace_count(keys));
+            if ((int64_t)load->grown >= mark_of(load, MARK_LIMIT) / MEASURE_SHARE) {
+                load->grown = 0;
+                allocator_purge();
+            }
+        }
+    }
+}
+
+/* Gives back all the memory that the slots no longer use. The workers do so too, but too slowly for
+ * a load. */
+static void compact(struct load *load)
+{
+    free_deleted(load);
+    for (size_t i = 0; i < load->slot_count; i++) {
+        struct slot *slot = lock_loading(load, load->slots[i].index);
+        if (slot != NULL) {
+            compact_keys(load, slot_keys(slot));
+            compact_keys(load, slot->incoming);
+            slot_unlock_long(slot);
+        }
+    }
+    free_deleted(load);
+}
+
+/* True if the slot has outgrown the limit, and thinning could not help. */
+static bool is_hopeless(struct load *load, const struct slot_load *item)
+{
+    return !load->may_exceed &&
+           (load->eviction.policy == EVICTION_NONE ||
+            key_groups_use_slot(load->eviction.groups, item->index, true)) &&
+           (int64_t)item->bytes >
+               room_below(load, MARK_SHORT,
+                          measure(load) - (int64_t)(node_memory(load->node) + load->large_read));
+}
+
+/* Leaves the last active slots to a later pass. False: the pass cannot spare any. */
+static bool defer_slots(struct load *load)
+{
+    uint64_t bytes = 0;
+    size_t first = load->slot_count; /* the first active slot with keys */
+    for (size_t i = load->slot_count; i > 0; i--) {
+        if (load->slots[i - 1].stage == SLOT_ACTIVE && load->slots[i - 1].bytes > 0) {
+            bytes += load->slots[i - 1].bytes;
+            first = i - 1;
+        }
+    }
+    if ((int64_t)bytes <= mark_of(load, MARK_LIMIT) / PASS_SHARE_MIN) {
+        return false;
+    }
+    uint64_t freed = 0;
+    for (size_t i = load->slot_count - 1; i > first && freed < bytes / DEFERRED_SHARE; i--) {
+        if (load->slots[i].stage == SLOT_ACTIVE) {
+            freed += load->slots[i].bytes;
+            empty_slot(load, &load->slots[i], SLOT_PENDING);
+        }
+    }
+    load->is_too_big = load->is_too_big || (freed == 0 && is_hopeless(load, &load->slots[first]));
+    return freed > 0;
+}
+
+/* Call it before the process grows by `size` bytes, or with 0 after it may have grown. */
+static void make_room(struct load *load, uint64_t size)
+{
+    if ((int64_t)(load->grown + size) < mark_of(load, MARK_LIMIT) / MEASURE_SHARE ||
+        has_room(load, MARK_SHORT, size)) {
+        return;
+    }
+    free_deleted(load);
+    while (!has_room(load, MARK_SHORT, size) && defer_slots(load)) {
+        compact(load);
+    }
+}
+
+/* ---- a pass ---- */
+
+static void enter_large_read(struct load *load, uint64_t size)
+{
+    ledger_enter(load->node, ACCOUNT_LOADING, (int64_t)size - (int64_t)load->large_read);
+    load->large_read = size;
+}
+
+static bool before_read(void *context, size_t size)
+{
+    struct load *load = context;
+    const uint64_t large = size > DISK_READ_SIZE ? size : 0;
+    enter_large_read(load, 0); /* the reader has freed the previous large operation */
+    make_room(load, large);
+    enter_large_read(load, large);
+    load->grown += large;
+    return loader_note_read(load->loader, load->helper, size) && !load->is_too_big;
+}
+
+static void load_op(void *context, const struct op *op)
+{
+    struct load *load = context;
+    struct slot_load *item = &load->slots[load->places[op->slot]];
+    make_room(load, op->payload.size);
+    if (item->stage != SLOT_ACTIVE) {
+        return;
+    }
+    struct slot *slot = load_lock_slot(load->helper, op->slot);
+    /* An effect may take long, however short it is. */
+    const bool is_long = op->kind == OP_EFFECT || op->payload.size >= REQUEST_LARGE;
+    if (is_long) {
+        slot_is_long(slot);
+    }
+    if (slot->copy.is_loading && !copy_load(&slot->copy, &load->helper->adapter->copies, op)) {
+        slot_set_put(&load->loader->unfit, op->slot, true);
+    }
+    const uint64_t bytes =
+        slot->copy.is_loading ? databases_memory(slot_keys(slot)) + databases_memory(slot->incoming)
+                              : 0;
+    is_long ? slot_unlock_long(slot) : slot_unlock(slot);
+    const uint64_t taken = bytes + (op->payload.size > DISK_READ_SIZE ? op->payload.size : 0);
+    load->grown += op_size(op) + (bytes > item->bytes ? bytes - item->bytes : 0);
+    item->bytes = bytes;
+    item->peak = taken > item->peak ? taken : item->peak;
+}
+
+/* Activates the first pending slots whose known peaks fit into `room`, and at least one. */
+static int run_pass(struct load *load, double room)
+{
+    bool is_first = true;
+    for (size_t i = 0; i < load->slot_count; i++) {
+        struct slot_load *item = &load->slots[i];
+        if (item->stage == SLOT_PENDING && (is_first || (double)item->peak <= room)) {
+            room -= (double)item->peak;
+            item->bytes = 0;
+            enter(load, item, SLOT_ACTIVE);
+            is_first = false;
+        }
+    }
+    atomic_store(&load->loader->read_bytes, 0);
+    atomic_fetch_add(&load->loader->pass, 1);
+    const int result =
+        disk_index_visit(load->loader->index, &load->files.source, load->active, load_op, load);
+    enter_large_read(load, 0);
+    return load->is_too_big                     ? TORC_ETOOBIG
+           : atomic_load(&load->node->stopping) ? TORC_ECLOSED
+                                                : result;
+}
+
+/* ---- the survey ---- */
+
+/* Counts and empties the slots that the pass has loaded. */
+static void count_active(struct load *load)
+{
+    for (size_t i = 0; i < load->slot_count; i++) {
+        struct slot_load *item = &load->slots[i];
+        if (item->stage != SLOT_ACTIVE) {
+            continue;
+        }
+        struct slot *slot = lock_loading(load, item->index);
+        if (slot != NULL) {
+            load_eviction_count(&load->eviction, slot);
+            slot_unlock_long(slot);
+        }
+        empty_slot(load, item, SLOT_COUNTED);
+    }
+}
+
+static int64_t measure_at_rest(struct load *load)
+{
+    return measure(load) - (int64_t)node_freeing(load->node);
+}
+
+/* Goes on after the first pass. */
+static int survey(struct load *load)
+{
+    int64_t resident = 0; /* of the keys of all passes */
+    int result = TORC_OK;
+    while (result == TORC_OK) {
+        compact(load);
+        resident += measure_at_rest(load);
+        count_active(load);
+        free_deleted(load);
+        load->overhead = measure_at_rest(load);
+        resident -= load->overhead;
+        if (!has_pending(load)) {
+            break;
+        }
+        result = run_pass(load, INFINITY);
+    }
+    const bool is_known = resident > 0 && load->eviction.kept > 0;
+    load->weight = is_known ? (double)resident / (double)load->eviction.kept : 1;
+    return result;
+}
+
+/* ---- the filling ---- */
+
+/* The store's size of the keys that fit below the mark. */
+static int64_t capacity(const struct load *load, enum memory_mark mark)
+{
+    const int64_t room = room_below(load, mark, load->overhead);
+    return room == INT64_MAX ? room : (int64_t)((double)room / load->weight);
+}
+
+/* A full node may have been up to MARK_FULL when it ended, and must get all its keys back. */
+static void choose_victims(struct load *load)
+{
+    const enum memory_mark most = load->eviction.below == 0 ? MARK_FULL : MARK_OVER;
+    if ((int64_t)load->eviction.kept > capacity(load, most)) {
+        load_eviction_fit(&load->eviction, capacity(load, MARK_LIMIT));
+    }
+}
+
+static int compare_shrinking(const void *left, const void *right)
+{
+    const struct slot_load *a = left;
+    const struct slot_load *b = right;
+    const uint64_t of_a = a->peak - a->bytes;
+    const uint64_t of_b = b->peak - b->bytes;
+    return of_a != of_b ? (of_a < of_b) - (of_a > of_b) : a->index - b->index;
+}
+
+/* `share` is the part of its bytes that a slot is expected to keep. */
+static void order_slots(struct load *load, double share)
+{
+    for (size_t i = 0; i < load->slot_count; i++) {
+        load->slots[i].bytes = (uint64_t)((double)load->slots[i].bytes * share);
+        assert(load->slots[i].bytes <= load->slots[i].peak);
+        enter(load, &load->slots[i], SLOT_PENDING);
+    }
+    qsort(load->slots, load->slot_count, sizeof(load->slots[0]), compare_shrinking);
+    for (size_t i = 0; i < load->slot_count; i++) {
+        load->places[load->slots[i].index] = (uint16_t)i;
+    }
+}
+
+/* Thins the slots of that stage, which are loaded from then on. */
+static int thin_slots(struct load *load, enum slot_stage stage)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < load->slot_count && result == TORC_OK; i++) {
+        struct slot_load *item = &load->slots[i];
+        if (item->stage != stage) {
+            continue;
+        }
+        struct slot *slot = lock_loading(load, item->index);
+        const uint64_t evicted_keys = load->eviction.evicted_keys;
+        if (slot != NULL) {
+            result = load_eviction_thin(&load->eviction, slot);
+            slot_unlock_long(slot);
+        }
+        if (load->eviction.evicted_keys > evicted_keys) {
+            slot_set_put(&load->loader->thinned, item->index, true);
+        }
+        load->loaded_bytes += stage == SLOT_ACTIVE ? item->bytes : 0;
+        enter(load, item, SLOT_LOADED);
+    }
+    compact(load);
+    return result;
+}
+
+/* One pass of the filling. Its result corrects the survey's estimate of the overhead. */
+static int fill_some(struct load *load)
+{
+    const int64_t room = mark_of(load, MARK_FULL) - measure(load);
+    const int64_t least = mark_of(load, MARK_LIMIT) / PASS_SHARE_MIN;
+    int result = run_pass(load, (double)(room > least ? room : least) / load->weight);
+    if (result == TORC_OK) {
+        result = thin_slots(load, SLOT_ACTIVE);
+    }
+    const unsigned below = load->eviction.below;
+    const int64_t kept = (int64_t)load->loaded_bytes - (int64_t)load->eviction.evicted_bytes;
+    load->overhead = measure_at_rest(load) - (int64_t)((double)kept * load->weight);
+    choose_victims(load);
+    return result == TORC_OK && load->eviction.below > below ? thin_slots(load, SLOT_LOADED)
+                                                             : result;
+}
+
+static int fill(struct load *load)
+{
+    const uint64_t all = load->eviction.kept;
+    choose_victims(load);
+    const int64_t kept = (int64_t)load->eviction.kept;
+    /* A pass needs room beside the kept keys only if it loads keys that are then evicted. */
+    const enum memory_mark most = kept == (int64_t)all ? MARK_SHORT : MARK_FULL;
+    load->exceeds = kept > capacity(load, most);
+    if (load->exceeds && !load->may_exceed) {
+        const double bytes = (double)kept * (load->weight > 1 ? load->weight : 1);
+        load->loader->needed_bytes = (uint64_t)(bytes * NEEDED_FACTOR + (double)load->overhead);
+        return TORC_ETOOBIG;
+    }
+    order_slots(load, all == 0 ? 1 : (double)kept / (double)all);
+    int result = TORC_OK;
+    while (result == TORC_OK && has_pending(load)) {
+        result = fill_some(load);
+    }
+    return result;
+}
+
+/* ---- the whole load ---- */
+
+static void load_init(struct load *load, struct loader *loader, struct worker *helper,
+                      const struct disk_target *targets)
+{
+    struct node *node = loader->node;
+    load->loader = loader;
+    load->node = node;
+    load->helper = helper;
+    load->targets = targets;
+    folder_source_init(&load->files, node->config.data_dir);
+    load->files.goes_on = before_read;
+    load->files.context = load;
+    /* Older nodes would misread the standing of a thinned copy. */
+    const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
+    load->may_exceed = policy != EVICTION_NONE && !node_may_use(node, FEATURE_THINNING);
+    load->eviction.policy = load->may_exceed ? EVICTION_NONE : policy;
+    load->eviction.groups = worker_view(helper)->groups;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (targets[slot].place != 0) {
+            load->places[slot] = (uint16_t)load->slot_count;
+            load->slots[load->slot_count++].index = (uint16_t)slot;
+        }
+    }
+}
+
+int load_targets(struct loader *loader, struct worker *helper,
+                 const struct disk_target targets[SLOT_COUNT])
+{
+    struct load *load = calloc(1, sizeof(*load));
+    if (load == NULL) {
+        return TORC_ENOMEM;
+    }
+    const int64_t own_bytes = (int64_t)(sizeof(*load) + DISK_READ_SIZE);
+    load_init(load, loader, helper, targets);
+    ledger_enter(load->node, ACCOUNT_LOADING, own_bytes);
+    int result = run_pass(load, INFINITY);
+    if (result == TORC_OK && !has_room(load, MARK_FULL, 0)) {
+        compact(load);
+    }
+    if (result == TORC_OK && (has_pending(load) || !has_room(load, MARK_FULL, 0))) {
+        result = survey(load);
+        result = result == TORC_OK ? fill(load) : result;
+    }
+    loader->evicted_keys = load->eviction.evicted_keys;
+    ledger_enter(load->node, ACCOUNT_LOADING, -own_bytes);
+    folder_source_deinit(&load->files);
+    free(load);
+    return result;
+}

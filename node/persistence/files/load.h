@@ -1,0 +1,30 @@
+/*
+ * One load: fills slots from the files, within --memory. Only the loader's helper thread uses it.
+ *
+ * A *pass* reads the files, and applies the operations of the *active* slots. When memory runs
+ * short, the pass empties some active slots and leaves them to a later pass. Usually one pass loads
+ * everything. If it does not, the load goes on in two stages:
+ *
+ *   survey   Passes load every slot, count it, and empty it again. The load then knows which keys
+ *            to evict (load_eviction.h), or how much memory the keys need.
+ *   filling  Each pass loads as many slots as there is room for, and then thins them. The slots
+ *            that shrink most come first, while there is most room.
+ *
+ * A pass keeps at least one slot active, so a slot that alone exceeds the limit is loaded anyway.
+ */
+#ifndef TORC_NODE_PERSISTENCE_FILES_LOAD_H
+#define TORC_NODE_PERSISTENCE_FILES_LOAD_H
+
+#include "node/persistence/files/loader.h"
+
+/* Loads targets[slot] into each slot that has a target and whose copy is loading. The copies are
+ * still loading afterwards. Sets loader->unfit, thinned, evicted_keys and needed_bytes. Returns the
+ * errors of disk_index_visit, or TORC_ETOOBIG. */
+int load_targets(struct loader *loader, struct worker *helper,
+                 const struct disk_target targets[SLOT_COUNT]) TORC_MUST_USE;
+
+/* Locks the slot. The loader may block for that: it holds no other lock, and no holder of a slot
+ * waits for the loader. */
+struct slot *load_lock_slot(struct worker *helper, uint16_t index);
+
+#endif
