@@ -18,7 +18,8 @@ from typing import Any
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 
-import netns  # noqa: E402 (found by the line above)
+import counters  # noqa: E402, F401 (found by the line above)
+import netns  # noqa: E402
 import torc_cluster  # noqa: E402
 
 VALKEY, REDIS = "valkey 9.1", "redis 8.8"

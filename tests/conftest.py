@@ -115,6 +115,21 @@ def new_cluster():
 
 
 @pytest.fixture
+def useless_sentinel(new_cluster):
+    """The port of a sentinel that runs, but has no lease."""
+    node, *others = new_cluster(3, ["--sentinel-port", torc_cluster.SENTINEL_PORT]).nodes
+    for other in others:
+        other.kill()
+
+    def has_no_quorum():
+        with torc_cluster.Raw(node.sentinel_port) as raw:
+            return str(raw.command("SENTINEL", "CKQUORUM", "any")).startswith("NOQUORUM")
+
+    torc_cluster.wait_until(has_no_quorum)
+    return node.sentinel_port
+
+
+@pytest.fixture
 def build_folder():
     """For tests that run CMake or Ninja in build/: two of those at one time would damage it."""
     with open(torc_cluster.ROOT / "CMakePresets.json") as lock:

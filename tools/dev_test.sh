@@ -10,6 +10,7 @@
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
     python3-{prometheus-client,selenium,yaml} xz-utils zstd libuv1-dev git curl ca-certificates)
 PACKAGES_SLOW=(iproute2 less valgrind chromium chromium-driver)
+PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc}-dev) # not in the gate
 PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
 
@@ -219,6 +220,7 @@ run_both_tiers() {
     say "== to repeat this run: TORC_SEED=$TORC_SEED ./dev test --all"
     prepare_quick_tier
     prepare_slow_tier
+    need_packages "${PACKAGES_GO[@]}"
     when_idle released tools/build_released.sh
     when_idle debug build debug
     when_idle tsan build_tsan
@@ -268,6 +270,7 @@ run_matching() {
         need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_RELEASED[@]}"
         build release node/all client/all bench/all tests/programs/all
         [[ $pytests != *_programs* ]] || need_packages "${PACKAGES_PROGRAMS[@]}"
+        [[ $pytests != *'[go'[]-]* ]] || need_packages "${PACKAGES_GO[@]}"
         [[ $pytests != *deploy/* ]] || need_packages "${PACKAGES_DEPLOY[@]}"
         [[ ! $pytests =~ (test_containers|test_ioredis|test_examples|_programs) ]] || need_node_modules
         [[ $pytests != *test_upgrade* ]] || tools/build_released.sh || true # the test says why

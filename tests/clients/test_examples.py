@@ -291,6 +291,9 @@ class Reader:
             + example.code.replace("/path/to/torc", str(ROOT)))
         self.run("cmake", "-S", project, "-B", project / "build", "--fresh")
 
+    def haproxy(self, example):
+        """test_failover_programs.py runs it."""
+
     def text(self, example):
         """Nothing to run."""
 

@@ -1,14 +1,9 @@
-"""Libraries that are set up for Redis Sentinel survive their node.
-
-Each program in the folder programs gets the sentinels' addresses. For each line of its input it writes
-something, tries again after errors, and prints the port of the node that it has used."""
+"""node-redis follows the events of a sentinel, and MOVING. test_failover_programs.py has all libraries."""
 
 import contextlib
-import json
 import pathlib
 import select
 import subprocess
-import sys
 
 import pytest
 
@@ -17,9 +12,6 @@ from torc_cluster import PATIENCE, SENTINEL_PORT, Raw, wait_until
 pytestmark = pytest.mark.failover
 
 FOLDER = pathlib.Path(__file__).parent / "programs"
-PROGRAMS = [["node", FOLDER / "sentinel_ioredis.mjs"], ["ruby", FOLDER / "sentinel_sidekiq.rb"],
-            [sys.executable, FOLDER / "sentinel_python.py", "redis-py"],
-            [sys.executable, FOLDER / "sentinel_python.py", "celery"]]
 
 
 @contextlib.contextmanager
@@ -41,41 +33,9 @@ def write_with(programs, text):
     return {int(program.stdout.readline()) for program in programs}
 
 
-@pytest.fixture
-def useless_sentinel(new_cluster):
-    """The address of a sentinel that runs, but has no lease."""
-    node, *others = new_cluster(3, ["--sentinel-port", SENTINEL_PORT]).nodes
-    for other in others:
-        other.kill()
-    wait_until(lambda: str(ask_once(node, "SENTINEL", "CKQUORUM", "any")).startswith("NOQUORUM"))
-    return f"{node.host}:{node.sentinel_port}"
-
-
 def ask_once(node, *words):
     with Raw(node.sentinel_port) as raw:
         return raw.command(*words)
-
-
-def test_clients_survive_their_node(new_cluster, useless_sentinel):
-    cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
-    faults = ["kill", "terminate", "pause"]
-    with contextlib.ExitStack() as stack:
-        sentinels = [useless_sentinel, *(f"{node.host}:{node.sentinel_port}" for node in cluster.nodes)]
-        programs = [stack.enter_context(running(words, sentinels)) for words in PROGRAMS]
-        for fault in faults:
-            port = min(write_with(programs, f"before {fault}"))
-            node = next(node for node in cluster.nodes if node.port == port)
-            getattr(node, fault)()
-            assert port not in write_with(programs, f"after {fault}")
-            node.resume() if fault == "pause" else node.start()
-            cluster.wait_formed()
-
-    written = {f"{when} {fault}".encode() for when in ("before", "after") for fault in faults}
-    client = cluster[0].client()
-    assert client.smembers("ioredis") == client.smembers("redis-py") == written
-    assert {json.loads(job)["args"][0].encode() for job in client.lrange("queue:default", 0, -1)} == written
-    assert {json.loads(job)["headers"]["argsrepr"][2:-2].encode()
-            for job in client.lrange("celery", 0, -1)} == written
 
 
 def test_a_subscriber_of_node_redis_follows_its_master(new_cluster, useless_sentinel):
@@ -83,7 +43,7 @@ def test_a_subscriber_of_node_redis_follows_its_master(new_cluster, useless_sent
     port = int(wait_until(lambda: ask_once(cluster[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any"))[1])
     master, other, _ = sorted(cluster.nodes, key=lambda node: node.port != port)
     with running(["node", FOLDER / "sentinel_node_redis.mjs"],
-                 [useless_sentinel, f"{other.host}:{other.sentinel_port}"]) as program:
+                 [f"127.0.0.1:{useless_sentinel}", f"{other.host}:{other.sentinel_port}"]) as program:
         def hears(text):
             other.ask("PUBLISH", "news", text)
             is_ready = select.select([program.stdout], [], [], 0.2)[0]

@@ -111,3 +111,11 @@ def test_the_listed_commands_of_our_own_are_for_clients(cluster):
               for name in re.findall(r"`(TORC[^` ]+)", row[0])}
     assert listed
     assert listed <= known
+
+
+def test_the_lines_for_each_client_are_those_that_the_drivers_run():
+    table = (ROOT / "docs" / "using.md").read_text().split("### Set up your client")[1].split("\n### ")[0]
+    lines = [line for row in table.splitlines() if row.startswith("|") for line in re.findall("`(.+?)`", row)]
+    files = (ROOT / "tests" / "clients" / "counters").rglob("*.*")
+    drivers = "".join(file.read_text() for file in files)
+    assert lines and [line for line in lines if line not in drivers] == []

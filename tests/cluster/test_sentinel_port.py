@@ -1,4 +1,4 @@
-"""The Sentinel port, by the bytes. tests/clients/test_sentinel_clients.py has real clients."""
+"""The Sentinel port, by the bytes. tests/clients/test_failover_programs.py has real clients."""
 
 import re
 import socket
