@@ -17,6 +17,7 @@
     32                     /* of --memory: a pass may always load so much, so that passes are few  \
                             */
 #define DEFERRED_SHARE 4   /* of the active bytes: what a pass gives up when memory is short */
+#define OUTSIDE_SHARE 32   /* of --memory: the most that load.outside grows by itself */
 #define NEEDED_FACTOR 1.05 /* a running node also needs buffers */
 #define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
 
@@ -49,6 +50,7 @@ struct load {
      * weight is below 1 if values have spare room, whose pages are never touched. */
     int64_t overhead;
     double weight;
+    int64_t outside;       /* measure_outside, before the first pass */
     uint64_t loaded_bytes; /* of the slots that the filling has loaded, before they were thinned */
     struct load_eviction eviction;
 };
@@ -80,10 +82,21 @@ static void enter(struct load *load, struct slot_load *item, enum slot_stage nex
         next == SLOT_ACTIVE ? load->targets[item->index] : (struct disk_target){0};
 }
 
+/* Frees the keys at once. If other threads freed them later, a measurement could count them as
+ * overhead, and too many keys would be evicted. */
+static void clear_keys(struct keyspace *all)
+{
+    for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
+        keyspace_clear(keys);
+    }
+}
+
 static void empty_slot(struct load *load, struct slot_load *item, enum slot_stage next)
 {
     struct slot *slot = lock_loading(load, item->index);
     if (slot != NULL) {
+        clear_keys(slot_keys(slot));
+        clear_keys(slot->incoming);
         copy_restart_load(&slot->copy, &load->helper->adapter->copies);
         slot_unlock_long(slot);
     }
@@ -311,9 +324,23 @@ static void count_active(struct load *load)
     }
 }
 
+/* The resident bytes outside of the pages that the allocator has in use. */
+static int64_t measure_outside(int64_t resident)
+{
+    struct allocator_stats stats;
+    return allocator_stats(&stats) ? resident - (int64_t)stats.active : 0;
+}
+
+/* The resident size without freed memory, for which no key may be evicted. A purge does not wait
+ * for the allocator's own thread, so freed pages may still be resident. */
 static int64_t measure_at_rest(struct load *load)
 {
-    return measure(load) - (int64_t)node_freeing(load->node);
+    const int64_t freeing = (int64_t)node_freeing(load->node);
+    allocator_purge();
+    const int64_t resident = measure(load);
+    const int64_t freed =
+        measure_outside(resident) - load->outside - mark_of(load, MARK_LIMIT) / OUTSIDE_SHARE;
+    return resident - freeing - (freed > 0 ? freed : 0);
 }
 
 /* Goes on after the first pass. */
@@ -478,6 +505,7 @@ int load_targets(struct loader *loader, struct worker *helper,
     const int64_t own_bytes = (int64_t)(sizeof(*load) + DISK_READ_SIZE);
     load_init(load, loader, helper, targets);
     ledger_enter(load->node, ACCOUNT_LOADING, own_bytes);
+    load->outside = measure_outside(measure(load));
     int result = run_pass(load, INFINITY);
     if (result == TORC_OK && !has_room(load, MARK_FULL, 0)) {
         compact(load);
