@@ -7,6 +7,7 @@
 #include "node/core/rest.h"
 #include "node/export/export.h"
 #include "node/groups/group_steps.h"
+#include "node/memory/compaction.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
@@ -220,7 +221,6 @@ static void retry_held(struct worker *worker)
         group_steps_tick(worker, clock_monotonic_ms());
         requests_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
-        large_requests_tick(worker);
     }
 }
 
@@ -235,6 +235,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     }
     worker->acks_arrived = true;
     retry_held(worker);
+    ledger_resume(worker);
     if (!mailbox_is_empty(&worker->arrivals)) {
         accepted_socket_collect(worker);
     }
@@ -507,7 +508,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick
      * should not do both. */
     if (!worker->sweep_behind) {
-        memory_compact(worker);
+        compaction_tick(worker);
     }
     if (worker->index == 0) {
         blocking_tick(worker, now_ms);

@@ -420,7 +420,7 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
     pthread_mutex_init(&node->totals_base.lock, NULL);
     session_registry_init(&node->sessions);
     node->started_ms = clock_wall_ms();
-    node->ledger.led_permille = 1000;
+    ledger_init(&node->ledger);
     fit_machine(node);
     raise_file_limit(node);
     int result = create_parts(node);

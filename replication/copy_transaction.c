@@ -8,9 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LATER_EFFECTS_BYTES                                                                        \
-    (1024u * 1024) /* room behind a large value; untouched pages are free                          \
-                    */
+/* Room behind a large value. Pages that are never touched take no memory. */
+#define LATER_EFFECTS_BYTES (1024u * 1024)
 
 /* ---- executing ---- */
 

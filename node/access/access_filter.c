@@ -174,5 +174,11 @@ static void ended(struct node *node, struct session *session)
     login_end(session);
 }
 
+static bool forbids(const struct session *session, const struct command *command)
+{
+    const struct user *user = login_restricted_user(session);
+    return user != NULL && permit_lacks_command(user, command);
+}
+
 const struct session_filter access_filter = {
-    .began = login_begin, .before = before, .review = review, .ended = ended};
+    .began = login_begin, .before = before, .forbids = forbids, .review = review, .ended = ended};

@@ -163,6 +163,17 @@ bool permit_command(const struct user *user, const struct catalog *catalog, cons
     return permit_request(user, catalog, &request).denial == DENIED_NOTHING;
 }
 
+bool permit_lacks_command(const struct user *user, const struct command *command)
+{
+    const struct invocation request = {.command = command};
+    bool lacks = command->subcommands == NULL;
+    for (size_t i = 0; i < user->selector_count && lacks; i++) {
+        lacks = !has_command(&user->selectors[i], &request) &&
+                user->selectors[i].first_arguments.count == 0;
+    }
+    return lacks;
+}
+
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern)
 {
     bool permitted = false;

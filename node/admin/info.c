@@ -102,7 +102,7 @@ static void write_clients(struct buf *out, struct node *node, const struct call 
                       atomic_load_explicit(&node->waiting_commands, memory_order_relaxed),
                       atomic_load_explicit(&node->tracking->clients, memory_order_relaxed),
                       (unsigned long long)node_unread_peak(node),
-                      (unsigned long long)ledger_balance(&node->ledger, ACCOUNT_REPLIES));
+                      (unsigned long long)stat_read(&node->unread_bytes));
     buf_append_format(out,
                       "pubsub_clients:%zu\r\n"
                       "watching_clients:%zu\r\n"

@@ -44,7 +44,6 @@ struct bus_connection {
     struct reservation intake; /* of the large message that `in` begins with */
     struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
     bool is_burst;                                  /* the last read has brought many bytes */
-    uint64_t paused_ms; /* since when a burst is paused for memory; monotonic; 0 = not */
     struct peer *peer;
     unsigned shard;              /* stream */
     uint64_t generation;         /* stream */

@@ -126,8 +126,9 @@ static void link_break(struct link *link, int result)
     outgoing_clear(&link->outgoing);
     parts_deinit(&link->parts);
     buf_deinit(&link->taken);
-    headroom_end(link->node, &link->headroom);
-    (void)headroom_await_replies(link->node, &link->held, false);
+    ledger_stop_waiting(&link->parts_waiter);
+    ledger_stop_waiting(&link->read_waiter);
+    ledger_release(link->node, &link->room);
     if (link->lost != NULL) {
         link->lost(link);
     }
@@ -372,17 +373,39 @@ static void log_refusal(const struct link *link, struct bytes why)
               warn ? "; start this node with --secret-file" : "");
 }
 
-/* Lets the peer send further parts, once there is room for the rest of its responses. */
-static void ask_for_parts(struct link *link)
+/* True if the link must wait for room for `size` bytes of responses. The control thread's links
+ * never wait. */
+static bool lacks_room(struct link *link, struct ledger_waiter *waiter, size_t size,
+                       void (*resume)(void *context))
 {
+    if (link->trunks->accept == NULL || ledger_mark(link->node, MARK_LIMIT) == 0) {
+        ledger_stop_waiting(waiter);
+        return false;
+    }
+    waiter->resume = resume;
+    waiter->context = link;
+    const struct need need = {.account = ACCOUNT_COPIES,
+                              .bytes = (int64_t)size,
+                              .certain = true,
+                              .may_ask = true,
+                              .is_reply = true};
+    return ledger_reserve(link->node->workers[link->trunks->worker], &link->room, waiter, need) ==
+           ROOM_LATER;
+}
+
+/* Lets the peer send further parts, once there is room for the rest of its responses. */
+static void ask_for_parts(void *context)
+{
+    struct link *link = context;
     size_t got = 0;
     const size_t size = parts_size(link->parts, &got);
-    if (link->parts == NULL) {
-        headroom_end(link->node, &link->headroom);
-    } else if (!headroom_ask(link->node, &link->headroom, size - got)) {
-        extend_all_deadlines(link);
+    if (size < link->room.bytes || size == 0) { /* a response has ended */
+        ledger_stop_waiting(&link->parts_waiter);
+        ledger_keep(link->node, &link->room, ACCOUNT_COPIES, size);
+    } else if (lacks_room(link, &link->parts_waiter, size, ask_for_parts)) {
         return;
     }
+    ledger_fill(link->node, &link->room, got);
     buf_append(&link->out, buf_head(&link->taken), buf_size(&link->taken));
     buf_reset(&link->taken, KEEP_BYTES);
     transport_want_send(&link->transport);
@@ -441,22 +464,21 @@ static bool accept_frame(struct link *link, const struct frame *frame)
     return true;
 }
 
-/* Responses must not be read faster than clients read their replies. A read that ends within a
- * response shows that many bytes are coming. */
-static bool may_read(struct link *link)
+static void read_on(void *context)
 {
-    const bool waits = headroom_await_replies(link->node, &link->held, buf_size(&link->in) > 0);
-    transport_set_reading(&link->transport, !waits);
-    if (waits) {
-        extend_all_deadlines(link);
-    }
-    return !waits;
+    struct link *link = context;
+    transport_set_reading(&link->transport, true);
 }
 
 static bool find_room(void *context, struct io_call *call)
 {
     struct link *link = context;
-    if (TORC_UNLIKELY(ledger_is_under_pressure(&link->node->ledger)) && !may_read(link)) {
+    /* Responses must not be read faster than clients read their replies. A read that ends within a
+     * response shows that many bytes are coming. */
+    if (TORC_LIKELY(buf_size(&link->in) == 0 || !ledger_lacks_for_replies(link->node))) {
+        ledger_stop_waiting(&link->read_waiter);
+    } else if (lacks_room(link, &link->read_waiter, 0, read_on)) {
+        transport_set_reading(&link->transport, false);
         return false;
     }
     if (!transport_room_in(&link->in, frame_room_wanted(buf_bytes(&link->in), READ_SIZE), call)) {
@@ -542,11 +564,9 @@ void link_expire(struct link *link, uint64_t now_ms)
         link_break(link, TORC_ECLOSED);
         return;
     }
-    if (TORC_UNLIKELY(buf_size(&link->taken) > 0)) {
-        ask_for_parts(link);
-    }
-    if (TORC_UNLIKELY(link->held.waiter.since_ms != 0)) {
-        (void)may_read(link);
+    if (TORC_UNLIKELY(ledger_is_waiting(&link->parts_waiter) ||
+                      ledger_is_waiting(&link->read_waiter))) {
+        extend_all_deadlines(link); /* the delay is not the peer's */
     }
     if (link->seen != link->sent + link->received) {
         link->seen = link->sent + link->received;

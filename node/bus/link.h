@@ -25,7 +25,7 @@
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
 #include "node/bus/trunks.h"
-#include "node/core/headroom.h"
+#include "node/core/ledger.h"
 #include "node/os/transport.h"
 
 #include <stdbool.h>
@@ -64,10 +64,11 @@ struct link {
     struct buf in;
     struct buf greeting; /* sent first; `out` is sent once the peer has answered it */
     struct buf out;
-    struct outgoing outgoing;    /* large requests, which are sent in parts */
-    struct parts *parts;         /* large responses, which come in parts */
-    struct headroom headroom;    /* memory for those parts */
-    struct reply_waiter held;    /* reading is paused until clients have read their replies */
+    struct outgoing outgoing; /* large requests, which are sent in parts */
+    struct parts *parts;      /* large responses, which come in parts */
+    struct reservation room;  /* memory for those parts */
+    /* For that room; and for clients to read their replies, before the link reads on. */
+    struct ledger_waiter parts_waiter, read_waiter;
     struct buf taken;            /* requests for further parts, kept back until there is room */
     struct link_request **table; /* by index, which is the low half of an id */
     uint32_t *generations;       /* the high half; makes late responses match no request */

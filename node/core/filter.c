@@ -3,6 +3,16 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 
+bool filters_forbid(const struct node *node, const struct session *session,
+                    const struct command *command)
+{
+    bool forbids = false;
+    for (const struct session_filter *const *at = node->filters; *at != NULL && !forbids; at++) {
+        forbids = (*at)->forbids != NULL && (*at)->forbids(session, command);
+    }
+    return forbids;
+}
+
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command)
 {

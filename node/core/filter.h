@@ -46,6 +46,8 @@ struct session_filter {
     /* Called before `before`. True if the filter has set *place, as MULTI does for EXEC. */
     bool (*place)(const struct worker *worker, const struct session *session,
                   const struct command *command, struct place *place);
+    /* True if `before` will refuse the command, whatever its arguments. */
+    bool (*forbids)(const struct session *session, const struct command *command);
     /* Called after FILTER_REWRITE. NULL: there is no memory, and the filter has replied. */
     struct rewrite *(*rewrite)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
@@ -63,6 +65,8 @@ enum filtered filters_before(const struct node *node, struct connection *connect
                              struct rewrite **rewrite);
 bool filters_place(const struct worker *worker, const struct session *session,
                    const struct command *command, struct place *place);
+bool filters_forbid(const struct node *node, const struct session *session,
+                    const struct command *command);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
 void filters_began(struct worker *worker, struct session *session);

@@ -144,7 +144,7 @@ static void *help(void *context)
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
         task->run(task, self, stopping);
-        headroom_end(self->node, &self->headroom);
+        headroom_end(self);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
         event_queue_add(self);

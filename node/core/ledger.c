@@ -1,42 +1,97 @@
 #include "node/core/ledger.h"
 
 #include "base/list.h"
-#include "node/core/excess.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 
 #include <assert.h>
 
-#define REQUESTS_PERCENT 30 /* of --memory, for each account of requests */
-#define BUFFERS_PERCENT 15
-#define ALLOWANCE_PERCENT 2
-#define SMALL_SHARE 64    /* of --memory: before a larger allocation, always measure */
-#define MEASURE_SHARE 256 /* measure again after so small a part of --memory was filled, */
-#define MEASURE_US 2000   /* or after so long */
-/* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
-#define DATA_SHARE_MIN 8
+/* Measuring takes a system call. It is repeated when 1/256 of --memory was added, and before a
+ * grant if it is older than MEASURE_US. */
+#define MEASURE_SHARE 256
+#define MEASURE_US 2000
+
+#define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
+#define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_relaxed)
+
+void ledger_init(struct ledger *ledger)
+{
+    pthread_mutex_init(&ledger->mutex, NULL);
+    pthread_cond_init(&ledger->answered, NULL);
+    ledger->stock.led_permille = 1000;
+}
+
+/* ---- figures ---- */
+
+static int64_t limit_of(const struct node *node)
+{
+    return (int64_t)LOAD(node->config.memory_bytes_max);
+}
 
 uint64_t ledger_mark(const struct node *node, enum memory_mark mark)
 {
-    return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed) * mark / 100;
+    return (uint64_t)budget_mark(limit_of(node), mark);
 }
 
-uint64_t ledger_data_part(uint64_t resident, const _Atomic int64_t *overhead)
+static struct books books_locked(const struct node *node)
 {
-    const int64_t left = (int64_t)resident - atomic_load_explicit(overhead, memory_order_relaxed);
-    const int64_t least = (int64_t)(resident / DATA_SHARE_MIN);
-    return (uint64_t)(left > least ? left : least);
+    const struct ledger *ledger = &node->ledger;
+    struct books books = {.limit = limit_of(node),
+                          .kept = node_kept_memory(node),
+                          .led = node_led_memory(node),
+                          .freeing = (int64_t)node_freeing(node),
+                          .overhead = LOAD(ledger->overhead),
+                          .unused = LOAD(ledger->unused),
+                          .stock = ledger->stock,
+                          .newest_large = (int64_t)LOAD(ledger->newest_large),
+                          .refused = LOAD(ledger->refused),
+                          .full_bytes = LOAD(ledger->full_bytes),
+                          .may_evict = node_may_evict(node),
+                          .may_ask = node_may_use(node, FEATURE_ROOM),
+                          .has_busy_slots = node_has_busy_slots(node),
+                          .is_lenient = LOAD(ledger->is_lenient)};
+    int64_t explained = books.kept + books.freeing - LOAD(ledger->unfilled);
+    for (enum account account = 0; account < ACCOUNTS; account++) {
+        books.balance[account] = LOAD(ledger->balance[account]);
+        explained += books.balance[account];
+    }
+    /* A refill's bytes are never resident: they count as keys when they arrive. */
+    explained -= books.balance[ACCOUNT_REFILLS];
+    books.overhead_now =
+        allocator_is_known() ? LOAD(ledger->resident) + LOAD(ledger->grown) - explained : 0;
+    return books;
+}
+
+struct books ledger_books(struct node *node)
+{
+    spin_lock(&node->ledger.lock);
+    const struct books books = books_locked(node);
+    spin_unlock(&node->ledger.lock);
+    return books;
+}
+
+int64_t ledger_free(const struct node *node)
+{
+    return LOAD(node->ledger.all_max) - node_kept_memory(node);
+}
+
+uint64_t ledger_allowance(const struct node *node)
+{
+    if (limit_of(node) == 0) {
+        return UINT64_MAX;
+    }
+    const int64_t free = ledger_free(node) - LOAD(node->ledger.wanted);
+    return (uint64_t)(free > 0 ? free : 0) + (uint64_t)budget_allowance(limit_of(node));
 }
 
 bool ledger_is_full(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t mark = ledger_mark(node, MARK_FULL);
-    const int64_t kept = mark == 0 ? 0 : node_kept_memory(node);
-    const bool is_full = mark != 0 && kept > (int64_t)ledger_data_part(mark, &ledger->overhead);
-    const uint64_t bytes = is_full ? (uint64_t)kept : 0;
-    uint64_t before = atomic_load_explicit(&ledger->full_bytes, memory_order_relaxed);
+    const int64_t kept = limit_of(node) == 0 ? 0 : node_kept_memory(node);
+    const bool is_full = kept > LOAD(ledger->full_max);
+    const int64_t bytes = is_full ? kept : 0;
+    int64_t before = LOAD(ledger->full_bytes);
     if (TORC_UNLIKELY(before == 0 ? is_full : bytes < before) &&
         atomic_compare_exchange_strong(&ledger->full_bytes, &before, bytes) &&
         is_full != (before != 0)) {
@@ -46,275 +101,359 @@ bool ledger_is_full(struct node *node)
     return is_full;
 }
 
-/* ---- the resident size ---- */
+bool ledger_lacks_for_replies(const struct node *node)
+{
+    return ledger_is_under_pressure(&node->ledger) &&
+           ledger_balance(&node->ledger, ACCOUNT_REPLIES) > ledger_mark(node, MARK_LIMIT) / 100;
+}
 
-uint64_t ledger_measure(struct node *node)
+/* ---- deciding ---- */
+
+/* The threads to wake once the lock is released. */
+struct wakes {
+    uint64_t workers; /* their bits */
+    bool helpers;
+};
+
+static void wake(struct node *node, struct wakes wakes)
+{
+    /* When the node stops, some workers may be gone. */
+    for (unsigned i = 0; i < node->worker_count && wakes.workers != 0; i++) {
+        if ((wakes.workers >> i & 1) != 0 && !atomic_load(&node->stopping)) {
+            worker_wake(node->workers[i]);
+        }
+    }
+    if (wakes.helpers) {
+        pthread_mutex_lock(&node->ledger.mutex); /* so that no helper is about to sleep */
+        pthread_cond_broadcast(&node->ledger.answered);
+        pthread_mutex_unlock(&node->ledger.mutex);
+    }
+}
+
+static void add_unfilled(struct ledger *ledger, enum account account, int64_t bytes)
+{
+    const int64_t before = atomic_fetch_add(&ledger->balance[account], bytes);
+    assert(before + bytes >= 0);
+    atomic_fetch_add(&ledger->unfilled, bytes);
+}
+
+static void note_queues_locked(struct ledger *ledger)
+{
+    uint32_t queued = 0;
+    for (unsigned account = 0; account < BUDGET_QUEUES; account++) {
+        queued |= (ledger->queues.first[account] != NULL ? 1u : 0u) << account;
+    }
+    STORE(ledger->queued, queued);
+}
+
+/* `asking` is the caller's own waiter, which needs no waking; or NULL. */
+static struct room_plan review_locked(struct node *node, struct review review,
+                                      const struct ledger_waiter *asking, struct wakes *wakes)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t most = ledger_mark(node, MARK_FULL);
-    atomic_store(&ledger->filled_since, 0);
-    uint64_t resident = allocator_resident_bytes();
-    if (most != 0 && resident > most && resident > atomic_load(&ledger->settled) &&
-        allocator_is_known()) {
+    struct books books = books_locked(node);
+    review.is_stopping = atomic_load(&node->stopping);
+    struct room_plan plan = budget_review(&books, &ledger->queues, review);
+    while (plan.decided != NULL) {
+        struct budget_waiter *entry = plan.decided;
+        struct ledger_waiter *waiter = (struct ledger_waiter *)entry;
+        LIST_REMOVE(plan.decided, entry, next, previous);
+        atomic_fetch_sub(&ledger->waiters, 1);
+        if (entry->verdict == VERDICT_GRANT) {
+            add_unfilled(ledger, entry->need.account, entry->more);
+        }
+        if (waiter != asking && waiter->worker->is_helper) {
+            wakes->helpers = true;
+        } else if (waiter != asking) {
+            waiter->is_listed = true;
+            LIST_APPEND(waiter->worker->answered, entry, next, previous);
+            wakes->workers |= waiter->worker->bit;
+        }
+        atomic_store(&waiter->is_answered, true);
+    }
+    note_queues_locked(ledger);
+    const struct key_limits limits = budget_key_limits(&books);
+    STORE(ledger->crowded_max, limits.crowded);
+    STORE(ledger->led_max, limits.led);
+    STORE(ledger->idle_max, limits.idle);
+    STORE(ledger->all_max, limits.all);
+    STORE(ledger->full_max, limits.full);
+    return plan;
+}
+
+static struct room_plan review_all(struct node *node, struct review review)
+{
+    struct wakes wakes = {0};
+    spin_lock(&node->ledger.lock);
+    const struct room_plan plan = review_locked(node, review, NULL, &wakes);
+    spin_unlock(&node->ledger.lock);
+    wake(node, wakes);
+    return plan;
+}
+
+void ledger_review(struct node *node)
+{
+    (void)review_all(node, (struct review){0});
+}
+
+struct room_plan ledger_plan(struct node *node, bool is_stuck)
+{
+    struct ledger *ledger = &node->ledger;
+    STORE(ledger->plan_is_due, false);
+    STORE(ledger->plan_is_urgent, false);
+    const struct room_plan plan = review_all(
+        node,
+        (struct review){.now_ms = clock_monotonic_ms(), .is_exact = true, .is_stuck = is_stuck});
+    STORE(ledger->wanted, plan.wanted);
+    STORE(ledger->victim_max, plan.victim_max);
+    STORE(ledger->starves, plan.starves);
+    if (atomic_exchange(&ledger->evict, plan.evict) <= 0 && plan.evict > 0) {
+        workers_look_again(node);
+    }
+    return plan;
+}
+
+/* ---- measuring ---- */
+
+void ledger_measure(struct node *node)
+{
+    struct ledger *ledger = &node->ledger;
+    const int64_t limit = limit_of(node);
+    const int64_t logged = LOAD(ledger->balance[ACCOUNT_LOG]);
+    atomic_store(&ledger->grown, 0);
+    const int64_t allowed = logged < budget_allowance(limit) ? logged : budget_allowance(limit);
+    const int64_t most =
+        limit != 0 && allocator_is_known() ? budget_mark(limit, MARK_FULL) + allowed : INT64_MAX;
+    int64_t resident = (int64_t)allocator_resident_bytes();
+    if (resident > most) {
         allocator_purge(); /* a burst frees its buffers faster than the workers tick */
-        resident = allocator_resident_bytes();
+        resident = (int64_t)allocator_resident_bytes();
     }
-    atomic_store(&ledger->resident, resident);
-    atomic_store(&ledger->resident_at_us, clock_monotonic_us());
-    const bool is_above = most != 0 && resident > most && allocator_is_known();
+    const bool is_above = resident > most;
+    STORE(ledger->resident, resident);
+    STORE(ledger->measured_us, clock_monotonic_us());
     if (is_above != ledger_is_under_pressure(ledger)) {
-        atomic_store(&ledger->under_pressure, is_above);
+        STORE(ledger->under_pressure, is_above);
     }
-    return resident;
+}
+
+static void measure_if_old(struct node *node)
+{
+    if (limit_of(node) != 0 && clock_monotonic_us() > LOAD(node->ledger.measured_us) + MEASURE_US) {
+        ledger_measure(node);
+    }
 }
 
 void ledger_grow(struct node *node, uint64_t bytes)
 {
-    const uint64_t most = ledger_mark(node, MARK_FULL);
-    if (most != 0 &&
-        atomic_fetch_add(&node->ledger.filled_since, bytes) + bytes > most / MEASURE_SHARE) {
-        (void)ledger_measure(node);
-    }
-}
-
-/* The resident size before allocating `step` bytes. Measuring takes a system call, so small steps
- * in quick succession share one. */
-static uint64_t resident_before(struct node *node, uint64_t step)
-{
     struct ledger *ledger = &node->ledger;
-    if (step > ledger_mark(node, MARK_FULL) / SMALL_SHARE ||
-        clock_monotonic_us() > atomic_load(&ledger->resident_at_us) + MEASURE_US) {
-        return ledger_measure(node);
+    const int64_t limit = limit_of(node);
+    if (limit == 0 || atomic_fetch_add(&ledger->grown, (int64_t)bytes) + (int64_t)bytes <=
+                          limit / MEASURE_SHARE) {
+        return;
     }
-    return atomic_load(&ledger->resident) + atomic_load(&ledger->filled_since);
-}
-
-bool ledger_has_room(struct node *node, uint64_t bytes)
-{
-    return resident_before(node, bytes) + bytes <= ledger_mark(node, MARK_FULL);
-}
-
-/* ---- quotas ---- */
-
-uint64_t ledger_buffers_max(const struct node *node)
-{
-    return ledger_mark(node, MARK_LIMIT) / 100 * BUFFERS_PERCENT;
-}
-
-uint64_t ledger_allowance(const struct node *node)
-{
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
-    if (limit == 0) {
-        return UINT64_MAX;
-    }
-    const int64_t excess = excess_of_all(node, limit);
-    return (excess < 0 ? (uint64_t)-excess : 0) + limit / 100 * ALLOWANCE_PERCENT;
-}
-
-/* Nothing is evicted for a size that a client merely announces. So buffers get only memory that is
- * free and not reserved. */
-static uint64_t buffers_quota(struct node *node)
-{
-    const struct ledger *ledger = &node->ledger;
-    const uint64_t balance = ledger_balance(ledger, ACCOUNT_CLIENT_BUFFERS);
-    const uint64_t reserved =
-        balance + ledger_requests(ledger) + ledger_balance(ledger, ACCOUNT_EFFECTS) +
-        ledger_balance(ledger, ACCOUNT_REFILLS) + ledger_balance(ledger, ACCOUNT_COPIES);
-    const uint64_t filled = atomic_load(&ledger->filled);
-    const uint64_t taken = resident_before(node, 0) + (reserved > filled ? reserved - filled : 0);
-    const uint64_t mark = ledger_mark(node, MARK_FULL);
-    const uint64_t most = balance + (mark > taken ? mark - taken : 0);
-    return most < ledger_buffers_max(node) ? most : ledger_buffers_max(node);
-}
-
-/* The limit on all reservations of an account together. One reservation may overdraw it. */
-static uint64_t quota(struct node *node, enum account account)
-{
-    switch (account) {
-    case ACCOUNT_CLIENT_BUFFERS: return buffers_quota(node);
-    case ACCOUNT_CLIENT_REQUESTS:
-    case ACCOUNT_PEER_REQUESTS: return ledger_mark(node, MARK_LIMIT) / 100 * REQUESTS_PERCENT;
-    case ACCOUNT_COPIES: return 0; /* one at a time: two would count on the same room */
-    default: return UINT64_MAX;    /* a primary has made room for its effects */
+    ledger_measure(node);
+    ledger_review(node);
+    if (ledger_is_under_pressure(ledger) && !atomic_exchange(&ledger->plan_is_due, true)) {
+        wake(node, (struct wakes){.workers = 1});
     }
 }
 
-/* ---- turns; the ledger's lock is held ---- */
+/* ---- waiting ---- */
 
-static void leave_queue_locked(struct ledger *ledger, struct ledger_waiter *waiter)
+static void enqueue(struct worker *thread, const struct reservation *reservation,
+                    struct ledger_waiter *waiter, struct need need)
 {
-    if (waiter->is_queued) {
-        struct ledger_account *account = &ledger->accounts[waiter->account];
-        LIST_REMOVE(account->queue, waiter, next, previous);
-        atomic_store(&account->has_queue, account->queue != NULL);
-        waiter->is_queued = false;
+    struct node *node = thread->node;
+    struct ledger *ledger = &node->ledger;
+    assert(thread->is_helper || waiter->resume != NULL);
+    const int64_t more = need.bytes - (int64_t)reservation->bytes;
+    waiter->entry = (struct budget_waiter){
+        .need = need,
+        .more = more > 0 ? more : 0,
+        .grows = reservation->bytes > 0 && reservation->account == need.account &&
+                 need.account != ACCOUNT_INPUT, /* which has no end that the node could await */
+        .since_ms = clock_monotonic_ms()};
+    waiter->worker = thread;
+    measure_if_old(node);
+    struct wakes wakes = {0};
+    spin_lock(&ledger->lock);
+    const bool had_waiters = ledger_has_waiters(ledger);
+    atomic_fetch_add(&ledger->waiters, 1);
+    budget_enqueue(&ledger->queues, &waiter->entry);
+    (void)review_locked(node, (struct review){0}, waiter, &wakes);
+    if (!atomic_load(&waiter->is_answered) && need.account < ACCOUNT_INPUT && need.bytes > 0) {
+        STORE(ledger->plan_is_urgent, true);
+    }
+    if (!had_waiters && ledger_has_waiters(ledger)) {
+        wakes.workers = UINT64_MAX; /* they make room, and watch for clients that stall */
+    }
+    spin_unlock(&ledger->lock);
+    wake(node, wakes);
+}
+
+/* Ends the use of the waiter. Returns its verdict, and the caller owns what was granted. */
+static enum room_verdict take_out(struct ledger_waiter *waiter)
+{
+    struct ledger *ledger = &waiter->worker->node->ledger;
+    spin_lock(&ledger->lock);
+    if (waiter->is_listed) {
+        LIST_REMOVE(waiter->worker->answered, &waiter->entry, next, previous);
+    } else if (!atomic_load(&waiter->is_answered)) {
+        budget_dequeue(&ledger->queues, &waiter->entry);
+        atomic_fetch_sub(&ledger->waiters, 1);
+        note_queues_locked(ledger);
+    }
+    waiter->is_listed = false;
+    waiter->worker = NULL;
+    atomic_store(&waiter->is_answered, false);
+    spin_unlock(&ledger->lock);
+    return waiter->entry.verdict;
+}
+
+void ledger_cancel(struct ledger_waiter *waiter)
+{
+    struct node *node = waiter->worker->node;
+    if (take_out(waiter) == VERDICT_GRANT) {
+        add_unfilled(&node->ledger, waiter->entry.need.account, -waiter->entry.more);
+    }
+    ledger_review(node);
+}
+
+static void sleep_until_answered(struct ledger *ledger, const struct ledger_waiter *waiter)
+{
+    pthread_mutex_lock(&ledger->mutex);
+    while (!atomic_load(&waiter->is_answered)) {
+        pthread_cond_wait(&ledger->answered, &ledger->mutex);
+    }
+    pthread_mutex_unlock(&ledger->mutex);
+}
+
+static void move_to(struct ledger *ledger, struct reservation *reservation, enum account account)
+{
+    if (reservation->account != account) {
+        atomic_fetch_add(&ledger->balance[account], (int64_t)reservation->bytes);
+        atomic_fetch_sub(&ledger->balance[reservation->account], (int64_t)reservation->bytes);
+        reservation->account = account;
     }
 }
 
-/* A reservation that holds bytes already goes before all others, and the first of them may
- * overdraw. So holders can never all be waiting for each other. A new reservation may overdraw if
- * the account is empty. Stalled clients may keep their buffers, so for buffers it is enough that
- * the account is within its maximum. */
-static bool take_turn_locked(struct node *node, enum account name, struct reservation *reservation,
-                             uint64_t more, uint64_t most, const struct ledger_waiter *waiter)
+enum room ledger_reserve(struct worker *thread, struct reservation *reservation,
+                         struct ledger_waiter *waiter, struct need need)
 {
-    struct ledger_account *account = &node->ledger.accounts[name];
-    const uint64_t balance = atomic_load(&account->bytes);
-    const bool has_begun = reservation->bytes > 0;
-    if (!has_begun && account->queue != NULL && account->queue != waiter) {
-        return false;
+    struct ledger *ledger = &thread->node->ledger;
+    if (waiter->worker != NULL &&
+        (waiter->entry.need.account != need.account || waiter->entry.need.bytes > need.bytes)) {
+        ledger_stop_waiting(waiter); /* the answer would be for an earlier request */
     }
-    if (balance + more <= most || reservation->overdraws) {
-        return true;
+    do {
+        if (waiter->worker == NULL) {
+            if (need.bytes > 0 && need.bytes <= (int64_t)reservation->bytes &&
+                reservation->account == need.account) {
+                return ROOM_GRANTED;
+            }
+            enqueue(thread, reservation, waiter, need);
+        }
+        if (!atomic_load(&waiter->is_answered)) {
+            if (!thread->is_helper) {
+                return ROOM_LATER;
+            }
+            sleep_until_answered(ledger, waiter);
+        }
+        if (take_out(waiter) == VERDICT_REFUSE) {
+            return ROOM_REFUSED;
+        }
+        if (need.bytes > 0) {
+            move_to(ledger, reservation, need.account);
+            reservation->bytes += (uint64_t)waiter->entry.more;
+        }
+    } while ((int64_t)reservation->bytes < need.bytes); /* the need has grown while it waited */
+    return ROOM_GRANTED;
+}
+
+void ledger_resume(struct worker *worker)
+{
+    struct ledger *ledger = &worker->node->ledger;
+    for (;;) {
+        spin_lock(&ledger->lock);
+        struct ledger_waiter *waiter = (struct ledger_waiter *)worker->answered;
+        if (waiter != NULL) {
+            LIST_REMOVE(worker->answered, &waiter->entry, next, previous);
+            waiter->is_listed = false;
+        }
+        spin_unlock(&ledger->lock);
+        if (waiter == NULL) {
+            return;
+        }
+        waiter->resume(waiter->context);
     }
-    const uint64_t kept_max = name == ACCOUNT_CLIENT_BUFFERS ? ledger_buffers_max(node) : 0;
-    if (account->is_overdrawn || !(has_begun || balance <= kept_max)) {
-        return false;
-    }
-    account->is_overdrawn = reservation->overdraws = true;
-    return true;
 }
 
 /* ---- reservations ---- */
 
-bool ledger_reserve(struct node *node, struct reservation *reservation, enum account account,
-                    uint64_t bytes, struct ledger_waiter *waiter)
+bool ledger_reserve_refill(struct node *node, uint64_t size, bool makes_room)
 {
-    assert(reservation->bytes == 0 || reservation->account == account);
-    assert(!waiter->is_queued || waiter->account == account);
     struct ledger *ledger = &node->ledger;
-    struct ledger_account *entry = &ledger->accounts[account];
-    const uint64_t more = bytes > reservation->bytes ? bytes - reservation->bytes : 0;
-    if (more == 0 && !waiter->is_queued) {
+    ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
+    const struct books books = ledger_books(node);
+    const int64_t lack = budget_refills_lack(&books);
+    if (books.limit == 0 || lack + books.freeing <= 0) {
+        STORE(ledger->refusing, 0); /* or the refill would count twice */
+        STORE(ledger->refused, 0);
         return true;
     }
-    const uint64_t most = quota(node, account);
-    spin_lock(&ledger->lock);
-    const bool has_turn =
-        more == 0 || take_turn_locked(node, account, reservation, more, most, waiter);
-    if (has_turn) {
-        leave_queue_locked(ledger, waiter);
-        atomic_fetch_add(&entry->bytes, more);
-        reservation->account = account;
-        reservation->bytes += more;
-    } else if (!waiter->is_queued) {
-        waiter->is_queued = true;
-        waiter->account = account;
-        LIST_APPEND(entry->queue, waiter, next, previous);
-        atomic_store(&entry->has_queue, true);
+    ledger_enter(node, ACCOUNT_REFILLS, -(int64_t)size);
+    if (makes_room && books.balance[ACCOUNT_REFILLS] == (int64_t)size && lack > 0) {
+        STORE(ledger->refusing, (int64_t)size);
     }
-    spin_unlock(&ledger->lock);
-    if (!has_turn) {
-        (void)ledger_wait(node, waiter);
-    }
-    return has_turn;
+    return false;
 }
 
 void ledger_enter(struct node *node, enum account account, int64_t bytes)
 {
-    atomic_fetch_add_explicit(&node->ledger.accounts[account].bytes, (uint64_t)bytes,
-                              memory_order_relaxed);
+    atomic_fetch_add_explicit(&node->ledger.balance[account], bytes, memory_order_relaxed);
 }
 
 void ledger_adopt(struct node *node, struct reservation *reservation, enum account account,
                   uint64_t bytes)
 {
-    if (reservation->bytes == 0 && ledger_mark(node, MARK_LIMIT) != 0) {
+    if (reservation->bytes == 0 && limit_of(node) != 0) {
         *reservation = (struct reservation){.account = account, .bytes = bytes, .filled = bytes};
         ledger_enter(node, account, (int64_t)bytes);
-        atomic_fetch_add(&node->ledger.filled, bytes);
     }
 }
 
 void ledger_fill(struct node *node, struct reservation *reservation, uint64_t bytes)
 {
-    if (reservation->bytes > 0) {
-        reservation->filled += bytes;
-        atomic_fetch_add(&node->ledger.filled, bytes);
-        if (reservation->account == ACCOUNT_CLIENT_BUFFERS) {
-            atomic_fetch_add(&node->ledger.buffered, bytes);
-        }
+    assert(reservation->filled <= reservation->bytes);
+    const uint64_t filled = bytes < reservation->bytes ? bytes : reservation->bytes;
+    if (filled > reservation->filled) {
+        atomic_fetch_sub(&node->ledger.unfilled, (int64_t)(filled - reservation->filled));
+        reservation->filled = filled;
     }
-    ledger_grow(node, bytes);
 }
 
 struct reservation ledger_split(struct reservation *reservation, uint64_t bytes)
 {
     struct reservation part = *reservation;
     part.bytes = bytes < reservation->bytes ? bytes : reservation->bytes;
-    part.filled = part.bytes < reservation->bytes && bytes < reservation->filled
-                      ? bytes
-                      : reservation->filled;
+    part.filled = part.bytes < reservation->filled ? part.bytes : reservation->filled;
     reservation->bytes -= part.bytes;
     reservation->filled -= part.filled;
-    reservation->overdraws = false;
     return part;
 }
 
-static void give_back(struct node *node, struct reservation *reservation, uint64_t bytes)
+void ledger_keep(struct node *node, struct reservation *reservation, enum account account,
+                 uint64_t bytes)
 {
     struct ledger *ledger = &node->ledger;
-    struct ledger_account *account = &ledger->accounts[reservation->account];
-    spin_lock(&ledger->lock);
-    const uint64_t before = atomic_fetch_sub(&account->bytes, bytes);
-    assert(before >= bytes);
-    account->is_overdrawn = account->is_overdrawn && !reservation->overdraws;
-    const bool has_next = account->queue != NULL;
-    spin_unlock(&ledger->lock);
-    reservation->bytes -= bytes;
-    reservation->overdraws = false;
-    if (has_next) {
-        workers_look_again(node);
+    const struct reservation kept = ledger_split(reservation, bytes);
+    atomic_fetch_add(&ledger->unfilled, (int64_t)reservation->filled);
+    add_unfilled(ledger, reservation->account, -(int64_t)reservation->bytes);
+    *reservation = kept;
+    move_to(ledger, reservation, account);
+    if (ledger_has_waiters(ledger)) {
+        measure_if_old(node);
     }
-}
-
-void ledger_yield(struct node *node, struct reservation *reservation)
-{
-    assert(reservation->filled > 0);
-    const uint64_t unfilled =
-        reservation->bytes > reservation->filled ? reservation->bytes - reservation->filled : 0;
-    if (unfilled > 0 || reservation->overdraws) {
-        give_back(node, reservation, unfilled);
-    }
-}
-
-void ledger_release(struct node *node, struct reservation *reservation)
-{
-    if (reservation->bytes == 0) {
-        return;
-    }
-    atomic_fetch_sub(&node->ledger.filled, reservation->filled);
-    if (reservation->account == ACCOUNT_CLIENT_BUFFERS) {
-        atomic_fetch_sub(&node->ledger.buffered, reservation->filled);
-    }
-    give_back(node, reservation, reservation->bytes);
-    *reservation = (struct reservation){0};
-}
-
-/* ---- waiting for room ---- */
-
-uint64_t ledger_wait(struct node *node, struct ledger_waiter *waiter)
-{
-    const uint64_t now_ms = clock_monotonic_ms();
-    atomic_store_explicit(&node->ledger.is_lenient, false, memory_order_relaxed);
-    if (waiter->since_ms == 0) {
-        waiter->since_ms = now_ms;
-        if (atomic_fetch_add(&node->ledger.waiters, 1) == 0) {
-            workers_look_again(node);
-        }
-    }
-    return now_ms - waiter->since_ms;
-}
-
-void ledger_stop_waiting(struct node *node, struct ledger_waiter *waiter)
-{
-    if (waiter->is_queued) {
-        spin_lock(&node->ledger.lock);
-        leave_queue_locked(&node->ledger, waiter);
-        spin_unlock(&node->ledger.lock);
-    }
-    if (waiter->since_ms != 0) {
-        waiter->since_ms = 0;
-        atomic_fetch_sub(&node->ledger.waiters, 1);
-    }
+    ledger_review(node);
 }

@@ -53,6 +53,7 @@ void node_stop(struct node *node)
     for (unsigned i = 0; i < node->worker_count; i++) {
         worker_wake(node->workers[i]);
     }
+    ledger_review(node); /* helpers that wait for room */
     node_wake_control(node);
 }
 

@@ -54,15 +54,21 @@ struct tracking;
 struct watched_keys;
 struct worker;
 
-/* State of memory_tick. */
+/* State of memory_tick. Times are of the monotonic clock. */
 struct memory_watch {
+    uint64_t looked_ms, stock_at_ms, credit_at_ms;
+    uint64_t limit;    /* --memory, as last seen */
+    uint64_t evicted;  /* keys that were evicted at the last stocktaking */
+    bool was_evicting; /* eviction has been due ever since */
+};
+
+/* State of memory/compaction.h. */
+struct compaction_watch {
     uint64_t bytes_before;  /* size of the data when the statistics were last read */
     uint64_t bytes_tidied;  /* size of the data when tables were last compacted */
     uint64_t moved_before;  /* keys moved before the present round of compaction began */
     uint64_t unused_paused; /* unused bytes in pages when compaction paused as useless */
     unsigned looks, pause, rounds;
-    uint64_t looked_ms, stock_at_ms, purge_at_ms, credit_at_ms; /* monotonic clock */
-    uint64_t limit;                                             /* --memory, as last seen */
 };
 
 /* When a node may forward its clients' requests: only while it has the cluster's current settings,
@@ -154,6 +160,7 @@ struct node {
 
     /* worker 0 */
     struct memory_watch memory_watch;
+    struct compaction_watch compaction_watch;
     uint64_t unread_peaks_turn_ms; /* when the next period of unread_peaks begins; monotonic */
 
     /* control thread */
@@ -200,7 +207,8 @@ struct node {
     _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
-    _Atomic uint32_t slot_tasks; /* sum of slot->tasks */
+    _Atomic uint32_t slot_tasks;   /* sum of slot->tasks */
+    _Atomic uint64_t unread_bytes; /* output of all clients that is not sent yet */
     /* Most unread output of one client: this period, last period. */
     _Atomic uint64_t unread_peaks[2];
     struct ledger ledger;
@@ -212,11 +220,11 @@ struct node {
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
     _Atomic bool values_kept;                     /* some bit of kept_slots is set */
     _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* slots with kept values: see blocking.h */
-    _Atomic bool compact_tables;        /* the present round of compaction moves only tables */
-    _Atomic size_t helper_freeing;      /* bytes that a helper is to free: see deferred_free.h */
-    _Atomic bool compact_pressed;       /* memory is short: compact with the shortest ticks */
-    _Atomic uint64_t compact_budget_us; /* time for compaction in each tick of a worker */
-    _Atomic uint64_t memory_peak;       /* peak bytes of keys and values, sampled each second */
+    _Atomic bool compact_tables;   /* the present round of compaction moves only tables */
+    _Atomic size_t helper_freeing; /* bytes that a helper is to free: see deferred_free.h */
+    _Atomic bool compact_pressed;  /* memory is short: compact with the shortest ticks */
+    _Atomic bool compact_urgent;   /* a fifth of the pages is unused: compact for longer */
+    _Atomic uint64_t memory_peak;  /* peak bytes of keys and values, sampled each second */
     _Atomic uint64_t allocator_allocated, allocator_active;     /* see allocator.h; each second */
     _Atomic uint32_t operations_per_second;                     /* commands in the last second */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */

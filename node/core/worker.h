@@ -167,11 +167,12 @@ struct worker {
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
     _Atomic bool clients_moved;   /* its clients have left, or had their time: sentinel/moving.h */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
-    struct mailbox posted;     /* blocked requests of this worker that were served or taken out */
-    struct mailbox tasks_done; /* by helpers: see helpers.h */
-    struct mailbox async_replies; /* given by other threads: see async_reply.h */
-    struct mailbox arrivals;      /* from handshakers: see accepted_socket.h */
-    struct mailbox invalidations; /* for its clients */
+    struct mailbox posted; /* blocked requests of this worker that were served or taken out */
+    struct budget_waiter *answered; /* for ledger_resume; the ledger's lock */
+    struct mailbox tasks_done;      /* by helpers: see helpers.h */
+    struct mailbox async_replies;   /* given by other threads: see async_reply.h */
+    struct mailbox arrivals;        /* from handshakers: see accepted_socket.h */
+    struct mailbox invalidations;   /* for its clients */
 
     /* this worker */
     struct activity activity; /* other threads read a part: see activity.h */
@@ -228,7 +229,7 @@ struct worker {
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
     struct read_ahead *reading_ahead;  /* see requests/client/read_ahead.h */
     uint64_t moving_until_ms;          /* 0 = its clients were not told to move; monotonic clock */
-    struct connection *room_waiters;   /* clients whose large request waits for room */
+    struct connection *room_holders;   /* clients with memory for a request: see large_request.h */
     struct bus_connection *bus_connections;
     uint64_t last_bus_number;
     unsigned bus_held;                        /* streams that wait for a view */

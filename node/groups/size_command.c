@@ -61,11 +61,12 @@ static uint64_t rest_of(uint64_t all, uint64_t used)
 /* The room for the group. The slots that a node leads get only a share of its memory, and the rest
  * is for replicas. A replica of the group's slot needs the same room, because it may become the
  * primary. */
-static uint64_t room_of(const struct node *node, uint64_t lasting_bytes)
+static uint64_t room_of(struct node *node, uint64_t lasting_bytes)
 {
     const struct capacity capacity = memory_capacity(node);
-    const uint64_t led = atomic_load(&node->ledger.led_permille);
-    const uint64_t even = atomic_load(&node->ledger.even_permille);
+    const struct stock stock = ledger_books(node).stock;
+    const uint64_t led = (uint64_t)stock.led_permille;
+    const uint64_t even = (uint64_t)stock.even_permille;
     const uint64_t share =
         rest_of(capacity.bytes_max / 1000 * (led > 0 ? led : even), lasting_bytes);
     const uint64_t free = rest_of(capacity.bytes_max, capacity.unevictable_bytes);

@@ -9,8 +9,7 @@
 #include <stdlib.h>
 
 #define STEP_BLOCKS 256u /* about 50 us */
-#define TICK_US 500      /* of each tick: a command may have to wait so long */
-#define WRITE_US 1000
+#define WRITE_US (2 * (uint64_t)MEMORY_SLICE_US)
 #define KEEP_UP_US (250u * 1000)
 #define BEHIND_BYTES (128u * 1024 * 1024)
 
@@ -42,8 +41,8 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         atomic_store(&node->helper_freeing, left);
         /* Yield the core between steps. Otherwise the scheduler would preempt a step, perhaps under
          * a lock of the allocator that a worker needs. */
-        if (clock_monotonic_us() - rested_us >= TICK_US) {
-            helpers_sleep(helper, TICK_US * 1000L);
+        if (clock_monotonic_us() - rested_us >= MEMORY_SLICE_US) {
+            helpers_sleep(helper, MEMORY_SLICE_US * 1000L);
             rested_us = clock_monotonic_us();
         }
     }
@@ -120,7 +119,7 @@ void deferred_free_tick(struct worker *worker)
 {
     start_helper(worker);
     if (deferred_free_needs_ticks(worker->node)) {
-        free_for(worker, clock_monotonic_us(), TICK_US);
+        free_for(worker, clock_monotonic_us(), MEMORY_SLICE_US);
     }
 }
 
@@ -136,9 +135,8 @@ void deferred_free_keep_up(struct worker *worker, uint64_t busy_us)
     const struct node *node = worker->node;
     const uint64_t most_us = memory_is_short(node) ? KEEP_UP_US : WRITE_US;
     /* A refill leaves a whole slot to be freed, however little time it took. */
-    const uint64_t mark = ledger_mark(node, MARK_FULL);
-    const bool is_over =
-        mark != 0 && node_memory(node) > ledger_data_part(mark, &node->ledger.overhead);
+    const bool is_over = ledger_mark(node, MARK_LIMIT) != 0 &&
+                         (int64_t)node_memory(node) > atomic_load(&node->ledger.full_max);
     const uint64_t wanted_us = is_over && busy_us < WRITE_US ? WRITE_US : busy_us;
     free_for(worker, clock_monotonic_us(), wanted_us < most_us ? wanted_us : most_us);
 }

@@ -7,6 +7,11 @@
 #include "node/store/keys/databases.h"
 
 #define QUEUE_WARNING_PAUSE_MS 600000
+/* Limits of one call: evictions, and steps of some hundred nanoseconds each. */
+#define EVICTIONS_MAX 64
+#define STEPS_MAX 1024
+
+enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE };
 
 static unsigned next_filled(const struct node *node, unsigned from)
 {
@@ -19,7 +24,8 @@ static unsigned next_filled(const struct node *node, unsigned from)
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
 {
     return (scope->replica == COPY_PEER_NONE || copy_has_member(&slot->copy, scope->replica)) &&
-           databases_memory(slot_keys(slot)) <= scope->slot_bytes_max;
+           (scope->slot_bytes_max == UINT64_MAX ||
+            databases_memory(slot_keys(slot)) <= scope->slot_bytes_max);
 }
 
 static bool is_protected(const void *groups, struct bytes key)
@@ -48,7 +54,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         evictor_skip(evictor);
         return EVICT_MORE;
     }
-    if (maintenance_may_delete(worker, slot) && (scope == NULL || is_in_scope(slot, scope))) {
+    if (maintenance_may_delete(worker, slot) && is_in_scope(slot, scope)) {
         const struct key_groups *groups = node_groups(node);
         const bool protects =
             key_groups_hold_keys(groups) || key_groups_use_slot(groups, (uint16_t)index, true);
@@ -93,7 +99,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     const struct object *victim = maintenance_may_delete(worker, slot)
                                       ? evictor_claim(evictor, &keys, worker->now_wall_ms)
                                       : NULL;
-    if (victim != NULL && ((scope != NULL && object_memory(victim) > scope->value_bytes_max) ||
+    if (victim != NULL && (object_memory(victim) > scope->value_bytes_max ||
                            key_groups_protect_key(node_groups(node), object_key(victim)))) {
         victim = NULL;
     }
@@ -108,15 +114,28 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     }
     slot_unlock(slot);
     if (evictor_due(evictor, node->store)) {
-        uint64_t led = atomic_load_explicit(&node->ledger.led_permille, memory_order_relaxed);
+        const uint64_t led = (uint64_t)ledger_books(node).stock.led_permille;
         store_fit_eviction(node->store, node_key_count(node) * led / 1000);
     }
     return victim != NULL ? EVICT_DONE : EVICT_MORE;
 }
 
-enum evict_progress evict_step(struct worker *worker, struct evictor *evictor,
-                               const struct evict_scope *scope, uint64_t *bytes)
+struct eviction evict_some(struct worker *worker, struct evictor *evictor,
+                           const struct evict_scope *scope, uint64_t wanted)
 {
-    return evictor_must_look(evictor) ? look(worker, evictor, scope)
-                                      : take(worker, evictor, scope, bytes);
+    const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
+    enum evict_progress progress = EVICT_DONE;
+    uint64_t bytes = 0;
+    unsigned evicted = 0;
+    for (unsigned step = 0;
+         step < STEPS_MAX && evicted < EVICTIONS_MAX && bytes < wanted && progress != EVICT_NONE;
+         step++) {
+        if (progress == EVICT_DONE) {
+            evictor_begin(evictor, (enum eviction_policy)policy);
+        }
+        progress = evictor_must_look(evictor) ? look(worker, evictor, scope)
+                                              : take(worker, evictor, scope, &bytes);
+        evicted += progress == EVICT_DONE;
+    }
+    return (struct eviction){bytes, progress == EVICT_NONE};
 }

@@ -1,17 +1,12 @@
-/* Evicts keys from the slots that this node serves, in steps of some hundred nanoseconds. */
+/* Evicts keys from the slots that this node serves, by the configured policy. */
 #ifndef TORC_NODE_MEMORY_EVICT_H
 #define TORC_NODE_MEMORY_EVICT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct evictor;
 struct worker;
-
-enum evict_progress {
-    EVICT_DONE, /* a key was evicted: call evictor_begin before the next step */
-    EVICT_MORE, /* nothing yet */
-    EVICT_NONE, /* nothing may be evicted */
-};
 
 /* The slots from which keys may be evicted. */
 struct evict_scope {
@@ -20,8 +15,14 @@ struct evict_scope {
     uint64_t value_bytes_max; /* and so are larger values */
 };
 
-/* `scope` NULL = all slots. Adds the size of what it evicts to *bytes. No slot lock may be held. */
-enum evict_progress evict_step(struct worker *worker, struct evictor *evictor,
-                               const struct evict_scope *scope, uint64_t *bytes);
+struct eviction {
+    uint64_t bytes;  /* that were evicted */
+    bool found_none; /* a whole round has found no more keys that may be evicted */
+};
+
+/* Evicts until `wanted` bytes are gone, but for no longer than a client may wait unnoticed. No slot
+ * lock may be held. */
+struct eviction evict_some(struct worker *worker, struct evictor *evictor,
+                           const struct evict_scope *scope, uint64_t wanted);
 
 #endif

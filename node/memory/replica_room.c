@@ -6,13 +6,12 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/evict.h"
-#include "node/memory/intake.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 
 #define MEASURE_MS 50
-#define EVICT_US 500 /* of a tick */
 /* Other primaries may have small keys to evict. So a value that is much larger than the excess is
  * evicted only after so many requests of the replica have failed. */
 #define LARGE_SPARED 5
@@ -21,9 +20,8 @@
 
 /* The most that one write evicts, and the largest value that it evicts. Larger writes have reserved
  * their memory. */
-#define ADMIT_BYTES_MAX (UINT64_C(2) * INTAKE_SIZE_MIN)
-#define ADMIT_STEPS_MAX 1024 /* steps in a row without an eviction */
-#define KEY_COST 64          /* bytes that a key takes beside its name and value, at most */
+#define ADMIT_BYTES_MAX (UINT64_C(2) * BUDGET_LARGE)
+#define KEY_COST 64 /* bytes that a key takes beside its name and value, at most */
 
 /* TORC.ROOM ID NUMBER PERMILLE */
 static bool note_request(struct call *call, struct peer *peer)
@@ -147,17 +145,14 @@ static void evict_excess(struct worker *worker, struct peer *peer)
 {
     struct replica_room *room = &peer->room;
     const struct evict_scope scope = {peer->index, room->slot_bytes_max, UINT64_MAX};
-    const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
-    const uint64_t until_us = clock_monotonic_us() + EVICT_US;
-    enum evict_progress progress = EVICT_DONE;
+    const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
+    struct eviction done = {0};
     uint64_t bytes = 0;
-    while (bytes < room->excess && progress != EVICT_NONE && clock_monotonic_us() < until_us) {
-        if (progress == EVICT_DONE) {
-            evictor_begin(&room->evictor, (enum eviction_policy)policy);
-        }
-        progress = evict_step(worker, &room->evictor, &scope, &bytes);
+    while (bytes < room->excess && !done.found_none && clock_monotonic_us() < until_us) {
+        done = evict_some(worker, &room->evictor, &scope, room->excess - bytes);
+        bytes += done.bytes;
     }
-    if (progress == EVICT_NONE) {
+    if (done.found_none) {
         room->has_failed = true;
         room->limit += room->excess - bytes; /* do not make up later for what was spared */
         room->excess = 0;
@@ -204,14 +199,9 @@ static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t si
     struct evictor evictor; /* not the worker's, which has candidates in other slots */
     evictor_init(&evictor, prng_next(&worker->prng));
     evictor_jump(&evictor, (unsigned)(prng_next(&worker->prng) % SLOT_COUNT));
-    enum evict_progress progress = EVICT_DONE;
     uint64_t bytes = 0;
-    for (unsigned i = 0; i < ADMIT_STEPS_MAX && bytes < wanted && progress != EVICT_NONE; i++) {
-        if (progress == EVICT_DONE) {
-            evictor_begin(&evictor, policy);
-            i = 0;
-        }
-        progress = evict_step(worker, &evictor, &scope, &bytes);
+    for (uint64_t last = 1; last > 0 && bytes < wanted; bytes += last) {
+        last = evict_some(worker, &evictor, &scope, wanted - bytes).bytes;
     }
     /* Accept the write if keys were only spared or busy: they can be evicted later. */
     return wanted == 0 || bytes > 0 || !(eviction_only_volatile(policy) || evictor.is_dry) ||
@@ -248,7 +238,7 @@ bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
         return true;
     }
     /* For this node itself the growth from earlier writes is known exactly, so evict that. */
-    const uint64_t least = atomic_load(&node->ledger.full_bytes);
-    const int64_t grown = least == 0 ? 0 : node_kept_memory(node) - (int64_t)least;
+    const int64_t least = atomic_load(&node->ledger.full_bytes);
+    const int64_t grown = least == 0 ? 0 : node_kept_memory(node) - least;
     return evict_for_write(worker, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);
 }

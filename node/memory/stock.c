@@ -1,17 +1,16 @@
 #include "node/memory/stock.h"
 
-#include "node/core/excess.h"
 #include "node/core/node.h"
 #include "node/store/keys/databases.h"
 
-struct stock {
+struct tally {
     size_t led_slots;
     size_t held_slots;  /* slots that are here, or are needed to carry out the view */
     size_t final_slots; /* slots that the node has when the ring change has ended */
     size_t awaited_slots;
     size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old copy */
     uint64_t led_bytes, leaving_bytes;
-    uint64_t protected_bytes; /* in slots of key groups that keep their keys */
+    uint64_t protected_led, protected_copied; /* in slots of key groups that keep their keys */
     bool has_moved_slots;
     bool slots_arrive;
 };
@@ -25,19 +24,21 @@ void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_sl
                            unsigned copies)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t share = permille(led_slots, led_slots + copied_slots);
+    const int64_t share = (int64_t)permille(led_slots, led_slots + copied_slots);
     atomic_store(&ledger->least_kept, INT64_MAX);
     atomic_store(&ledger->is_lenient, true);
     atomic_store(&node->room_request, 0); /* it was for other slots */
     atomic_store(&ledger->stock_is_due, ledger_mark(node, MARK_LIMIT) != 0);
-    atomic_store(&ledger->even_permille, 1000 / copies);
-    if (share > atomic_load(&ledger->led_permille)) {
-        atomic_store(&ledger->led_permille, share);
-    }
+    spin_lock(&ledger->lock);
+    ledger->stock.even_permille = 1000 / copies;
+    ledger->stock.led_permille =
+        share > ledger->stock.led_permille ? share : ledger->stock.led_permille;
+    spin_unlock(&ledger->lock);
+    ledger_review(node);
 }
 
 /* Slot lock held. */
-static void count_slot(struct stock *stock, const struct slot *slot)
+static void count_slot(struct tally *tally, const struct slot *slot)
 {
     const struct copy *copy = &slot->copy;
     const bool has_moved = copy->role == COPY_NONE && copy->complete;
@@ -45,19 +46,19 @@ static void count_slot(struct stock *stock, const struct slot *slot)
     /* Older nodes send slots whether they fit or not, so all must fit at once. */
     const bool leaves = has_moved || (copy->leaves && level_has(copy->level, FEATURE_CAPACITY));
     const uint64_t bytes = leads || leaves ? databases_memory(slot_keys(slot)) : 0;
-    stock->led_slots += leads;
-    stock->led_bytes += leads ? bytes : 0;
-    stock->leaving_bytes += leaves ? bytes : 0;
-    stock->has_moved_slots |= has_moved && copy->leader != COPY_PEER_NONE;
+    tally->led_slots += leads;
+    tally->led_bytes += leads ? bytes : 0;
+    tally->leaving_bytes += leaves ? bytes : 0;
+    tally->has_moved_slots |= has_moved && copy->leader != COPY_PEER_NONE;
     if (copy->role != COPY_NONE) {
         const bool is_held = leads || copy->complete || copy->needed;
-        stock->held_slots += is_held;
-        stock->awaited_slots += !is_held;
-        stock->final_slots += !leaves;
+        tally->held_slots += is_held;
+        tally->awaited_slots += !is_held;
+        tally->final_slots += !leaves;
         const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
-        stock->missing_slots += is_missing;
-        stock->empty_slots += is_missing && !copy->complete;
-        stock->slots_arrive |= is_missing || !copy->complete;
+        tally->missing_slots += is_missing;
+        tally->empty_slots += is_missing && !copy->complete;
+        tally->slots_arrive |= is_missing || !copy->complete;
     }
 }
 
@@ -86,16 +87,34 @@ static void end_lenience_if_grown(struct node *node, int64_t kept, bool slots_ar
     const int64_t least = atomic_load(&ledger->least_kept);
     if (slots_arrive || kept < least) {
         atomic_store(&ledger->least_kept, slots_arrive ? INT64_MAX : kept);
-    } else if (kept - excess_noise(node) > least) {
+    } else if (kept - (int64_t)ledger_mark(node, MARK_LIMIT) / 100 > least) {
         atomic_store(&ledger->is_lenient, false);
     }
+}
+
+static struct stock stock_of(const struct node *node, const struct tally *tally, uint64_t bytes)
+{
+    const size_t held = tally->held_slots;
+    const size_t final = tally->final_slots;
+    const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
+    return (struct stock){
+        .led_permille = (int64_t)permille(tally->led_slots, held > final ? held : final),
+        /* Above 1000 if it leads more slots than it will keep. */
+        .final_permille = (int64_t)(tally->led_slots * 1000 / (final > 0 ? final : 1)),
+        .leaving = (int64_t)tally->leaving_bytes,
+        .awaited = (int64_t)(tally->awaited_slots * (bytes / (held + 1) + 1)),
+        .missing = (int64_t)(tally->missing_slots * (bytes / (held - tally->empty_slots + 1) + 1)),
+        .protected_led = (int64_t)tally->protected_led,
+        .protected_copied = (int64_t)tally->protected_copied,
+        .unevictable = (int64_t)unevictable_bytes(node, bytes, protected_bytes),
+        .has_moved_slots = tally->has_moved_slots};
 }
 
 void memory_take_stock(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
     /* Eviction's bookkeeping exists only for keys that the node leads. */
-    struct stock stock = {.led_bytes = store_eviction_memory(node->store)};
+    struct tally tally = {.led_bytes = store_eviction_memory(node->store)};
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
     const int64_t kept = node_kept_memory(node);
@@ -105,28 +124,22 @@ void memory_take_stock(struct node *node)
         if (!slot_try_lock(slot)) {
             return; /* the last figures are good until the long command ends */
         }
-        count_slot(&stock, slot);
+        count_slot(&tally, slot);
         if (key_groups_use_slot(groups, (uint16_t)i, true)) {
-            stock.protected_bytes += databases_memory(slot_keys(slot));
+            *(slot->copy.role == COPY_PRIMARY ? &tally.protected_led : &tally.protected_copied) +=
+                databases_memory(slot_keys(slot));
         }
         slot_unlock(slot);
     }
-    const uint64_t bytes = kept > 0 ? (uint64_t)kept : 0;
-    const size_t most_slots =
-        stock.held_slots > stock.final_slots ? stock.held_slots : stock.final_slots;
-    atomic_store(&ledger->led_base, (int64_t)stock.led_bytes - (kept - copied));
-    atomic_store(&ledger->led_permille, permille(stock.led_slots, most_slots));
-    /* Above 1000 if it leads more slots than it will keep. */
-    atomic_store(&ledger->final_permille,
-                 stock.led_slots * 1000 / (stock.final_slots > 0 ? stock.final_slots : 1));
-    atomic_store(&ledger->leaving, stock.leaving_bytes);
-    atomic_store(&ledger->awaited, stock.awaited_slots * (bytes / (stock.held_slots + 1) + 1));
-    atomic_store(&ledger->missing,
-                 stock.missing_slots * (bytes / (stock.held_slots - stock.empty_slots + 1) + 1));
-    atomic_store(&ledger->unevictable, unevictable_bytes(node, bytes, stock.protected_bytes));
-    if (stock.led_bytes < large) {
+    struct stock stock = stock_of(node, &tally, kept > 0 ? (uint64_t)kept : 0);
+    if (tally.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
-    atomic_store(&ledger->has_moved_slots, stock.has_moved_slots);
-    end_lenience_if_grown(node, kept, stock.slots_arrive);
+    end_lenience_if_grown(node, kept, tally.slots_arrive);
+    spin_lock(&ledger->lock);
+    stock.even_permille = ledger->stock.even_permille;
+    ledger->stock = stock;
+    atomic_store(&ledger->led_base, (int64_t)tally.led_bytes - (kept - copied));
+    spin_unlock(&ledger->lock);
+    ledger_review(node);
 }

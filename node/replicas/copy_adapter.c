@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/core/excess.h"
 #include "node/core/headroom.h"
 #include "node/core/held_events.h"
 #include "node/core/listener.h"
@@ -647,7 +646,7 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     struct slot *slot = slot_of(adapter, index);
     const bool needs_room = copy_needs_room(&slot->copy);
     const bool fits =
-        size <= INT64_MAX / SLOT_COUNT && excess_reserve_refill(adapter->node, size, needs_room);
+        size <= INT64_MAX / SLOT_COUNT && ledger_reserve_refill(adapter->node, size, needs_room);
     slot->incoming_size = slot->incoming_reserved = fits ? size : 0;
     return fits;
 }

@@ -1,6 +1,5 @@
 #include "node/replicas/histories.h"
 
-#include "node/core/excess.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/store/keys/databases.h"
@@ -50,8 +49,7 @@ static uint64_t spare_bytes(const struct node *node, uint64_t slot_bytes)
     if (limit == 0) {
         return UINT64_MAX;
     }
-    const int64_t unused =
-        (int64_t)atomic_load(&node->ledger.histories) - excess_of_all(node, limit);
+    const int64_t unused = (int64_t)atomic_load(&node->ledger.histories) + ledger_free(node);
     const uint64_t for_all = smaller(unused > 0 ? (uint64_t)unused / 2 : 0, limit / MEMORY_SHARE);
     return for_all / 1000 * smaller(1000, slot_bytes * 1000 / (node_memory(node) + 1));
 }

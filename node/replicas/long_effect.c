@@ -5,6 +5,7 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/os/allocator.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/store/keys/databases.h"
 #include "replication/op.h"
@@ -32,7 +33,8 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
     int64_t before = (int64_t)databases_memory(slot_keys(slot));
     /* Count a large value as a replica's data in advance, so that other threads do not evict this
      * node's own keys for it. */
-    int64_t expected = op->payload.size < CONSUME_SIZE_MIN ? 0 : (int64_t)op->payload.size;
+    int64_t expected =
+        op->payload.size < CONSUME_SIZE_MIN ? 0 : (int64_t)allocator_block_size(op->payload.size);
     atomic_fetch_add_explicit(&helper->node->ledger.copied, expected, memory_order_relaxed);
     enum copy_verdict verdict =
         copy_receive(&slot->copy, &helper->adapter->copies, op, effect->sender, effect->generation,

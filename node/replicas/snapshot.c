@@ -114,9 +114,8 @@ static bool has_room(const struct node *node)
     if (limit == 0) {
         return wanted <= UNLIMITED_BYTES_MIN || wanted <= data;
     }
-    const uint64_t part = ledger_data_part(limit, &node->ledger.overhead);
-    const uint64_t kept = data > node_freeing(node) ? data - node_freeing(node) : 0;
-    return wanted <= limit / 100 * OVERSHOOT_SHARE_PERCENT + (part > kept ? part - kept : 0);
+    const int64_t free = ledger_free(node);
+    return wanted <= limit / 100 * OVERSHOOT_SHARE_PERCENT + (uint64_t)(free > 0 ? free : 0);
 }
 
 /* Unlocks after a change of the queue. False: the snapshot has failed. */

@@ -116,6 +116,8 @@ static enum copy_verdict take_part(struct bus_connection *bus, struct op *op)
     }
     enum copy_verdict verdict = apply(bus, op, &(struct encoded){.size = size, .whole = whole});
     if (verdict != COPY_LATER) {
+        struct reservation used = ledger_split(&bus->intake, size);
+        ledger_release(bus->worker->node, &used);
         parts_drop(&bus->parts, slot);
     }
     return verdict;
@@ -247,11 +249,12 @@ static bool advance_acked(struct bus_connection *bus)
 
 void stream_receiver_tick(struct bus_connection *bus)
 {
-    /* Send a sign of life while a helper applies an effect, or the log's queue holds the stream.
-     * With `always`, send none while the disk hangs. */
+    /* Send a sign of life while a helper applies an effect, or the stream waits for memory or for
+     * the log's queue. With `always`, send none while the disk hangs. */
     const struct disk *disk = &bus->worker->node->disk;
     if (advance_acked(bus) || bus->reported_full != reports_full(bus->worker->node) ||
         (bus->acked != bus->position && bus->unsynced_count == 0) ||
+        ledger_is_waiting(&bus->read_waiter) ||
         (bus->held && disk_is_crowded(disk) && !disk_is_awaited(disk))) {
         acknowledge(bus);
     }

@@ -158,4 +158,11 @@ static enum filtered before(struct connection *connection, const struct prepared
     return FILTER_ANSWERED;
 }
 
-const struct session_filter replica_port_filter = {.began = began, .before = before};
+static bool forbids(const struct session *session, const struct command *command)
+{
+    return session->is_replica &&
+           (command->flags & (COMMAND_WRITE | COMMAND_SCRIPT)) == COMMAND_WRITE;
+}
+
+const struct session_filter replica_port_filter = {
+    .began = began, .before = before, .forbids = forbids};

@@ -22,7 +22,6 @@ struct span {
 
 /* The ledger counts a queue in these steps, so that small transactions never touch it. */
 #define COUNTED_STEP 4096u
-#define MEMORY_SHARE 4 /* of --memory: the limit of the ledger's account */
 
 /* A command with so many arguments that their spans are built later, on a helper. */
 struct postponed {
@@ -68,7 +67,7 @@ void transaction_destroy(struct transaction *transaction)
 {
     if (transaction != NULL) {
         if (transaction->counted > 0) {
-            ledger_enter(transaction->node, ACCOUNT_READ_AHEAD, -(int64_t)transaction->counted);
+            ledger_enter(transaction->node, ACCOUNT_INPUT, -(int64_t)transaction->counted);
         }
         for (; last_kept(transaction) != NULL; transaction->kept.end -= sizeof(struct buf)) {
             buf_deinit(last_kept(transaction));
@@ -105,25 +104,25 @@ static size_t memory_of(const struct transaction *transaction)
     return size;
 }
 
-bool transaction_has_room(const struct transaction *transaction, const struct node *node,
-                          size_t size)
+bool transaction_has_room(const struct transaction *transaction, struct node *node, size_t size)
 {
-    if (transaction->counted == 0 && size < COUNTED_STEP) {
+    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const int64_t waiting = (int64_t)(ledger_balance(&node->ledger, ACCOUNT_INPUT) + size);
+    if ((transaction->counted == 0 && size < COUNTED_STEP) || limit == 0 ||
+        waiting <= budget_allowance(limit)) {
         return true;
     }
-    const uint64_t limit =
-        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    const size_t largest =
-        size > transaction->largest_request ? size : transaction->largest_request;
-    return limit == 0 || ledger_balance(&node->ledger, ACCOUNT_READ_AHEAD) + size <=
-                             limit / MEMORY_SHARE + largest;
+    /* EXEC copies the queue. */
+    const struct books books = ledger_books(node);
+    return budget_could_fit(&books,
+                            (struct need){.bytes = waiting + (int64_t)transaction->counted});
 }
 
 void transaction_count_memory(struct transaction *transaction, struct node *node, size_t size)
 {
     const size_t counted = memory_of(transaction) / COUNTED_STEP * COUNTED_STEP;
     if (counted != transaction->counted) {
-        ledger_enter(node, ACCOUNT_READ_AHEAD, (int64_t)counted - (int64_t)transaction->counted);
+        ledger_enter(node, ACCOUNT_INPUT, (int64_t)counted - (int64_t)transaction->counted);
         transaction->counted = counted;
         transaction->node = node;
     }

@@ -42,10 +42,9 @@ struct transaction {
 
 struct transaction *transaction_create(void); /* NULL without memory */
 void transaction_destroy(struct transaction *transaction);
-/* False if the node has no room to queue a request of `size` bytes. All input that waits may take a
- * quarter of --memory, plus one request. A short queue always has room. */
-bool transaction_has_room(const struct transaction *transaction, const struct node *node,
-                          size_t size);
+/* False if the queue could not be executed within --memory with a further request of `size` bytes.
+ * A short queue always has room. */
+bool transaction_has_room(const struct transaction *transaction, struct node *node, size_t size);
 /* Enters the queue's memory in the node's ledger, until transaction_destroy. Call it after queueing
  * a request of `size` bytes. */
 void transaction_count_memory(struct transaction *transaction, struct node *node, size_t size);

@@ -189,22 +189,21 @@ def queued_bytes(node):
 
 @pytest.mark.parametrize("size", [20_000, 2 * MEGABYTE])
 @pytest.mark.parametrize("end", ["EXEC", "DISCARD", "QUIT"])
-def test_queues_may_take_a_quarter_of_the_memory(new_cluster, size, end):
+def test_a_queue_is_counted_and_ends_where_its_exec_would_not_fit(new_cluster, size, end):
     node = new_cluster(1, ["--memory", "96mb", "--threads", 1])[0]
-    fitting = 24 * MEGABYTE // (size + 200)
     with node.raw(limit=60) as raw, node.raw() as other:
         raw.command("MULTI")
-        replies = [raw.command("SET", "key", VALUE[:size]) for _ in range(fitting + 3 + fitting // 50)]
-        assert set(replies[:fitting + 1]) == {b"QUEUED"}
-        assert str(replies[-1]).startswith("OOM")
-        assert 24 * MEGABYTE - size <= queued_bytes(node) <= 25 * MEGABYTE + size
+        replies = [raw.command("SET", "key", VALUE[:size]) for _ in range(48 * MEGABYTE // size)]
+        queued = replies.count(b"QUEUED") * size
+        assert queued > 30 * MEGABYTE and str(replies[-1]).startswith("OOM")
+        assert queued - size <= queued_bytes(node) <= 1.03 * queued
         assert last_reply(other, multi(("INCR", "small"))) == [1], "a short queue is never refused"
         reply = raw.command(end)
         assert str(reply).startswith("EXECABORT") if end == "EXEC" else reply == b"OK"
         wait_until(lambda: queued_bytes(node) < MEGABYTE, what="the queue leaves the ledger")
 
 
-def test_a_queue_may_exceed_its_share_by_one_request(new_cluster):
+def test_a_queue_goes_on_after_a_large_request(new_cluster):
     node = new_cluster(1, ["--memory", "120mb", "--threads", 1])[0]
     with node.raw(limit=60) as raw:
         raw.send(b"".join(encode(*words) for words in multi(("SET", KEY, VALUE), ("EXPIRE", KEY, 99))))

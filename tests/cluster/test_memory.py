@@ -126,13 +126,16 @@ def test_a_union_waits_for_room(full_node, verb):
     assert peaks[0] <= 1.10
 
 
-def last_reply(node, commands):
+def all_replies(node, commands):
     with node.raw(limit=60) as raw:
-        return [raw.command(*words) for words in commands][-1]
+        return [raw.command(*words) for words in commands]
 
 
-# A transaction over slots holds its value three times. With a quarter of the memory, no other key is left
-# to evict, and now and then the value itself is lost.
+def last_reply(node, commands):
+    return all_replies(node, commands)[-1]
+
+
+# A read over slots holds its value three times. With a quarter of the memory, no other key is left to evict.
 FIFTH = LARGE[:MEMORY // 5]
 
 
@@ -167,16 +170,18 @@ def full_pair(new_cluster):
 def test_they_find_room_at_every_node_that_they_pass(full_pair):
     """From any node to the one that leads the slot, and from there to its replica."""
 
-    def write(number):
+    def write(number, value=LARGE):
         client = full_pair[number % 2].client(socket_timeout=60)
         key = f"large:{number}"
-        assert client.set(key, LARGE)
-        return client.strlen(key) == len(LARGE)
+        assert client.set(key, value)
+        return client.strlen(key) == len(value)
 
     with watched(full_pair) as peaks:
         assert all(write(number) for number in range(3)), "what was answered OK is there"
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            list(pool.map(write, range(3, 7)))  # there is room for one: two that cross may evict each other
+            # Two that cross may evict each other. Each node then holds three: as the node that a client
+            # asks, as a primary and as a replica. Three quarters would not fit beside the overhead.
+            list(pool.map(write, range(3, 7), [FIFTH] * 4))
         assert write(7)
     assert max(peaks) <= 1.10
     wait_resident(full_pair, 1.02)
@@ -290,7 +295,7 @@ def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, 
         fill(cluster[0], 20_000)
         wait_resident(cluster.nodes)
         with watched(cluster.nodes) as peaks:
-            reply = last_reply(cluster[0], commands)
+            reply = all_replies(cluster[0], commands)
         name = [words[0] for words in commands]
         assert max(peaks) <= 1.10, name
         assert ("OOM" not in str(reply)) == fits, (name, reply)

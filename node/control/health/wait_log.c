@@ -71,7 +71,7 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
 {
     /* A shortage is normal for a moment, while keys are evicted to make room for refills. So this
      * node's own shortage counts only if it has hardly shrunk since the last check. */
-    const struct node *self = log->thread->node;
+    struct node *self = log->thread->node;
     /* A load from the data files fills the memory only for a while. */
     const uint64_t own = atomic_load(&self->disk.is_recovering) ? 0 : memory_shortage(self);
     const struct shortage shortage =

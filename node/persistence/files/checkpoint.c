@@ -12,9 +12,7 @@
 #define CHECKPOINT_SLICE_BYTES (32u * 1024) /* under a slot's lock */
 #endif
 #ifndef CHECKPOINT_QUEUE_BYTES
-#define CHECKPOINT_QUEUE_BYTES                                                                     \
-    (2u * 1024 * 1024) /* a checkpoint pauses while so much is queued                              \
-                        */
+#define CHECKPOINT_QUEUE_BYTES (2u * 1024 * 1024) /* a checkpoint pauses at so long a queue */
 #endif
 #define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn */
 #define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* when writes outrun the checkpoint */

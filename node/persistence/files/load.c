@@ -11,14 +11,12 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define FREE_BLOCKS 1024  /* in one step */
-#define MEASURE_SHARE 256 /* of --memory: measure again after so much growth */
-#define PASS_SHARE_MIN                                                                             \
-    32                     /* of --memory: a pass may always load so much, so that passes are few  \
-                            */
-#define DEFERRED_SHARE 4   /* of the active bytes: what a pass gives up when memory is short */
-#define OUTSIDE_SHARE 32   /* of --memory: the most that load.outside grows by itself */
-#define NEEDED_FACTOR 1.05 /* a running node also needs buffers */
+#define FREE_BLOCKS 1024        /* in one step */
+#define MEASURE_SHARE 256       /* of --memory: measure again after so much growth */
+#define PASS_SHARE_MIN 32       /* of --memory: a pass may always load so much */
+#define DEFERRED_SHARE 4        /* of the active bytes: what a pass gives up when memory is short */
+#define OUTSIDE_SHARE 32        /* of --memory: the most that load.outside grows by itself */
+#define NEEDED_FACTOR 1.05      /* a running node also needs buffers */
 #define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
 
 enum slot_stage { SLOT_PENDING, SLOT_ACTIVE, SLOT_LOADED, SLOT_COUNTED };
@@ -124,9 +122,8 @@ static int64_t mark_of(const struct load *load, enum memory_mark mark)
 /* What the mark leaves for keys. As at run time, keys get some room however small --memory is. */
 static int64_t room_below(const struct load *load, enum memory_mark mark, int64_t overhead)
 {
-    const _Atomic int64_t taken = overhead;
     const int64_t bytes = mark_of(load, mark);
-    return bytes == INT64_MAX ? bytes : (int64_t)ledger_data_part((uint64_t)bytes, &taken);
+    return bytes == INT64_MAX ? bytes : budget_room_for_keys(bytes, overhead);
 }
 
 /* Another allocator, such as a sanitizer's, keeps what is freed. Then only the keys count. */

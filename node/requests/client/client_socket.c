@@ -4,7 +4,6 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/client/client_batch.h"
@@ -185,7 +184,7 @@ static bool is_finished(const struct connection *connection)
 
 static size_t blocked_input_max(const struct connection *connection)
 {
-    return ledger_is_under_pressure(&connection->worker->node->ledger) ? INTAKE_SMALL
+    return ledger_is_under_pressure(&connection->worker->node->ledger) ? LEDGER_SMALL
            : connection->session.anonymous                             ? ANONYMOUS_INPUT_MAX
                                                                        : CONNECTION_BLOCKED_INPUT;
 }
@@ -292,7 +291,7 @@ static bool find_room(void *context, struct io_call *call)
     struct connection *connection = context;
     connection_want_flush(connection);
     if (TORC_LIKELY(buf_size(&connection->in) == 0 && connection->large.skip == 0 &&
-                    !intake_is_short(&connection->worker->node->ledger))) {
+                    !ledger_is_short(&connection->worker->node->ledger))) {
         return true;
     }
     size_t most = 0;
@@ -340,7 +339,7 @@ static bool note_received(struct connection *connection, const struct transfer *
     if (!transfer->shared) {
         buf_commit(&connection->in, (size_t)got);
     }
-    if (!transfer->shared || got >= INTAKE_SMALL) {
+    if (!transfer->shared || got >= LEDGER_SMALL) {
         large_request_note_read(connection, (size_t)got);
     }
     return true;

@@ -2,8 +2,10 @@
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "node/commands/copies.h"
+#include "node/core/filter.h"
 #include "node/core/worker.h"
-#include "node/memory/intake.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/replies/refuse.h"
@@ -11,8 +13,11 @@
 
 #include <assert.h>
 
-#define BURST_WAIT_MS 100 /* then read a little anyway: a connection may serve many users */
-#define IDLE_STEP_MS 5    /* a longer gap between checks is the worker's delay, not the client's */
+#define BUFFER_COPIES 3 /* of a request: as received, in a link or stream, and stored */
+/* A client that is silent within a request while others wait loses the memory that it has not
+ * filled: after YIELD_MS, or after STALL_MS if the request is large. */
+#define YIELD_MS 20
+#define STALL_MS 1000
 
 /* Only the path for large requests checks whether older nodes accept the number of arguments. */
 static_assert(REQUEST_ARGUMENTS_LEVEL_0 == REQUEST_ARGUMENTS_MAX ||
@@ -53,11 +58,11 @@ static bool drop_argument(struct connection *connection)
 static void update_list(struct connection *connection)
 {
     struct large_request *large = &connection->large;
-    const bool listed = large->waits || large->buffer.bytes > 0;
+    const bool listed = large->buffer.bytes > 0 || large->intake.bytes > 0;
     if (listed && !large->listed) {
-        LIST_APPEND(connection->worker->room_waiters, connection, large.next, large.previous);
+        LIST_APPEND(connection->worker->room_holders, connection, large.next, large.previous);
     } else if (!listed && large->listed) {
-        LIST_REMOVE(connection->worker->room_waiters, connection, large.next, large.previous);
+        LIST_REMOVE(connection->worker->room_holders, connection, large.next, large.previous);
     }
     large->listed = listed;
 }
@@ -77,27 +82,78 @@ static void refuse_arriving(struct connection *connection, size_t kept_max)
     large_request_end(connection);
     connection->large.refused = connection->parser.offset <= kept_max && drop_argument(connection);
     if (!connection->large.refused) {
-        large_request_refuse_and_close(connection, INTAKE_ERROR);
+        large_request_refuse_and_close(connection, LEDGER_ERROR);
     }
 }
 
-static enum intake_answer ask_for_large(struct connection *connection)
+/* True if so many bytes of a half-sent request may wait in ACCOUNT_INPUT, where they hold up no
+ * other request. */
+static bool may_set_aside(const struct node *node, uint64_t bytes)
+{
+    return (int64_t)(ledger_balance(&node->ledger, ACCOUNT_INPUT) + bytes) <=
+           budget_bound((int64_t)ledger_mark(node, MARK_LIMIT), ACCOUNT_CLIENT_BUFFERS);
+}
+
+static bool leads(const struct worker *worker, struct bytes key)
+{
+    uint16_t owners[COPIES_MAX];
+    const struct view *view = worker->view;
+    return view != NULL &&
+           view_owners(view, key_groups_slot(node_groups(worker->node), key), owners) > 0 &&
+           node_id_equal(&view->nodes[owners[0]].id, &worker->node->id);
+}
+
+/* The room for the request that is arriving. One that will be refused gets only free memory. */
+static struct need need_of(const struct connection *connection, uint64_t size)
+{
+    const struct node *node = connection->worker->node;
+    const struct session *session = &connection->session;
+    struct need need = {
+        .account = ACCOUNT_CLIENT_REQUESTS, .bytes = (int64_t)size, .peak = (int64_t)size};
+    struct bytes head[2]; /* the command's name, and mostly its key */
+    if (connection->parser.parsed.count > 0) {
+        const size_t count = connection->parser.parsed.count > 1 ? 2 : 1;
+        const struct command *command = request_peek(buf_bytes(&connection->in), head, count) > 0
+                                            ? command_find(node->commands, head[0])
+                                            : NULL;
+        if (command == NULL || filters_forbid(node, session, command)) {
+            need.spared = (int64_t)ledger_mark(node, MARK_FULL);
+            return need;
+        }
+        need.peak *= command_copies(command, session_in_multi(session));
+        need.is_stored = (command->flags & COMMAND_DENYOOM) != 0 && command->first_key == 1 &&
+                         count == 2 && leads(connection->worker, head[1]);
+    }
+    if (session_in_multi(session)) { /* its queue stays meanwhile */
+        const uint64_t waiting = ledger_balance(&node->ledger, ACCOUNT_INPUT);
+        need.peak += waiting > BUDGET_LARGE ? (int64_t)(waiting - BUDGET_LARGE) : 0;
+    }
+    return need;
+}
+
+/* The first mebibyte has come, so the announced size can be trusted. */
+static enum room ask_for_large(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     struct large_request *large = &connection->large;
-    const enum intake_answer answer = intake_ask(worker, &large->intake, ACCOUNT_CLIENT_REQUESTS,
-                                                 size_so_far(connection), &large->waiter);
-    if (large->intake.bytes > 0 && large->intake.filled == 0) {
-        release_buffer(connection);
-        ledger_fill(worker->node, &large->intake, buf_size(&connection->in));
+    const uint64_t size = size_so_far(connection);
+    if (size > large->intake.bytes && memory_never_holds(worker->node, size, true)) {
+        return ROOM_REFUSED;
     }
-    return answer;
+    if (large->intake.bytes == 0) {
+        const size_t got = buf_size(&connection->in);
+        const bool is_aside = may_set_aside(worker->node, got);
+        ledger_adopt(worker->node, &large->intake,
+                     is_aside ? ACCOUNT_INPUT : ACCOUNT_CLIENT_BUFFERS, got);
+        release_buffer(connection);
+    }
+    return ledger_reserve(worker, &large->intake, &large->waiter, need_of(connection, size));
 }
 
 /* Asks for memory to read on. Sets *reserved to the input size that the reservation covers. */
-static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
+static enum room ask(struct connection *connection, uint64_t *reserved)
 {
-    struct node *node = connection->worker->node;
+    struct worker *worker = connection->worker;
     struct large_request *large = &connection->large;
     const size_t got = buf_size(&connection->in);
     if (got >= CONNECTION_READ_TRUST) {
@@ -107,24 +163,34 @@ static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
     /* A stalled or blocked client's input holds complete requests, which need no more memory. */
     const bool is_arriving = got > 0 && !connection->stalled && connection->blocked == NULL;
     const uint64_t size = is_arriving ? size_so_far(connection) : 0;
-    *reserved = size < INTAKE_SIZE_MIN ? size : INTAKE_SIZE_MIN;
-    if (large->waiter.is_queued &&
-        (size <= INTAKE_SMALL || large->waiter.account != ACCOUNT_CLIENT_BUFFERS)) {
-        ledger_stop_waiting(node, &large->waiter); /* its input was executed meanwhile */
-    }
-    if (size > INTAKE_SMALL) {
+    *reserved = size < BUDGET_LARGE ? size : BUDGET_LARGE;
+    struct need need = {.account = ACCOUNT_BURSTS, .certain = true};
+    if (size > LEDGER_SMALL) {
         if (large->is_executed) {
             release_buffer(connection);
         }
-        return intake_ask_for_buffer(node, &large->buffer, *reserved, got, &large->waiter);
+        need = (struct need){.account = ACCOUNT_CLIENT_BUFFERS,
+                             .bytes = (int64_t)(BUFFER_COPIES * *reserved)};
+    } else if (!large->is_burst || !ledger_is_under_pressure(&worker->node->ledger)) {
+        /* Evicted keys free their pages only after compaction, which a burst would outrun. */
+        ledger_stop_waiting(&large->waiter);
+        return ROOM_GRANTED;
     }
-    /* Evicted keys free their pages only after compaction, which a burst of writes would outrun. */
-    if (large->is_burst && ledger_is_reclaiming(&node->ledger) &&
-        ledger_wait(node, &large->waiter) <= BURST_WAIT_MS) {
-        return INTAKE_WAIT;
+    const enum room room = ledger_reserve(worker, &large->buffer, &large->waiter, need);
+    large->is_burst = large->is_burst && room == ROOM_LATER;
+    if (room == ROOM_GRANTED && need.bytes > 0) {
+        ledger_fill(worker->node, &large->buffer, got);
     }
-    ledger_stop_waiting(node, &large->waiter);
-    return INTAKE_READ;
+    return room;
+}
+
+static void resume(void *context)
+{
+    struct connection *connection = context;
+    size_t size;
+    if (large_request_step(connection, &size) != LARGE_WAITS || !connection->large.waits) {
+        transport_want_receive(&connection->transport);
+    }
 }
 
 enum large_step large_request_step(struct connection *connection, size_t *size)
@@ -132,10 +198,17 @@ enum large_step large_request_step(struct connection *connection, size_t *size)
     const struct node *node = connection->worker->node;
     struct large_request *large = &connection->large;
     uint64_t reserved = 0;
-    const enum intake_answer answer = large->skip > 0 ? INTAKE_READ : ask(connection, &reserved);
-    large->waits = answer == INTAKE_WAIT;
+    enum room room = ROOM_GRANTED;
+    if (large->skip > 0 || ledger_mark(node, MARK_LIMIT) == 0) {
+        ledger_stop_waiting(&large->waiter);
+    } else {
+        large->waiter.resume = resume;
+        large->waiter.context = connection;
+        room = ask(connection, &reserved);
+    }
+    large->waits = room == ROOM_LATER;
     update_list(connection);
-    if (answer == INTAKE_REFUSE) {
+    if (room == ROOM_REFUSED) {
         refuse_arriving(connection, SIZE_MAX);
     }
     if (large->skip > 0) {
@@ -146,8 +219,8 @@ enum large_step large_request_step(struct connection *connection, size_t *size)
     *size = ledger_mark(node, MARK_LIMIT) == 0
                 ? SIZE_MAX
                 : (reserved > got ? (size_t)reserved - got : 0) +
-                      (intake_is_short(&node->ledger) ? INTAKE_SMALL : TRANSPORT_SHARE_MAX);
-    return answer == INTAKE_READ ? LARGE_READ : LARGE_WAITS;
+                      (ledger_is_short(&node->ledger) ? LEDGER_SMALL : TRANSPORT_SHARE_MAX);
+    return room == ROOM_GRANTED ? LARGE_READ : LARGE_WAITS;
 }
 
 void large_request_note_read(struct connection *connection, size_t size)
@@ -155,7 +228,9 @@ void large_request_note_read(struct connection *connection, size_t size)
     struct large_request *large = &connection->large;
     const bool is_buffered = large->buffer.bytes > 0 && !large->is_executed;
     large->idle_ms = 0;
-    ledger_fill(connection->worker->node, is_buffered ? &large->buffer : &large->intake, size);
+    ledger_grow(connection->worker->node, size);
+    ledger_fill(connection->worker->node, is_buffered ? &large->buffer : &large->intake,
+                buf_size(&connection->in));
 }
 
 /* The reservation lasts until the reply: it also covers the request's copies in links and
@@ -164,7 +239,7 @@ void large_request_note_sent(struct connection *connection)
 {
     struct buf *in = &connection->in;
     const size_t spare =
-        intake_is_short(&connection->worker->node->ledger) ? INTAKE_SMALL : TRANSPORT_SHARE_MAX;
+        ledger_is_short(&connection->worker->node->ledger) ? LEDGER_SMALL : TRANSPORT_SHARE_MAX;
     /* Shrink the buffer, which the next request now uses. */
     if (in->capacity > 2 * (buf_size(in) + spare)) {
         struct buf kept = {0};
@@ -192,7 +267,7 @@ static void reply_refusal(struct connection *connection, const char *error)
 void large_request_refuse(struct connection *connection)
 {
     connection->large.refused = false;
-    reply_refusal(connection, INTAKE_ERROR);
+    reply_refusal(connection, LEDGER_ERROR);
 }
 
 void large_request_refuse_and_close(struct connection *connection, const char *error)
@@ -226,44 +301,48 @@ void large_request_end(struct connection *connection)
     struct node *node = connection->worker->node;
     struct large_request *large = &connection->large;
     large->waits = false;
-    ledger_stop_waiting(node, &large->waiter);
+    ledger_stop_waiting(&large->waiter);
     ledger_release(node, &large->intake);
     release_buffer(connection);
 }
 
-/* Refuses a half-received request whose sender has stalled, if others wait for its memory. */
-static void watch_stall(struct connection *connection, uint64_t now_ms)
+/* Sets a silent client's request aside. The client queues again when it sends more. If the node
+ * cannot spare even the bytes that have come, the request is refused. */
+static void watch_stall(struct connection *connection, struct reservation *held, uint64_t passed_ms)
 {
     struct node *node = connection->worker->node;
     struct large_request *large = &connection->large;
-    const uint64_t passed_ms = now_ms - large->looked_ms;
-    large->looked_ms = now_ms;
-    large->idle_ms += passed_ms < IDLE_STEP_MS ? passed_ms : IDLE_STEP_MS;
-    if (connection->blocked != NULL) {
-        release_buffer(connection); /* the command may block for ever */
-    } else if (ledger_has_queue(&node->ledger, ACCOUNT_CLIENT_BUFFERS) &&
-               !intake_may_stall(node, &large->buffer, large->idle_ms,
-                                 connection->parser.bulk_size > INTAKE_SMALL) &&
-               connection->transport.reading && !connection->stalled && !large->waits) {
-        refuse_arriving(connection, INTAKE_SMALL);
+    /* A long gap between two ticks is the worker's delay, not the client's. */
+    large->idle_ms += passed_ms < YIELD_MS / 4 ? passed_ms : YIELD_MS / 4;
+    if (large->idle_ms < (held == &large->buffer ? YIELD_MS : STALL_MS)) {
+        return;
+    }
+    const bool refuses_writes =
+        !node_may_evict(node) && node_led_memory(node) >= atomic_load(&node->ledger.crowded_max);
+    if (!refuses_writes && may_set_aside(node, held->filled)) {
+        ledger_keep(node, held, ACCOUNT_INPUT, held->filled);
+    } else if (large->idle_ms >= STALL_MS ||
+               (refuses_writes && connection->parser.bulk_size > LEDGER_SMALL)) {
+        refuse_arriving(connection, LEDGER_SMALL);
         connection_want_flush(connection);
     }
 }
 
 void large_requests_tick(struct worker *worker)
 {
-    const uint64_t now_ms = worker->room_waiters == NULL ? 0 : clock_monotonic_ms();
-    for (struct connection *at = worker->room_waiters, *next; at != NULL; at = next) {
+    const uint64_t now_ms = worker->room_holders == NULL ? 0 : clock_monotonic_ms();
+    for (struct connection *at = worker->room_holders, *next; at != NULL; at = next) {
         next = at->large.next;
-        size_t size;
-        if (at->large.waits) {
-            at->large.idle_ms = buf_size(&at->in) < CONNECTION_READ_TRUST ? 0 : at->large.idle_ms;
-            if (large_request_step(at, &size) != LARGE_WAITS || !at->large.waits) {
-                transport_want_receive(&at->transport);
-            }
-        }
-        if (at->large.buffer.filled > 0 && !at->large.is_executed) {
-            watch_stall(at, now_ms);
+        struct large_request *large = &at->large;
+        struct reservation *held = large->intake.bytes > 0 ? &large->intake : &large->buffer;
+        const uint64_t passed_ms = now_ms - large->looked_ms;
+        large->looked_ms = now_ms;
+        if (at->blocked != NULL || held->bytes == 0) {
+            release_buffer(at); /* the command may block for ever, or has taken the memory over */
+        } else if (held->account != ACCOUNT_INPUT && !large->is_executed && !large->waits &&
+                   at->transport.reading && !at->stalled &&
+                   ledger_has_queue(&worker->node->ledger, held->account)) {
+            watch_stall(at, held, passed_ms);
         }
     }
 }

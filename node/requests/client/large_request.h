@@ -1,7 +1,8 @@
 /*
- * Reserves memory for a client's request of more than a few KiB while it is being read. Reading
- * waits until there is memory (memory/intake.h), or the request is refused and its bytes are
- * dropped. One thread: the connection's worker.
+ * The door for clients: reserves memory for a request of more than a few KiB while it is being
+ * read (core/ledger.h). Reading waits until there is memory, or the request is refused and its
+ * bytes are dropped. Smaller requests need no reservation, so that small commands always get
+ * through. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_LARGE_REQUEST_H
 #define TORC_NODE_REQUESTS_CLIENT_LARGE_REQUEST_H
@@ -21,7 +22,7 @@ enum large_step {
     LARGE_WAITS, /* read nothing now; reading resumes when there is memory */
 };
 
-/* Call it before a read while the connection has input, `skip` is above 0, or intake_is_short. Sets
+/* Call it before a read while the connection has input, `skip` is above 0, or ledger_is_short. Sets
  * *size to the most that may be read. */
 enum large_step large_request_step(struct connection *connection, size_t *size) TORC_MUST_USE;
 /* Call it after a read of `size` bytes that was large, or went into the connection's own buffer. */
@@ -39,8 +40,8 @@ bool large_request_must_wait_for_upgrade(struct connection *connection,
                                          size_t argument_count) TORC_MUST_USE;
 /* Releases the connection's reservations. */
 void large_request_end(struct connection *connection);
-/* Resumes the worker's requests that wait for memory, and refuses those whose senders stall while
- * others wait. Call it at each tick, and when the ledger wakes the worker. */
+/* Takes memory back from clients that stall within a request while others wait. Call it at each
+ * tick. */
 void large_requests_tick(struct worker *worker);
 
 #endif

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define MEMORY_SHARE 4    /* all clients together may use 1/4 of --memory */
 #define FULL_WAIT_MS 5000 /* a client that has only paused reads again by then */
 
 #define TOO_LONG_ERROR                                                                             \
@@ -22,21 +21,20 @@
 struct read_ahead {
     struct connection *connection;
     ev_io reader;
-    uint64_t counted; /* bytes in the ledger */
+    struct reservation room;
+    struct ledger_waiter waiter;
     /* Since when the limit stops reading; monotonic clock; 0 = it does not. */
     uint64_t full_since_ms;
     bool has_ended; /* the socket has no more input */
     struct read_ahead *next, *previous;
 };
 
+/* Gives back the room of input that was parsed or dropped. */
 static void count(struct read_ahead *self, uint64_t size)
 {
-    struct node *node = self->connection->worker->node;
-    ledger_enter(node, ACCOUNT_READ_AHEAD, (int64_t)size - (int64_t)self->counted);
-    if (size > self->counted) {
-        ledger_grow(node, size - self->counted);
+    if (size < self->room.bytes) {
+        ledger_keep(self->connection->worker->node, &self->room, ACCOUNT_INPUT, size);
     }
-    self->counted = size;
     atomic_store_explicit(&self->connection->session.read_ahead_bytes, size, memory_order_relaxed);
 }
 
@@ -47,16 +45,22 @@ static bool may_be_deadlocked(const struct connection *connection)
            unread_has_stopped(connection);
 }
 
-static bool has_room(const struct read_ahead *self)
+static bool has_room(struct read_ahead *self)
 {
-    const struct session *session = &self->connection->session;
-    const struct node *node = self->connection->worker->node;
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
-    return session->close_after_reply || /* its input is dropped */
-           (!session->anonymous && self->counted < CONNECTION_INPUT_MAX &&
-            (limit == 0 ||
-             ledger_balance(&node->ledger, ACCOUNT_READ_AHEAD) < limit / MEMORY_SHARE) &&
-            !ledger_is_under_pressure(&node->ledger));
+    const struct connection *connection = self->connection;
+    const size_t size = connection->transport.ahead_size;
+    const struct need need = {.account = ACCOUNT_INPUT,
+                              .bytes = (int64_t)(size + TRANSPORT_SHARE_MAX)};
+    return connection->session.close_after_reply || /* its input is dropped */
+           (!connection->session.anonymous && size < CONNECTION_INPUT_MAX &&
+            ledger_reserve(connection->worker, &self->room, &self->waiter, need) == ROOM_GRANTED);
+}
+
+static void read_on(void *context)
+{
+    struct read_ahead *self = context;
+    self->full_since_ms = 0;
+    ev_io_start(self->connection->worker->loop, &self->reader);
 }
 
 static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
@@ -73,6 +77,8 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
     if (connection->session.close_after_reply) {
         transport_drop_ahead(transport);
     }
+    ledger_grow(connection->worker->node, got > 0 ? (uint64_t)got : 0);
+    ledger_fill(connection->worker->node, &self->room, transport->ahead_size);
     count(self, transport->ahead_size);
     if (got == -ENOMEM) {
         self->full_since_ms = clock_monotonic_ms();
@@ -92,6 +98,7 @@ static void begin(struct connection *connection)
     self->connection = connection;
     ev_io_init(&self->reader, on_readable, connection->transport.fd, EV_READ);
     self->reader.data = self;
+    self->waiter = (struct ledger_waiter){.resume = read_on, .context = self};
     connection->read_ahead = self;
     LIST_APPEND(connection->worker->reading_ahead, self, next, previous);
 }
@@ -101,6 +108,7 @@ void read_ahead_forget(struct connection *connection)
     struct read_ahead *self = connection->read_ahead;
     if (self != NULL) {
         ev_io_stop(connection->worker->loop, &self->reader);
+        ledger_stop_waiting(&self->waiter);
         count(self, 0);
         LIST_REMOVE(connection->worker->reading_ahead, self, next, previous);
         connection->read_ahead = NULL;
@@ -118,6 +126,8 @@ static void refuse_pipeline(struct connection *connection)
     large_request_refuse_and_close(connection, TOO_LONG_ERROR);
     transport_drop_ahead(&connection->transport);
     connection_want_flush(connection);
+    ledger_stop_waiting(&connection->read_ahead->waiter);
+    read_on(connection->read_ahead); /* so that the client can finish writing, and then reads */
 }
 
 static void look_at(struct read_ahead *self, uint64_t now_ms)
@@ -127,13 +137,13 @@ static void look_at(struct read_ahead *self, uint64_t now_ms)
     count(self, connection->transport.ahead_size);
     if (!may_be_deadlocked(connection) || self->has_ended) {
         ev_io_stop(loop, &self->reader);
+        ledger_stop_waiting(&self->waiter);
         self->full_since_ms = 0;
-        if (self->counted == 0 && !may_be_deadlocked(connection)) {
+        if (self->room.bytes == 0 && !may_be_deadlocked(connection)) {
             read_ahead_forget(connection);
         }
-    } else if (self->full_since_ms == 0 || has_room(self)) {
-        self->full_since_ms = 0;
-        ev_io_start(loop, &self->reader);
+    } else if (self->full_since_ms == 0) {
+        read_on(self);
     } else if (now_ms >= self->full_since_ms + FULL_WAIT_MS && connection->blocked == NULL &&
                transport_has_input(&connection->transport)) {
         refuse_pipeline(connection);

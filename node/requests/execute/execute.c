@@ -5,6 +5,7 @@
 #include "node/requests/execute/call_lending.h"
 
 #include "base/error.h"
+#include "node/commands/common.h"
 #include "node/commands/messages.h"
 #include "node/core/held_events.h"
 #include "node/core/listener.h"
@@ -126,7 +127,7 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
 }
 
 /* A refused EXEC gets the same error prefix as in Redis. */
-static __attribute__((noinline)) void refuse_call(struct call *call, const char *error)
+static __attribute__((noinline)) void refuse_with_error(struct call *call, const char *error)
 {
     const bool is_exec = (call->command->flags &
                           (COMMAND_BATCH | COMMAND_SCRIPT | COMMAND_TOGETHER)) == COMMAND_BATCH;
@@ -140,7 +141,7 @@ static bool refuse_without_replicas(struct call *call)
     if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
         return false;
     }
-    refuse_call(call, no_replicas_error(call->worker->node));
+    refuse_with_error(call, no_replicas_error(call->worker->node));
     return true;
 }
 
@@ -164,7 +165,7 @@ static inline __attribute__((always_inline)) bool refuse_write(const struct slot
     if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_BATCH) != 0) {
         call->no_memory = true; /* a script or an EXEC decides itself */
     } else if (TORC_UNLIKELY(no_memory)) {
-        refuse_call(call, NO_MEMORY_ERROR);
+        refuse_with_error(call, NO_MEMORY_ERROR);
         return true;
     }
     if ((call->command->flags & COMMAND_WRITE) == 0) {
@@ -708,8 +709,9 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
             executed = run_unserved(worker, slot, execution, run);
         } else if (TORC_LIKELY(slot->copy.reads == READS_HERE) ||
                    replica_recall_for(worker, slot, execution)) {
-            if (is_long && execution->intake != NULL) {
-                ledger_release(worker->node, execution->intake); /* the slot accounts for it now */
+            if (is_long && execution->intake != NULL &&
+                command_consumes_value(execution->command)) {
+                ledger_release(worker->node, execution->intake); /* its pages become the value */
             }
             executed = executed_after(is_long || run.waiter != NULL
                                           ? run_in_any_mode(worker, slot, execution, run)

@@ -1,7 +1,6 @@
 #include "node/requests/fanout/room_request.h"
 
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
 #include "node/memory/replica_room.h"
 #include "node/requests/fanout/gather.h"
 #include "node/resp/number.h"
@@ -9,11 +8,13 @@
 #define REPEAT_MS (REPLICA_ROOM_MS / 4)
 #define HELD_MS 10000 /* then the primaries may try whether their slots can grow again */
 #define CREDIT_MS 100
+#define TIGHT_PERCENT 4 /* of --memory: with less free, the request is repeated */
 
 static bool needs_room(const struct node *node, uint64_t asked_ms, uint64_t now_ms)
 {
-    return atomic_load(&node->ledger.copiers) > 0 ||
-           (now_ms < asked_ms + HELD_MS && memory_is_tight(node));
+    const int64_t tight = (int64_t)ledger_mark(node, MARK_LIMIT) / 100 * TIGHT_PERCENT;
+    return ledger_has_waiters(&node->ledger) ||
+           (now_ms < asked_ms + HELD_MS && tight != 0 && ledger_free(node) < tight);
 }
 
 static void ask_for_room(struct worker *worker, uint64_t now_ms)
@@ -49,12 +50,13 @@ static void ask_for_room(struct worker *worker, uint64_t now_ms)
 static void give_credit(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    const uint64_t free = memory_credit(node);
+    const struct books books = ledger_books(node);
+    const uint64_t free = (uint64_t)budget_credit(&books);
     /* A load from the data files counts on all free memory. */
-    const uint64_t credit = free != UINT64_MAX && atomic_load(&node->disk.is_recovering) ? 0 : free;
+    const uint64_t credit = free != INT64_MAX && atomic_load(&node->disk.is_recovering) ? 0 : free;
     /* A syncing node gets its slots too fast to wait for a good estimate. */
-    const bool is_syncing = atomic_load(&node->ledger.missing) > 0 && credit != UINT64_MAX;
-    if ((credit / 2 >= atomic_load(&node->ledger.awaited) && !is_syncing) ||
+    const bool is_syncing = books.stock.missing > 0 && credit != INT64_MAX;
+    if (((int64_t)credit / 2 >= books.stock.awaited && !is_syncing) ||
         now_ms < node->memory_watch.credit_at_ms || !node_may_use(node, FEATURE_CAPACITY)) {
         return;
     }

@@ -36,7 +36,7 @@ struct large_request {
     bool is_executed;            /* `buffer` belongs to a request that now awaits its reply */
     bool is_burst;               /* the last read has left bytes in the socket */
     bool waits;                  /* nothing is read until there is memory */
-    bool listed; /* in the worker's room_waiters: `waits` is set, or `buffer` is reserved */
+    bool listed;                 /* in the worker's room_holders */
     struct connection *next, *previous;
 };
 

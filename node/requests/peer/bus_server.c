@@ -10,7 +10,6 @@
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/replicas/stream_receiver.h"
@@ -125,7 +124,7 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
         ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
         !node_may_use(bus->worker->node, FEATURE_PARTS)) {
         bus_respond(bus, id, status, buf_bytes(reply));
-        if (TORC_UNLIKELY(buf_size(reply) >= INTAKE_SMALL)) {
+        if (TORC_UNLIKELY(buf_size(reply) >= LEDGER_SMALL)) {
             note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
         }
         return;
@@ -701,11 +700,6 @@ static void consume_input(struct bus_connection *bus)
         buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
     }
     peer_intake_go_on(bus);
-    /* Do not end a wait for memory here, or its time limit would restart at each tick. */
-    if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < PEER_INTAKE_MIN &&
-        bus->parts == NULL && bus->read_waiter.since_ms == 0) {
-        peer_intake_end(bus);
-    }
     transport_want_send(&bus->transport);
 }
 
@@ -719,9 +713,6 @@ static bool find_room(void *context, struct io_call *call)
 {
     struct bus_connection *bus = context;
     if (TORC_UNLIKELY(!peer_intake_may_read(bus))) {
-        bus->held = true;
-        bus->worker->bus_held++;
-        transport_set_reading(&bus->transport, false);
         return false;
     }
     if (!transport_room_in(&bus->in, room_wanted(bus), call)) {
@@ -739,9 +730,9 @@ static void on_received(void *context, ssize_t got)
         return;
     }
     buf_commit(&bus->in, (size_t)got);
-    bus->is_burst = got >= INTAKE_SMALL;
-    if (bus->is_burst || bus->intake.bytes > 0) {
-        ledger_fill(bus->worker->node, &bus->intake, (size_t)got);
+    bus->is_burst = got >= LEDGER_SMALL;
+    if (bus->is_burst) {
+        ledger_grow(bus->worker->node, (size_t)got);
     }
     consume_input(bus);
 }
@@ -759,7 +750,6 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
         struct bus_connection *next = bus->next;
         if (TORC_UNLIKELY(bus->first != NULL || buf_size(&bus->taken) > 0)) {
             bus_report_long_requests(bus, now_ms);
-            peer_intake_go_on(bus);
         }
         if (bus->state == BUS_RECEIVING_STREAM) {
             stream_receiver_tick(bus);

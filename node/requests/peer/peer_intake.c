@@ -4,11 +4,7 @@
 #include "node/bus/bus_frame.h"
 #include "node/bus/parts.h"
 #include "node/core/worker.h"
-#include "node/memory/intake.h"
-#include "node/os/clock.h"
-
-#define PEER_WAIT_MS 2000 /* then read on anyway: other requests wait behind this one */
-#define PAUSE_MAX_MS 20   /* limit for each read of a burst; less than the shortest lease */
+#include "node/memory/memory.h"
 
 /* The size of the message that is being read; 0 if that is not large. */
 static size_t large_size(const struct bus_connection *bus)
@@ -24,43 +20,50 @@ static size_t large_size(const struct bus_connection *bus)
     return got < FRAME_HEADER_SIZE || size < PEER_INTAKE_MIN ? 0 : size;
 }
 
-/* While the node is reclaiming memory, a peer's burst is slowed down like a client's. */
-static bool must_pause(struct bus_connection *bus)
+static void read_on(void *context)
 {
-    const struct node *node = bus->worker->node;
-    const bool is_due = bus->is_burst && ledger_is_reclaiming(&node->ledger) &&
-                        (bus->state == BUS_SERVING_REQUESTS ||
-                         atomic_load(&node->ledger.resident) > ledger_mark(node, MARK_STREAMS));
-    const uint64_t now_ms = is_due ? clock_monotonic_ms() : 0;
-    const uint64_t since_ms = bus->paused_ms != 0 ? bus->paused_ms : now_ms;
-    bus->paused_ms = is_due && now_ms < since_ms + PAUSE_MAX_MS ? since_ms : 0;
-    return bus->paused_ms != 0;
+    struct bus_connection *bus = context;
+    transport_set_reading(&bus->transport, !bus->paused && !bus->held);
 }
 
+/* Evicted keys free their pages only after compaction, which a burst of writes would outrun. */
+static bool must_pause(const struct bus_connection *bus)
+{
+    const struct node *node = bus->worker->node;
+    return bus->is_burst && ledger_is_under_pressure(&node->ledger) &&
+           (bus->state == BUS_SERVING_REQUESTS ||
+            atomic_load(&node->ledger.resident) > (int64_t)ledger_mark(node, MARK_STREAMS));
+}
+
+/* What cannot be told apart from the input behind it cannot be refused either. */
 bool peer_intake_may_read(struct bus_connection *bus)
 {
-    const size_t size = large_size(bus);
-    if (TORC_LIKELY(size == 0 && bus->read_waiter.since_ms == 0)) {
-        return !must_pause(bus);
+    const size_t size = ledger_mark(bus->worker->node, MARK_LIMIT) == 0 ? 0 : large_size(bus);
+    if (TORC_LIKELY(size == 0 && !must_pause(bus))) {
+        ledger_stop_waiting(&bus->read_waiter);
+        return true;
     }
-    struct node *node = bus->worker->node;
-    const enum account account =
-        bus->state == BUS_RECEIVING_STREAM ? ACCOUNT_EFFECTS : ACCOUNT_PEER_REQUESTS;
-    if (size > 0 &&
-        intake_ask(bus->worker, &bus->intake, account, size, &bus->read_waiter) == INTAKE_WAIT &&
-        ledger_wait(node, &bus->read_waiter) <= PEER_WAIT_MS) {
+    const struct need need = {.account = size == 0 ? ACCOUNT_BURSTS
+                                         : bus->state == BUS_RECEIVING_STREAM
+                                             ? ACCOUNT_EFFECTS
+                                             : ACCOUNT_PEER_REQUESTS,
+                              .bytes = (int64_t)size,
+                              .certain = true,
+                              .may_ask = true};
+    bus->read_waiter.resume = read_on;
+    bus->read_waiter.context = bus;
+    if (ledger_reserve(bus->worker, &bus->intake, &bus->read_waiter, need) == ROOM_LATER) {
+        transport_set_reading(&bus->transport, false);
         return false;
     }
-    ledger_stop_waiting(node, &bus->read_waiter);
     return true;
 }
 
 void peer_intake_end(struct bus_connection *bus)
 {
-    struct node *node = bus->worker->node;
-    ledger_stop_waiting(node, &bus->read_waiter);
-    ledger_stop_waiting(node, &bus->parts_waiter);
-    ledger_release(node, &bus->intake);
+    ledger_stop_waiting(&bus->read_waiter);
+    ledger_stop_waiting(&bus->parts_waiter);
+    ledger_release(bus->worker->node, &bus->intake);
 }
 
 static void tell(struct buf *out, enum frame_kind kind, uint64_t id)
@@ -79,31 +82,53 @@ static void refuse_last(struct bus_connection *bus)
 {
     uint64_t id = 0;
     (void)parts_next(bus->parts, &id);
-    bus_respond(bus, id, RESPONSE_DONE, BYTES_LITERAL("-" INTAKE_ERROR "\r\n"));
+    bus_respond(bus, id, RESPONSE_DONE, BYTES_LITERAL("-" LEDGER_ERROR "\r\n"));
     parts_drop(&bus->parts, id);
+}
+
+static void take_parts(void *context)
+{
+    struct bus_connection *bus = context;
+    struct node *node = bus->worker->node;
+    size_t got = 0;
+    const size_t size = parts_size(bus->parts, &got);
+    if (size >= PEER_INTAKE_MIN && size > bus->intake.bytes && ledger_mark(node, MARK_LIMIT) != 0) {
+        const struct need need = {.account = ACCOUNT_PEER_REQUESTS,
+                                  .bytes = (int64_t)size,
+                                  .peak = (int64_t)size,
+                                  .is_stored = true};
+        bus->parts_waiter.resume = take_parts;
+        bus->parts_waiter.context = bus;
+        const enum room room =
+            memory_never_holds(node, size, false)
+                ? ROOM_REFUSED
+                : ledger_reserve(bus->worker, &bus->intake, &bus->parts_waiter, need);
+        if (room == ROOM_LATER) {
+            return;
+        }
+        if (room == ROOM_REFUSED) {
+            refuse_last(bus);
+        }
+    }
+    ledger_stop_waiting(&bus->parts_waiter);
+    buf_append(&bus->out, buf_head(&bus->taken), buf_size(&bus->taken));
+    buf_reset(&bus->taken, 0);
+    transport_want_send(&bus->transport);
 }
 
 void peer_intake_go_on(struct bus_connection *bus)
 {
-    size_t got = 0;
-    size_t size = parts_size(bus->parts, &got);
-    if (buf_size(&bus->taken) == 0) {
-        return;
+    if (TORC_UNLIKELY(buf_size(&bus->taken) > 0)) {
+        take_parts(bus);
     }
-    if (size >= PEER_INTAKE_MIN) {
-        enum intake_answer answer =
-            intake_ask(bus->worker, &bus->intake, ACCOUNT_PEER_REQUESTS, size, &bus->parts_waiter);
-        if (answer == INTAKE_WAIT) {
-            return;
-        }
-        if (answer == INTAKE_REFUSE) {
-            refuse_last(bus);
+    if (TORC_UNLIKELY(bus->intake.bytes > 0)) {
+        size_t got = 0;
+        (void)parts_size(bus->parts, &got);
+        ledger_fill(bus->worker->node, &bus->intake, got + buf_size(&bus->in));
+        if (bus->parts == NULL && large_size(bus) == 0) {
+            ledger_release(bus->worker->node, &bus->intake);
         }
     }
-    ledger_stop_waiting(bus->worker->node, &bus->parts_waiter);
-    buf_append(&bus->out, buf_head(&bus->taken), buf_size(&bus->taken));
-    buf_reset(&bus->taken, 0);
-    transport_want_send(&bus->transport);
 }
 
 void peer_intake_tell(struct bus_connection *bus)

@@ -20,7 +20,7 @@
 bool unread_allows(const struct node *node, size_t unread)
 {
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    uint64_t total = ledger_balance(&node->ledger, ACCOUNT_REPLIES);
+    uint64_t total = stat_read(&node->unread_bytes);
     uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
     return unread == 0 || (unread < CONNECTION_OUTPUT_PAUSE && total < total_max &&
                            !ledger_is_under_pressure(&node->ledger));
@@ -85,16 +85,17 @@ static void set_unread(struct connection *connection, uint64_t unread)
     } else if (before > 0 && unread == 0) {
         LIST_REMOVE(worker->unread, connection, unread_next, unread_previous);
     }
-    ledger_enter(worker->node, ACCOUNT_REPLIES, (int64_t)unread - (int64_t)before);
+    atomic_fetch_add(&worker->node->unread_bytes, unread - before); /* wraps, so it subtracts too */
+    /* A reply keeps its buffer until all of it is sent. */
+    if (unread == 0 || unread > connection->unread_most) {
+        ledger_enter(worker->node, ACCOUNT_REPLIES,
+                     (int64_t)unread - (int64_t)connection->unread_most);
+        connection->unread_most = unread;
+    }
     if (unread > before) {
         ledger_grow(worker->node, unread - before);
     } else if (unread < before) {
         connection->unread_looks = 0;
-    }
-    if (unread == 0 || unread > connection->unread_most) {
-        /* Unsigned numbers wrap, so this also subtracts. */
-        atomic_fetch_add(&worker->node->ledger.replies_whole, unread - connection->unread_most);
-        connection->unread_most = unread;
     }
     atomic_store_explicit(&connection->session.output_bytes, unread, memory_order_relaxed);
 }
@@ -114,7 +115,7 @@ bool unread_note(struct connection *connection)
 /* Unlike replies, pushed messages cannot wait for memory. */
 static bool overfills_node(const struct node *node, size_t unread)
 {
-    return unread >= CONNECTION_TURN_BYTES && headroom_lacks_for_replies(node) &&
+    return unread >= CONNECTION_TURN_BYTES && ledger_lacks_for_replies(node) &&
            !node_may_evict(node);
 }
 
@@ -154,7 +155,7 @@ static void keep_total(struct worker *worker, void (*disconnect)(struct connecti
     struct node *node = worker->node;
     struct connection *most = NULL;
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    if (limit == 0 || ledger_balance(&node->ledger, ACCOUNT_REPLIES) < limit / TOTAL_SHARE_MAX) {
+    if (limit == 0 || stat_read(&node->unread_bytes) < limit / TOTAL_SHARE_MAX) {
         return;
     }
     for (struct connection *at = worker->unread; at != NULL; at = at->unread_next) {
@@ -174,7 +175,7 @@ static bool starves_others(struct connection *connection)
 {
     connection->unread_looks += connection->unread_looks < STALLED_LOOKS;
     if (connection->unread_looks < STALLED_LOOKS ||
-        atomic_load(&connection->worker->node->ledger.starving) == 0 ||
+        !atomic_load(&connection->worker->node->ledger.starves) ||
         connection->unread_most < CONNECTION_READ_SIZE) {
         return false;
     }

@@ -141,10 +141,11 @@ REPLACE(void *, allocator_huge_table, size_t size)
 REPLACE(uint64_t, allocator_resident_bytes, void)
 {
     const struct node *node = host_self()->node;
-    return node_memory(node) + atomic_load(&node->ledger.filled) +
-           ledger_balance(&node->ledger, ACCOUNT_REPLIES) +
-           (node->disk.log == NULL ? 0 : disk_log_memory(node->disk.log)) +
-           ledger_balance(&node->ledger, ACCOUNT_BACKLOG);
+    int64_t bytes = (int64_t)node_memory(node) - atomic_load(&node->ledger.unfilled);
+    for (enum account account = 0; account < ACCOUNTS; account++) {
+        bytes += account == ACCOUNT_REFILLS ? 0 : (int64_t)ledger_balance(&node->ledger, account);
+    }
+    return (uint64_t)bytes;
 }
 
 REPLACE(bool, allocator_is_known, void)

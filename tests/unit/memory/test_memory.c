@@ -26,6 +26,18 @@ static struct keyspace *led_keys(void)
     return slot_keys(&fake->node.slots[led]);
 }
 
+static bool may_write(void)
+{
+    return memory_admit(&fake->worker, led, &big, 1, 0);
+}
+
+static void set_limit(uint64_t bytes)
+{
+    atomic_store(&fake->node.config.memory_bytes_max, bytes);
+    memory_follow_config(&fake->node);
+    memory_take_stock(&fake->node);
+}
+
 static void setup(void)
 {
     char key[16];
@@ -62,9 +74,7 @@ static void limit(enum eviction_policy policy)
     struct config *config = &fake->node.config;
     size_t size = object_memory(keyspace_find(led_keys(), big, key_hash(big)));
     atomic_store(&config->eviction, (int)policy);
-    atomic_store(&config->memory_bytes_max, node_memory(&fake->node) - size + SPARE_BYTES);
-    memory_follow_config(&fake->node);
-    memory_take_stock(&fake->node);
+    set_limit(node_memory(&fake->node) - size + SPARE_BYTES);
 }
 
 static void delete_big(void)
@@ -78,7 +88,7 @@ static void ask_until_it_is_free(void)
 {
     unsigned calls = 0;
     while (node_freeing(&fake->node) > SPARE_BYTES) {
-        ck_assert(memory_make_room(&fake->worker));
+        ck_assert(may_write());
         ck_assert_uint_lt(++calls, CALLS_MAX);
     }
     ck_assert_uint_gt(calls, 0);
@@ -92,7 +102,7 @@ START_TEST(what_waits_is_freed_before_anything_is_evicted)
     ck_assert_uint_eq(fake->worker.stats.evicted, 0);
     ck_assert_uint_eq(keyspace_count(led_keys()), SMALL_KEYS);
     memory_take_stock(&fake->node);
-    ck_assert(memory_make_room(&fake->worker));
+    ck_assert(may_write());
     ck_assert_uint_eq(fake->worker.stats.evicted, 0);
 }
 END_TEST
@@ -111,7 +121,7 @@ START_TEST(stock_taken_meanwhile_changes_nothing)
         snprintf(key, sizeof(key), "more:%u", i);
         fake_set(fake, led, key, "a value that takes more than there is to spare", 0);
     }
-    ck_assert(memory_make_room(&fake->worker));
+    ck_assert(may_write());
     ck_assert_uint_gt(fake->worker.stats.evicted, 0);
 }
 END_TEST
@@ -121,7 +131,7 @@ START_TEST(one_big_victim_is_enough)
     ck_assert_int_eq(keyspace_set_expiry(led_keys(), big, key_hash(big), NOW_MS + 1000), 0);
     limit(EVICTION_TTL); /* by which nothing else may go */
     for (unsigned calls = 0; fake->worker.stats.evicted == 0; calls++) {
-        ck_assert(memory_make_room(&fake->worker));
+        ck_assert(may_write());
         ck_assert_uint_lt(calls, CALLS_MAX);
     }
     ck_assert_uint_eq(fake->worker.stats.evicted, 1);
@@ -135,22 +145,23 @@ START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
 {
     const uint64_t bytes = 4 * node_memory(&fake->node);
     limit(_i == 0 ? EVICTION_LRU : EVICTION_NONE);
-    atomic_store(&fake->node.config.memory_bytes_max, bytes);
     ledger_enter(&fake->node, ACCOUNT_PEER_REQUESTS, (int64_t)bytes);
-    for (unsigned calls = 0; memory_make_room(&fake->worker); calls++) {
-        ck_assert_uint_lt(calls, CALLS_MAX);
+    set_limit(bytes);
+    for (unsigned calls = 1; calls < 2 * SMALL_KEYS; calls++) {
+        ck_assert_int_eq(may_write(), _i == 0);
+        ck_assert_uint_le(fake->worker.stats.evicted, calls); /* no more than each write adds */
     }
-    ck_assert_int_eq(memory_is_only_crowded(&fake->node), _i == 0);
+    ck_assert_int_eq(fake->worker.stats.evicted > 0, _i == 0);
 }
 END_TEST
 
 START_TEST(what_waits_is_no_reason_to_refuse)
 {
     limit(EVICTION_NONE);
-    ck_assert(!memory_make_room(&fake->worker));
+    ck_assert(!may_write());
     delete_big();
     ask_until_it_is_free();
-    ck_assert(memory_make_room(&fake->worker));
+    ck_assert(may_write());
 }
 END_TEST
 
@@ -159,9 +170,9 @@ START_TEST(who_is_busy_frees_for_as_long_while_memory_is_short)
 {
     delete_big();
     ck_assert(!deferred_free_is_behind(&fake->node));
-    atomic_store(&fake->node.config.memory_bytes_max, node_memory(&fake->node) + SPARE_BYTES);
+    set_limit(node_memory(&fake->node) + SPARE_BYTES);
     ck_assert(!deferred_free_is_behind(&fake->node));
-    atomic_store(&fake->node.config.memory_bytes_max, node_memory(&fake->node) - SPARE_BYTES);
+    set_limit(node_memory(&fake->node) - SPARE_BYTES);
     ck_assert(deferred_free_is_behind(&fake->node));
     size_t before = node_freeing(&fake->node);
     deferred_free_keep_up(&fake->worker, 0);
@@ -177,7 +188,7 @@ END_TEST
 START_TEST(an_idle_worker_frees_too_when_the_overshoot_is_in_use)
 {
     delete_big();
-    atomic_store(&fake->node.config.memory_bytes_max, node_memory(&fake->node) / 2);
+    set_limit(node_memory(&fake->node) / 2);
     const size_t before = node_freeing(&fake->node);
     for (unsigned calls = 0; node_freeing(&fake->node) == before; calls++) {
         deferred_free_keep_up(&fake->worker, 0);
@@ -214,8 +225,7 @@ static void grow(unsigned percent)
 
 static void take_view_with_room(void)
 {
-    atomic_store(&fake->node.config.memory_bytes_max, 2 * node_memory(&fake->node));
-    memory_follow_config(&fake->node);
+    set_limit(2 * node_memory(&fake->node));
     memory_slots_assigned(&fake->node, 1, 0, 1);
     memory_take_stock(&fake->node);
 }

@@ -71,10 +71,12 @@ START_TEST(a_long_history_takes_only_memory_that_is_free)
     ck_assert_uint_eq(histories_limits(node, 2048 * MIB).needed, 256 * MIB);
 
     atomic_store(&node->config.memory_bytes_max, 4 * bytes);
+    ledger_review(node);
     ck_assert_uint_le(histories_limits(node, bytes).needed, 4 * bytes / 32);
     ck_assert_uint_gt(histories_limits(node, bytes).needed, 4 * bytes / 33);
 
     atomic_store(&node->config.memory_bytes_max, bytes);
+    ledger_review(node);
     ck_assert_uint_eq(histories_limits(node, bytes).needed, bytes / 64 * 2);
 }
 END_TEST

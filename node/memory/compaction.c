@@ -1,0 +1,161 @@
+#include "node/memory/compaction.h"
+
+#include "node/core/worker.h"
+#include "node/memory/memory.h"
+#include "node/os/allocator.h"
+#include "node/os/clock.h"
+#include "node/store/keys/databases.h"
+
+/* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
+ * not for fewer bytes than COMPACT_BYTES_MIN. */
+#define COMPACT_PERCENT 8
+#define COMPACT_SHORT_PERCENT 3   /* while the node is above --memory */
+#define COMPACT_URGENT_PERCENT 20 /* from there on compaction gets twice the time */
+#define COMPACT_BYTES_MIN (8u * 1024 * 1024)
+#define COMPACT_LOOKS 10  /* measurements between two reads of the allocator's statistics */
+#define COMPACT_PAUSE 300 /* measurements to pause after a round that did not help */
+#define NEAR_PERCENT 90   /* of --memory: from there on the statistics are read each time */
+
+bool compaction_step(struct worker *worker)
+{
+    struct node *node = worker->node;
+    if (!atomic_load_explicit(&worker->compacting, memory_order_relaxed)) {
+        return false;
+    }
+    if (worker->compact_slot == worker->index && worker->compact_cursor == 0) {
+        allocator_flush_thread();
+    }
+    struct slot *slot = &node->slots[worker->compact_slot];
+    size_t moved = 0;
+    size_t *counter =
+        atomic_load_explicit(&node->compact_tables, memory_order_relaxed) ? NULL : &moved;
+    if (slot_try_lock(slot)) {
+        uint64_t place;
+        /* The loader compacts its own slots, and knows when the limit leaves room for that. */
+        struct keyspace *keys = slot->copy.is_loading
+                                    ? NULL
+                                    : databases_at(slot_keys(slot), worker->compact_cursor, &place);
+        worker->compact_cursor =
+            keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, counter));
+        slot_unlock(slot);
+    } else {
+        worker->compact_cursor = 0; /* skip a busy slot */
+    }
+    stat_add(&worker->stats.compacted, moved);
+    if (worker->compact_cursor == 0) {
+        worker->compact_slot += node->worker_count;
+    }
+    if (worker->compact_slot >= SLOT_COUNT) {
+        worker->compact_slot = worker->index;
+        atomic_store_explicit(&worker->compacting, false, memory_order_relaxed);
+    }
+    return true;
+}
+
+void compaction_tick(struct worker *worker)
+{
+    const struct node *node = worker->node;
+    const bool is_urgent = atomic_load_explicit(&node->compact_urgent, memory_order_relaxed);
+    const uint64_t until_us =
+        clock_monotonic_us() + (uint64_t)MEMORY_SLICE_US * (is_urgent ? 2 : 1);
+    while (compaction_step(worker) && clock_monotonic_us() < until_us) {
+    }
+}
+
+/* So many percent of the used bytes may be unused in the allocator's pages. Moving keys costs time,
+ * but evicting for those pages would cost keys. */
+static uint64_t unused_percent_max(const struct node *node)
+{
+    const bool saves_keys = atomic_load_explicit(&node->compact_pressed, memory_order_relaxed) ||
+                            (atomic_load(&node->ledger.is_lenient) && memory_is_short(node));
+    return saves_keys ? COMPACT_SHORT_PERCENT : COMPACT_PERCENT;
+}
+
+static bool compaction_goes_on(const struct node *node)
+{
+    bool any = false;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        any = any || atomic_load_explicit(&node->workers[i]->compacting, memory_order_relaxed);
+    }
+    return any;
+}
+
+static void start_compaction(struct node *node, bool only_tables)
+{
+    atomic_store_explicit(&node->compact_tables, only_tables, memory_order_relaxed);
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
+    }
+}
+
+/* The hash tables of all slots grow together, and leave the pages of their former sizes nearly
+ * empty. So tables are compacted once the data has grown by a quarter, and has stopped growing. */
+static void watch_tables(struct node *node)
+{
+    struct compaction_watch *watch = &node->compaction_watch;
+    const uint64_t bytes = node_memory(node);
+    const bool steady = bytes <= watch->bytes_before + watch->bytes_before / 1000;
+    watch->bytes_before = bytes;
+    watch->bytes_tidied = bytes < watch->bytes_tidied ? bytes : watch->bytes_tidied;
+    if (steady && bytes > watch->bytes_tidied + watch->bytes_tidied / 4 + COMPACT_BYTES_MIN &&
+        !compaction_goes_on(node)) {
+        watch->bytes_tidied = bytes;
+        start_compaction(node, true);
+    }
+}
+
+/* Starts a round of compaction if that may help and the last round did. */
+static void watch_fragmentation(struct node *node, bool pressed,
+                                const struct allocator_stats *stats)
+{
+    struct compaction_watch *watch = &node->compaction_watch;
+    watch->pause = watch->pause > watch->looks ? watch->pause - watch->looks : 0;
+    watch->looks = 0;
+    uint64_t unused = stats->active > stats->allocated ? stats->active - stats->allocated : 0;
+    if (pressed && unused > watch->unused_paused + ledger_mark(node, MARK_LIMIT) / 100) {
+        watch->pause = 0; /* new unused pages, on which compaction has not failed */
+    }
+    bool urgent = unused * 100 > stats->allocated * COMPACT_URGENT_PERCENT;
+    atomic_store_explicit(&node->compact_pressed, pressed, memory_order_relaxed);
+    atomic_store_explicit(&node->compact_urgent, urgent && !pressed, memory_order_relaxed);
+    const bool wanted = (unused > COMPACT_BYTES_MIN || pressed) &&
+                        unused * 100 > stats->allocated * unused_percent_max(node);
+    if (!wanted || watch->pause > 0 || compaction_goes_on(node)) {
+        return;
+    }
+    /* Unused memory also grows for other reasons while keys are moved. So the number of keys that
+     * had to be moved shows whether compaction helps. */
+    uint64_t moved = NODE_STAT(node, compacted);
+    bool useful =
+        watch->rounds++ == 0 || (moved - watch->moved_before) * 100 > node_key_count(node);
+    watch->moved_before = moved;
+    if (!useful) {
+        watch->pause = COMPACT_PAUSE;
+        watch->unused_paused = unused;
+        watch->rounds = 0;
+        return;
+    }
+    start_compaction(node, false);
+}
+
+int64_t compaction_watch(struct node *node, int64_t needed)
+{
+    struct compaction_watch *watch = &node->compaction_watch;
+    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const bool is_near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
+    const bool pressed = limit != 0 && needed > budget_mark(limit, MARK_OVER);
+    const bool is_due = ++watch->looks >= COMPACT_LOOKS || pressed;
+    struct allocator_stats stats;
+    if (!(is_near || is_due) || !allocator_stats(&stats)) {
+        return 0;
+    }
+    atomic_store_explicit(&node->allocator_allocated, stats.allocated, memory_order_relaxed);
+    atomic_store_explicit(&node->allocator_active, stats.active, memory_order_relaxed);
+    if (is_due) {
+        watch_fragmentation(node, pressed, &stats);
+        watch_tables(node);
+    }
+    const int64_t unused = (int64_t)stats.active - (int64_t)stats.allocated;
+    const int64_t stays = (int64_t)(stats.allocated / 100 * unused_percent_max(node));
+    return is_near && unused > stays && watch->pause == 0 ? unused - stays : 0;
+}

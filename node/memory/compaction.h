@@ -1,0 +1,25 @@
+/*
+ * Deleted and evicted keys leave holes in the allocator's pages, which stay resident. Compaction
+ * moves the remaining keys into fuller pages, so that the others return to the system. It runs in
+ * rounds, in which each worker visits its share of the slots.
+ */
+#ifndef TORC_NODE_MEMORY_COMPACTION_H
+#define TORC_NODE_MEMORY_COMPACTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+struct worker;
+
+/* Starts a round if that may help. `needed`: the size that the process is about to have. Returns
+ * how many bytes compaction can give back; 0 while the process is far from --memory. Worker 0, each
+ * time that it measures the process. */
+int64_t compaction_watch(struct node *node, int64_t needed);
+/* Moves keys out of sparse pages, among about a thousand keys. False: no round is under way. No
+ * slot lock may be held. */
+bool compaction_step(struct worker *worker);
+/* Takes steps for a part of the worker's tick. */
+void compaction_tick(struct worker *worker);
+
+#endif

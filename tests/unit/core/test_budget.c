@@ -1,0 +1,420 @@
+/* The decisions about --memory. TORC_SEEDS=N tries so many seeds of the random test. */
+#include "node/core/budget.h"
+
+#include "base/prng.h"
+
+#include <check.h>
+#include <stdlib.h>
+
+#define MB (INT64_C(1) << 20)
+#define MINUTE_MS 60000
+
+static struct books books;
+static struct budget_queues queues;
+
+/* A full node of 1000 MB: 200 of overhead, and 400 each of led and copied slots. */
+static void setup(void)
+{
+    queues = (struct budget_queues){0};
+    books = (struct books){.limit = 1000 * MB,
+                           .kept = 800 * MB,
+                           .led = 400 * MB,
+                           .overhead = 200 * MB,
+                           .overhead_now = 200 * MB,
+                           .stock = {.led_permille = 500, .even_permille = 500},
+                           .may_evict = true,
+                           .may_ask = true};
+}
+
+static void ask(struct budget_waiter *waiter, struct need need)
+{
+    *waiter = (struct budget_waiter){.need = need, .more = need.bytes};
+    budget_enqueue(&queues, waiter);
+}
+
+static struct need request(int64_t bytes, int64_t copies)
+{
+    return (struct need){
+        .account = ACCOUNT_CLIENT_REQUESTS, .bytes = bytes, .peak = copies * bytes};
+}
+
+static struct need reply(int64_t bytes)
+{
+    return (struct need){.account = ACCOUNT_COPIES,
+                         .bytes = bytes,
+                         .certain = true,
+                         .may_ask = true,
+                         .is_reply = true,
+                         .is_local = true};
+}
+
+static struct need buffer(int64_t bytes)
+{
+    return (struct need){.account = ACCOUNT_CLIENT_BUFFERS, .bytes = bytes};
+}
+
+static struct room_plan plan_at(uint64_t now_ms)
+{
+    return budget_review(&books, &queues, (struct review){.now_ms = now_ms, .is_exact = true});
+}
+
+/* Evicted keys leave unused pages. */
+static void evict(int64_t bytes)
+{
+    books.led -= bytes;
+    books.kept -= bytes;
+    books.overhead_now += bytes;
+    books.unused += bytes;
+}
+
+static void compact(void)
+{
+    books.overhead_now -= books.unused;
+    books.unused = 0;
+}
+
+START_TEST(what_fits_into_the_margin_costs_no_key)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, request(25 * MB, 1));
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(books.balance[ACCOUNT_CLIENT_REQUESTS], 25 * MB);
+}
+END_TEST
+
+START_TEST(what_fits_evicts_what_it_needs_once_and_waits_for_the_pages)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, request(200 * MB, 1));
+    struct room_plan plan = plan_at(0);
+    ck_assert_int_eq(plan.evict, 170 * MB);
+    ck_assert_int_eq(plan.copied_permille, 1000);
+    evict(plan.evict);
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+    compact();
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(a_primary_keeps_to_its_part_although_the_copied_slots_leave_room)
+{
+    struct budget_waiter waiter;
+    struct need need = request(200 * MB, 1);
+    books.kept = books.led;
+    books.has_busy_slots = true;
+    need.is_stored = _i == 1;
+    ask(&waiter, need);
+    ck_assert_int_eq(plan_at(0).evict / MB, need.is_stored ? 190 : 0);
+    (void)budget_review(&books, &queues, (struct review){.is_exact = true, .is_stuck = true});
+    ck_assert_int_eq(waiter.verdict, need.is_stored ? VERDICT_WAIT : VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(what_cannot_fit_is_refused_at_once_and_evicts_nothing)
+{
+    struct budget_waiter waiter;
+    books.may_evict = _i != 1;
+    books.stock.protected_led = _i == 2 ? 300 * MB : 0;
+    ask(&waiter, request(250 * MB, _i == 0 ? 2 : 1));
+    (void)budget_review(&books, &queues, (struct review){0});
+    ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(books.balance[ACCOUNT_CLIENT_REQUESTS], 0);
+}
+END_TEST
+
+START_TEST(pages_that_were_not_returned_yet_are_no_reason_to_refuse)
+{
+    struct budget_waiter waiter;
+    books.overhead_now += 400 * MB;
+    ask(&waiter, (struct need){.account = ACCOUNT_COPIES, .bytes = 100 * MB});
+    ck_assert_ptr_null(budget_review(&books, &queues, (struct review){0}).decided);
+    ck_assert_ptr_eq(plan_at(0).decided, &waiter); /* it is real overhead after all */
+    ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
+}
+END_TEST
+
+START_TEST(a_door_serves_in_order_within_its_bound)
+{
+    struct budget_waiter first;
+    struct budget_waiter large;
+    struct budget_waiter small;
+    struct budget_waiter peer;
+    books.kept = books.led = 0;
+    ask(&first, request(200 * MB, 1));
+    ask(&large, request(200 * MB, 1));
+    ask(&small, request(20 * MB, 1));
+    ask(&peer, (struct need){.account = ACCOUNT_PEER_REQUESTS, .bytes = 200 * MB});
+    (void)plan_at(0);
+    ck_assert_int_eq(first.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(peer.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(large.verdict, VERDICT_WAIT);
+    ck_assert_int_eq(small.verdict, VERDICT_WAIT);
+    if (_i == 0) {
+        books.balance[ACCOUNT_CLIENT_REQUESTS] = 0;
+    } else {
+        budget_dequeue(&queues, &large); /* its client has gone */
+    }
+    (void)plan_at(0);
+    ck_assert_int_eq(small.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(requests_that_grow_do_not_all_wait_for_each_other)
+{
+    struct budget_waiter waiters[2];
+    const int64_t held[] = {100 * MB, 320 * MB};
+    books.kept = books.led = 0;
+    books.balance[ACCOUNT_CLIENT_REQUESTS] = held[0] + held[1];
+    for (int i = 1; i >= 0; i--) {
+        waiters[i] =
+            (struct budget_waiter){.need = request(held[i] + MB, 1), .more = MB, .grows = true};
+        budget_enqueue(&queues, &waiters[i]);
+    }
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_WAIT);
+    ck_assert_int_eq(waiters[1].verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(buffers_wait_for_each_other_and_cost_no_key)
+{
+    struct budget_waiter waiters[3];
+    for (int i = 0; i < 3; i++) {
+        ask(&waiters[i], buffer(20 * MB));
+    }
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(waiters[1].verdict, VERDICT_GRANT);
+    ck_assert_int_eq(waiters[2].verdict, VERDICT_WAIT);
+    ck_assert_int_eq(budget_key_limits(&books).crowded, budget_key_limits(&books).led);
+}
+END_TEST
+
+/* Or a long DEL could not relieve the node. */
+START_TEST(one_buffer_gets_through_whatever_fills_the_node)
+{
+    struct budget_waiter waiters[2];
+    books.may_evict = _i == 0;
+    books.kept += _i == 0 ? 500 * MB : 0; /* --memory was lowered */
+    books.balance[ACCOUNT_REPLIES] = _i == 0 ? 0 : 80 * MB;
+    ask(&waiters[0], buffer(MB));
+    ask(&waiters[1], buffer(MB));
+    (void)budget_review(&books, &queues, (struct review){0});
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_GRANT);
+    ck_assert_int_eq(waiters[1].verdict, VERDICT_WAIT);
+}
+END_TEST
+
+START_TEST(a_backlog_costs_no_key)
+{
+    struct budget_waiter waiter;
+    const struct key_limits before = budget_key_limits(&books);
+    books.balance[ACCOUNT_SNAPSHOT + _i] = 60 * MB;
+    ck_assert_int_eq(budget_key_limits(&books).crowded, before.crowded);
+    ck_assert_int_eq(budget_key_limits(&books).idle, before.idle);
+    ck_assert_int_eq(budget_average_overhead(&books, MINUTE_MS), books.overhead);
+    ask(&waiter, request(20 * MB, 1));
+    ck_assert_int_eq(plan_at(0).evict, 0);
+}
+END_TEST
+
+START_TEST(other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for)
+{
+    struct budget_waiter waiter;
+    struct need need = reply(300 * MB);
+    need.spared = 300 * MB;
+    ask(&waiter, need);
+    const struct room_plan plan = plan_at(0);
+    ck_assert_int_eq(plan.evict, 100 * MB);
+    ck_assert_int_eq(plan.copied_permille, (400 - 170) * 999 / 400);
+}
+END_TEST
+
+START_TEST(a_node_that_leads_nothing_makes_room_for_what_it_passes_on)
+{
+    struct budget_waiter waiter;
+    books.led = books.stock.led_permille = 0;
+    ck_assert(!budget_never_holds(&books, 200 * MB, 200 * MB, true));
+    ck_assert(budget_never_holds(&books, 200 * MB, 200 * MB, false));
+    ask(&waiter, request(200 * MB, 1));
+    ck_assert_int_lt(plan_at(0).copied_permille, 800);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+}
+END_TEST
+
+START_TEST(a_reply_without_room_waits_only_for_other_replies)
+{
+    struct budget_waiter waiters[2];
+    books.may_evict = false;
+    ask(&waiters[0], reply(60 * MB));
+    ask(&waiters[1], reply(60 * MB));
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_GRANT);
+    ck_assert_int_eq(waiters[1].verdict, VERDICT_WAIT);
+    books.balance[ACCOUNT_REPLIES] = books.balance[ACCOUNT_COPIES];
+    books.balance[ACCOUNT_COPIES] = 0;
+    ck_assert(!plan_at(100).starves);
+    ck_assert(plan_at(1000).starves);
+    books.balance[ACCOUNT_REPLIES] = _i == 0 ? 0 : 60 * MB;
+    (void)plan_at(_i == 0 ? 1000 : MINUTE_MS);
+    ck_assert_int_eq(waiters[1].verdict, _i == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
+}
+END_TEST
+
+START_TEST(a_request_is_refused_when_eviction_finds_nothing)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, request(200 * MB, 1));
+    const struct review stuck = {.is_exact = true, .is_stuck = true};
+    (void)budget_review(&books, &queues, stuck); /* that was for an earlier waiter */
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+    (void)budget_review(&books, &queues, stuck);
+    ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
+}
+END_TEST
+
+START_TEST(bytes_without_a_reservation_evict_what_the_margin_cannot_hold)
+{
+    books.balance[ACCOUNT_REPLIES] = 20 * MB;
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    books.balance[ACCOUNT_REPLIES] = 100 * MB;
+    ck_assert_int_eq(plan_at(0).evict, 70 * MB);
+    ck_assert_int_eq(plan_at(0).copied_permille, 1000);
+}
+END_TEST
+
+START_TEST(a_node_that_others_overfill_asks_them_and_keeps_its_own_keys)
+{
+    books.kept += 100 * MB;
+    const struct room_plan plan = plan_at(0);
+    ck_assert_int_eq(plan.evict, 0);
+    ck_assert_int_ge(budget_key_limits(&books).idle, books.led - MB);
+    ck_assert_int_eq(plan.copied_permille, 400 * 999 / 500);
+}
+END_TEST
+
+START_TEST(a_spike_raises_the_overhead_only_slowly)
+{
+    books.overhead_now += 500 * MB;
+    ck_assert_int_le(budget_average_overhead(&books, 100), books.overhead + 4 * MB);
+    for (int i = 0; i < 300; i++) {
+        books.overhead = budget_average_overhead(&books, 100);
+    }
+    ck_assert_int_gt(books.overhead, books.overhead_now - MB);
+}
+END_TEST
+
+/* ---- random waiters ---- */
+
+#define WAITERS 40
+#define STEPS 400
+
+static struct need random_need(struct prng *prng)
+{
+    const enum account account = (enum account)prng_below(prng, BUDGET_QUEUES);
+    const int64_t most = account == ACCOUNT_CLIENT_BUFFERS ? 3 * MB : 500 * MB;
+    const int64_t bytes =
+        account == ACCOUNT_BURSTS
+            ? 0
+            : 1 + (int64_t)prng_below(prng, (uint64_t)most >> prng_below(prng, 6));
+    if (account == ACCOUNT_COPIES && prng_below(prng, 2) == 0) {
+        return reply(bytes);
+    }
+    const bool is_request = account == ACCOUNT_CLIENT_REQUESTS || account == ACCOUNT_PEER_REQUESTS;
+    return (struct need){.account = account,
+                         .bytes = bytes,
+                         .peak = is_request ? bytes * (1 + (int64_t)prng_below(prng, 2)) : 0,
+                         .certain = account == ACCOUNT_EFFECTS || account == ACCOUNT_BURSTS};
+}
+
+static void check_plan(const struct room_plan *plan, int64_t taken_before)
+{
+    ck_assert_int_le(plan->evict, books.may_evict ? books.led : 0);
+    bool was_optional = plan->decided != NULL;
+    for (const struct budget_waiter *at = plan->decided; at != NULL; at = at->next) {
+        was_optional &= !at->need.certain && at->need.account != ACCOUNT_CLIENT_BUFFERS;
+    }
+    if (was_optional && budget_taken(&books) > taken_before) {
+        ck_assert_int_le(budget_taken(&books), budget_mark(books.limit, MARK_FULL));
+    }
+    ck_assert_int_le(books.balance[ACCOUNT_CLIENT_BUFFERS],
+                     budget_bound(books.limit, ACCOUNT_CLIENT_BUFFERS));
+}
+
+/* Nobody who can be refused gets room beyond MARK_FULL, and every wait ends. */
+START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
+{
+    struct budget_waiter waiters[WAITERS];
+    bool is_used[WAITERS] = {0};
+    struct prng prng;
+    prng_init(&prng, (uint64_t)_i);
+    books.may_evict = _i % 3 != 0;
+    uint64_t now_ms = 0;
+    for (int step = 0; step < STEPS; step++) {
+        const size_t i = prng_below(&prng, WAITERS);
+        struct budget_waiter *waiter = &waiters[i];
+        if (!is_used[i]) {
+            ask(waiter, random_need(&prng));
+            waiter->since_ms = now_ms;
+        } else if (waiter->verdict < VERDICT_GRANT) {
+            budget_dequeue(&queues, waiter);
+        } else if (waiter->verdict == VERDICT_GRANT) {
+            books.balance[waiter->need.account] -= waiter->more;
+        }
+        is_used[i] = !is_used[i];
+        now_ms += prng_below(&prng, 300);
+        const int64_t taken = budget_taken(&books);
+        const struct room_plan plan = plan_at(now_ms);
+        check_plan(&plan, taken);
+        evict(plan.evict / (1 + (int64_t)prng_below(&prng, 3)));
+        if (prng_below(&prng, 2) == 0) {
+            compact();
+        }
+        const int64_t written = budget_key_limits(&books).crowded - books.led;
+        books.led += written > 0 ? written / 4 : 0;
+        books.kept += written > 0 ? written / 4 : 0;
+    }
+    (void)plan_at(now_ms + MINUTE_MS);
+    for (int queue = 0; queue < BUDGET_QUEUES; queue++) {
+        ck_assert_ptr_null(queues.first[queue]);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    const char *seeds = getenv("TORC_SEEDS");
+    Suite *suite = suite_create("budget");
+    TCase *tests = tcase_create("budget");
+    tcase_set_timeout(tests, 60);
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, what_fits_into_the_margin_costs_no_key);
+    tcase_add_test(tests, what_fits_evicts_what_it_needs_once_and_waits_for_the_pages);
+    tcase_add_loop_test(tests, a_primary_keeps_to_its_part_although_the_copied_slots_leave_room, 0,
+                        2);
+    tcase_add_loop_test(tests, what_cannot_fit_is_refused_at_once_and_evicts_nothing, 0, 3);
+    tcase_add_test(tests, pages_that_were_not_returned_yet_are_no_reason_to_refuse);
+    tcase_add_loop_test(tests, a_door_serves_in_order_within_its_bound, 0, 2);
+    tcase_add_test(tests, requests_that_grow_do_not_all_wait_for_each_other);
+    tcase_add_test(tests, buffers_wait_for_each_other_and_cost_no_key);
+    tcase_add_loop_test(tests, one_buffer_gets_through_whatever_fills_the_node, 0, 2);
+    tcase_add_loop_test(tests, a_backlog_costs_no_key, 0, ACCOUNTS - ACCOUNT_SNAPSHOT);
+    tcase_add_test(tests, other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for);
+    tcase_add_test(tests, a_node_that_leads_nothing_makes_room_for_what_it_passes_on);
+    tcase_add_loop_test(tests, a_reply_without_room_waits_only_for_other_replies, 0, 2);
+    tcase_add_test(tests, a_request_is_refused_when_eviction_finds_nothing);
+    tcase_add_test(tests, bytes_without_a_reservation_evict_what_the_margin_cannot_hold);
+    tcase_add_test(tests, a_node_that_others_overfill_asks_them_and_keeps_its_own_keys);
+    tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
+    tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
+                        seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    const int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
