@@ -54,7 +54,9 @@
 #include "node/tracking/tracking.h"
 #include "node/tracking/tracking_hooks.h"
 #include "node/transactions/coordinator.h"
+#include "node/transactions/pop_queue.h"
 #include "node/transactions/transactions.h"
+#include "node/transactions/waits.h"
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
@@ -350,10 +352,10 @@ static bool has_work(struct worker *worker)
 {
     return transports_have_work(&worker->transports) || worker->pushing != NULL ||
            worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
-           worker->refills->again || checkpoint_has_work(worker) ||
-           !mailbox_is_empty(&worker->posted) || !mailbox_is_empty(&worker->async_replies) ||
-           !mailbox_is_empty(&worker->tasks_done) || !mailbox_is_empty(&worker->invalidations) ||
-           pubsub_has_work(worker) ||
+           worker->transactions.due_pops != NULL || worker->refills->again ||
+           checkpoint_has_work(worker) || !mailbox_is_empty(&worker->posted) ||
+           !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
+           !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
            atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed);
 }
 
@@ -402,6 +404,10 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         if (disk_is_used(worker->node)) {
             streams_follow_disk(worker);
         }
+    }
+    if (TORC_UNLIKELY(worker->transactions.due_pops != NULL)) {
+        worker_begin(worker);
+        waits_go_on(worker);
     }
     if (worker->transactions.coordinators != NULL) {
         retry_held(worker); /* the next transaction then shares packets with the end of the last */
@@ -675,6 +681,7 @@ static void close_everything(struct worker *worker)
     requests_abandon(worker); /* among them are those of the coordinators */
     group_steps_stop(worker);
     coordinators_destroy(worker);
+    pop_queues_destroy(worker);
     pubsub_end_worker(worker); /* the modules above may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);
     invalidation_discard(worker);

@@ -115,6 +115,8 @@ struct worker_transactions {
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where values of several slots are brought together */
     struct guesses *guesses;           /* predicted replies for scripts over several slots */
+    struct pop_queue *pop_queues;      /* one for each slot: see pop_queue.h */
+    struct queued_pop *due_pops;       /* those that waits_go_on is to start */
     uint64_t last_attempt;             /* numbers the attempts of this worker's transactions */
     /* While a helper executes a step for its own coordinator: the argument that the slot may
      * borrow until the transaction ends. Size 0 at other times. See transactions/long_work.c. */

@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/inner_command.h"
+#include "node/requests/execute/outcome.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/keys_by_slot.h"
@@ -13,6 +14,7 @@
 #include "node/resp/number.h"
 #include "node/transactions/crossing_sample.h"
 #include "node/transactions/node_request.h"
+#include "node/transactions/pop_queue.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/slot_query.h"
 #include "node/transactions/stream_waits.h"
@@ -37,7 +39,8 @@ enum phase {
 struct waits {
     struct wait_parent parent;
     struct slot_query query;
-    struct buf type; /* the type of value waited for: see write_type */
+    struct queued_pop queued; /* for a pop that is a transaction */
+    struct buf type;          /* the type of value waited for: see write_type */
     char wanted[WANTED_SIZE];
     enum phase phase;
     bool failed;     /* a child that looks or waits has failed, or could not begin */
@@ -202,16 +205,22 @@ static size_t write_whole(const struct command *command, const struct bytes *arg
     return argc + 2;
 }
 
+static bool pops_in_one_slot(const struct waits *waits)
+{
+    return waits->first != NO_KEY && !waits->failed &&
+           !needs_all_keys(waits->parent.request->command);
+}
+
 /* Executes the command: in the one slot that has reported a value, with only the keys of that slot;
  * or else as a transaction over all keys. */
-static void pop(struct waits *waits)
+static void start_pop(struct waits *waits)
 {
     struct request *request = waits->parent.request;
     const struct command *command = request->command;
     size_t argc = 0;
     char number[NUMBER_INT64_SIZE];
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
-    const bool in_one_slot = waits->first != NO_KEY && !waits->failed && !needs_all_keys(command);
+    const bool in_one_slot = pops_in_one_slot(waits);
     struct bytes *words = malloc((argc + 2) * sizeof(*words));
     bool started = false;
     waits->phase = PHASE_POP;
@@ -232,6 +241,37 @@ static void pop(struct waits *waits)
     free(words);
     started ? join_wait(&waits->parent.join)
             : request_fail(wait_parent_end(&waits->parent), "ERR out of memory");
+}
+
+static void pop(struct waits *waits)
+{
+    struct request *request = waits->parent.request;
+    if (!pops_in_one_slot(waits) &&
+        !pop_queue_enter(request->worker, &waits->queued, request->slot)) {
+        waits->parent.blocks = true; /* so that it leaves the queue at once if it is unblocked */
+        return;
+    }
+    start_pop(waits);
+}
+
+void waits_go_on(struct worker *worker)
+{
+    struct queued_pop *due;
+    while ((due = pop_queue_next(worker)) != NULL) {
+        start_pop((void *)((char *)due - offsetof(struct waits, queued)));
+    }
+}
+
+/* Lets the next queued transaction start. */
+static void end_pop(struct waits *waits)
+{
+    struct worker *worker = waits->parent.join.worker;
+    const struct bytes reply = buf_bytes(&waits->parent.reply);
+    if (waits->queued.state == POP_RUNS &&
+        (reply_says_unexecuted(reply) || bytes_begin_with(reply, BYTES_LITERAL("-UNCERTAIN ")))) {
+        pop_queue_admit_all(worker, waits->queued.slot);
+    }
+    pop_queue_leave(worker, &waits->queued);
 }
 
 /* Several nodes may have reserved a value for the client, which has taken only one. Releases the
@@ -263,6 +303,7 @@ static void pass_on(struct waits *waits)
 static void destroy(void *owner)
 {
     struct waits *waits = owner;
+    pop_queue_leave(waits->parent.join.worker, &waits->queued);
     slot_query_deinit(&waits->query);
     buf_deinit(&waits->type);
     buf_deinit(&waits->found);
@@ -302,6 +343,7 @@ static void end_phase(void *owner)
     const bool is_first_key = waits->first == (size_t)command->first_key;
     if (waits->phase == PHASE_POP) {
         parent->join.worker->transactions.pops_first = popped && is_first_key;
+        end_pop(waits);
     }
     if (popped) {
         pass_on(waits);

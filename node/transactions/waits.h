@@ -27,8 +27,11 @@
 #include <stdbool.h>
 
 struct request;
+struct worker;
 
 /* Begins the first attempt. False: there is no memory. */
 bool waits_begin(struct request *request) TORC_MUST_USE;
+/* Starts the transactions whose turn has come: see pop_queue.h. */
+void waits_go_on(struct worker *worker);
 
 #endif

@@ -13,6 +13,8 @@ target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_
                            CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
 set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
+set_source_files_properties(${top}/node/transactions/pop_queue.c PROPERTIES
+                            COMPILE_DEFINITIONS POPS_ADMITTED_MAX=2) # so that pops queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
                             PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history
                             "HISTORY_SLOT_BYTES_MIN=64;HISTORY_USUAL_BYTES_MIN=2048;HISTORY_BLOCK_BYTES=512")
@@ -32,7 +34,7 @@ target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jump
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set(replacing disk.c network.c planted.c signals.c system.c threads.c)
+set(replacing disk.c network.c planted.c signals.c system.c threads.c waits.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")

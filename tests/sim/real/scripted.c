@@ -574,6 +574,7 @@ const struct script scripts[] = {
     {"waits-beside-transactions", with_three_nodes_and_no_fault, waits_beside_transactions},
     {"waits-while-slots-move", with_three_nodes, waits_while_slots_move},
     {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
+    {"crowd-of-group-readers", with_three_nodes_and_no_fault, waits_of_a_crowd},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
     {"turns-of-list-waiters", turns_set_up, turns_of_list_waiters},
     {"turns-of-group-readers", turns_set_up, turns_of_group_readers},

@@ -216,3 +216,58 @@ void waits_beside_a_stalled_waiter(struct client *client)
     client_close(&stalled);
     scenario_end_load(client);
 }
+
+/* ---- many clients at once ---- */
+
+#define CROWD 200
+#define RETRIES_MAX 100 /* for each client; without the queue they are over 200 */
+
+struct request;
+void __real_request_wake_waiting(struct request *request);
+
+static unsigned long retries;
+
+/* Each retry of a held request passes through this function. */
+REPLACE(void, request_wake_waiting, struct request *request)
+{
+    retries++;
+    __real_request_wake_waiting(request);
+}
+
+static size_t count_consumers(struct client *client)
+{
+    return must(client, client_call(client, "XINFO CONSUMERS {b}jobs g"))->count;
+}
+
+/* Each new consumer needs a transaction over the same two slots. The work must not grow with the
+ * square of their number. Some clients hang up while they wait for their turn. */
+void waits_of_a_crowd(struct client *client)
+{
+    static struct client readers[CROWD];
+    must(client, client_call(client, "XGROUP CREATE {a}jobs g $ MKSTREAM"));
+    must(client, client_call(client, "XGROUP CREATE {b}jobs g $ MKSTREAM"));
+    for (unsigned i = 0; i < CROWD; i++) {
+        connect_waiter(&readers[i], draw_index(NODES));
+        client_queue(&readers[i], "XREADGROUP GROUP g c%u BLOCK 0 STREAMS {a}jobs {b}jobs > >", i);
+    }
+    retries = 0;
+    for (unsigned i = 0; i < CROWD; i++) {
+        client_send(&readers[i]);
+    }
+    for (unsigned i = 0; i < CROWD; i += 10) {
+        client_close(&readers[i]);
+    }
+    for (size_t known = SIZE_MAX, count = 0; count != known; count = count_consumers(client)) {
+        known = count;
+        fiber_sleep(LEASE);
+    }
+    trace("%d readers take %lu retries", CROWD, retries);
+    if (count_consumers(client) < CROWD - CROWD / 10 || retries > RETRIES_MAX * CROWD) {
+        fail("waits", "%zu readers begin to wait, with %lu retries", count_consumers(client),
+             retries);
+    }
+    for (unsigned i = 0; i < CROWD; i++) {
+        client_close(&readers[i]);
+    }
+    scenario_end_load(client);
+}

@@ -8,5 +8,6 @@ void waits_beside_transactions(struct client *client);
 void waits_while_slots_move(struct client *client);
 void waits_for_a_burst_of_jobs(struct client *client);
 void waits_beside_a_stalled_waiter(struct client *client);
+void waits_of_a_crowd(struct client *client);
 
 #endif
