@@ -27,6 +27,7 @@
 #include "node/requests/client/accepted_socket.h"
 #include "node/requests/client/client_batch.h"
 #include "node/requests/client/client_socket.h"
+#include "node/requests/client/drain.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/read_ahead.h"
@@ -246,6 +247,10 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     }
     if (atomic_exchange(&worker->look_at_clients, false)) {
         close_killed(worker);
+    }
+    if (atomic_load(&worker->node->draining)) {
+        worker_begin(worker);
+        drain_clients(worker);
     }
 }
 

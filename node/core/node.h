@@ -239,6 +239,7 @@ struct node {
     _Atomic uint64_t outage_epoch; /* view->outage_epoch; stored before any slot has that view */
     _Atomic uint64_t outage_ms;    /* when the node learned of that outage; monotonic clock */
     _Atomic bool leaving;          /* the node hands its slots over, then stops */
+    _Atomic bool draining;         /* the last step of leaving: see requests/client/drain.h */
     _Atomic int forwarding;        /* enum forwarding; only the control thread writes it */
 };
 

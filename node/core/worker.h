@@ -149,6 +149,13 @@ struct worker_groups {
     struct mover *mover;           /* of worker 0; usually NULL */
 };
 
+/* How far a worker has come with closing its clients: see requests/client/drain.h. */
+enum drained {
+    DRAINED_NOTHING,
+    DRAINED_REQUESTS, /* the requests under way have their replies */
+    DRAINED_ALL,      /* the replies have arrived, and the connections are closed */
+};
+
 struct worker {
     /* constant */
     struct node *node;
@@ -168,6 +175,7 @@ struct worker {
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
     _Atomic bool clients_moved;   /* its clients have left, or had their time: sentinel/moving.h */
+    _Atomic uint8_t drained;      /* enum drained */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted; /* blocked requests of this worker that were served or taken out */
     struct budget_waiter *answered; /* for ledger_resume; the ledger's lock */

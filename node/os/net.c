@@ -5,11 +5,13 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/sockios.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -233,6 +235,12 @@ bool net_is_reset(int fd)
     struct sockaddr_storage name;
     return getpeername(fd, (struct sockaddr *)&name, &(socklen_t){sizeof(name)}) != 0 &&
            errno == ENOTCONN;
+}
+
+bool net_has_undelivered(int fd)
+{
+    int size = 0;
+    return ioctl(fd, SIOCOUTQ, &size) == 0 && size > 0;
 }
 
 bool net_peer_address(int fd, struct gossip_address *out)

@@ -51,6 +51,8 @@ bool net_is_loopback(const struct gossip_address *address);
 void net_format(const struct gossip_address *address, char *out, size_t size);
 /* True if the other end has aborted the connection. What it sent before may still be readable. */
 bool net_is_reset(int fd);
+/* True if the other end has not acknowledged all bytes that were written to the socket. */
+bool net_has_undelivered(int fd);
 /* The other end of a connection. False: it is closed. */
 bool net_peer_address(int fd, struct gossip_address *out) TORC_MUST_USE;
 void net_peer_name(int fd, char *out, size_t size);

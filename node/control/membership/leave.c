@@ -16,6 +16,7 @@
 
 #define LOOK_PERIOD_MS 20
 #define GOODBYE_LIMIT_MS 1500 /* to wait for the view that counts this node as down */
+#define CLOSE_LIMIT_MS 1000   /* to wait for clients that do not take their last replies */
 #define SAY_PERIOD_MS 5000    /* between lines about what is not handed over */
 
 /* True if that node has said goodbye, which the view may not show yet. The caller holds the gossip
@@ -102,6 +103,30 @@ static bool clients_have_moved(const struct node *node)
     return moved == node->worker_count;
 }
 
+/* Has the workers drain their clients. Returns how far the slowest worker has come. */
+static enum drained drain(struct node *node)
+{
+    enum drained least = DRAINED_ALL;
+    atomic_store(&node->draining, true);
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const enum drained drained = atomic_load(&node->workers[i]->drained);
+        least = drained < least ? drained : least;
+        worker_wake(node->workers[i]);
+    }
+    return least;
+}
+
+/* Drains the clients. True if they have their last replies, or have had the time to read them. */
+static bool clients_are_drained(struct leave *leave, uint64_t now_ms)
+{
+    const enum drained drained = drain(leave->thread->node);
+    if (drained == DRAINED_REQUESTS && leave->answered_ms == 0) {
+        leave->answered_ms = now_ms;
+    }
+    return drained == DRAINED_ALL ||
+           (drained == DRAINED_REQUESTS && now_ms >= leave->answered_ms + CLOSE_LIMIT_MS);
+}
+
 /* True if this node has had no lease for long. Then there is no majority that could give its slots
  * to others. */
 static bool is_cut_off(const struct node *node, const struct view *view)
@@ -155,9 +180,11 @@ static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
              led, (unsigned long long)(left_ms + 999) / 1000);
 }
 
-/* Stops at once, because no other node could take the slots. */
-static void stop_alone(struct node *node, const struct view *view)
+/* No other node could take the slots. The wait for clients is short, because their requests may
+ * need nodes that have stopped. */
+static void leave_alone(struct leave *leave, const struct view *view, uint64_t now_ms)
 {
+    struct node *node = leave->thread->node;
     size_t keys = persistence_is_on(&view->persistence) ? 0 : count_keys(node);
     if (keys > 0) {
         log_warning(&node->log,
@@ -165,7 +192,9 @@ static void stop_alone(struct node *node, const struct view *view)
                     "this one",
                     keys);
     }
-    node_stop(node);
+    leave->state = LEAVE_ALONE;
+    leave->until_ms = now_ms + CLOSE_LIMIT_MS;
+    (void)drain(node);
 }
 
 static void begin(struct leave *leave, uint64_t now_ms)
@@ -189,15 +218,16 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
         return;
     }
     if (!somebody_takes(node, view, self)) {
-        stop_alone(node, view);
+        leave_alone(leave, view, now_ms);
         return;
     }
     size_t led = count_led(node, view);
-    if (is_done(leave, view, self, led, now_ms)) {
+    if (is_done(leave, view, self, led, now_ms) && clients_are_drained(leave, now_ms)) {
         say_goodbye(leave, now_ms);
     } else if (now_ms >= leave->until_ms) {
         log_warning(&node->log,
                     "--leave-timeout has passed: leaving with %zu slots not handed over", led);
+        (void)drain(node);
         say_goodbye(leave, now_ms);
     } else {
         say_what_lacks(leave, led, now_ms);
@@ -232,6 +262,10 @@ void leave_tick(struct leave *leave, uint64_t now_ms)
         node_stop(node);
     } else if (leave->state == LEAVE_HANDING_OVER) {
         hand_over(leave, view, self, now_ms);
+    } else if (leave->state == LEAVE_ALONE) {
+        if (drain(node) == DRAINED_ALL || now_ms >= leave->until_ms) {
+            node_stop(node);
+        }
     } else {
         wait_until_down(leave, view->nodes[self].status, now_ms);
     }

@@ -1,13 +1,15 @@
 /*
  * How a node leaves the cluster without losing data, after SIGTERM or SHUTDOWN. Control thread.
  *
- *      LEAVE_NOT_BEGUN ──► LEAVE_HANDING_OVER ──► LEAVE_SAID_GOODBYE ──► node_stop
+ *      LEAVE_NOT_BEGUN ──► LEAVE_HANDING_OVER ─┬─► LEAVE_SAID_GOODBYE ─┬─► node_stop
+ *                                              └─► LEAVE_ALONE ────────┘
  *
  * The node reports that it is leaving. The voters then give its slots to their other owners, or
  * move the slots if they have none. The node waits until it leads no slot, its copies are up to
  * date, its clients have moved (sentinel/moving.h), and the other owners have answered
- * (ring/farewell.h). Then it says goodbye, so that nobody waits for its lease to end. It stops at
- * once if no other node can take its slots.
+ * (ring/farewell.h). Then it drains its clients (requests/client/drain.h), while it still has the
+ * lease that their requests need. At last it says goodbye, so that nobody waits for its lease to
+ * end. If no other node can take its slots, it only drains its clients.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
@@ -24,6 +26,7 @@ enum leave_state {
     LEAVE_NOT_BEGUN,
     LEAVE_HANDING_OVER, /* it still serves, for at most --leave-timeout */
     LEAVE_SAID_GOODBYE, /* it has given up its lease, and waits for a view that has it as down */
+    LEAVE_ALONE,        /* no other node can take its slots, and it waits briefly for its clients */
 };
 
 /* Times are monotonic. */
@@ -33,9 +36,10 @@ struct leave {
     const struct twins *twins;
     enum leave_state state;
     uint64_t began_ms;
-    uint64_t until_ms;   /* when the present state ends at the latest */
-    uint64_t look_at_ms; /* when to check again */
-    uint64_t say_at_ms;  /* when to log again what is not handed over */
+    uint64_t until_ms;    /* when the present state ends at the latest */
+    uint64_t look_at_ms;  /* when to check again */
+    uint64_t say_at_ms;   /* when to log again what is not handed over */
+    uint64_t answered_ms; /* when the drained clients all had their replies; 0 = not yet */
     struct farewell farewell;
 };
 

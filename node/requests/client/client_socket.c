@@ -82,6 +82,10 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     LIST_APPEND(worker->connections, connection, next, previous);
     transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
     transport_set_codec(&connection->transport, tunnel_codec(tunnel));
+    if (atomic_load(&worker->node->draining)) {
+        session_end(session);
+        connection_want_flush(connection);
+    }
 }
 
 static void forget_requests(struct connection *connection)
@@ -114,6 +118,17 @@ static void leave_turns(struct connection *connection)
     }
 }
 
+/* True if a plain close could destroy replies: see lingering_close.h. */
+static bool must_linger(const struct connection *connection)
+{
+    const struct transport *transport = &connection->transport;
+    return connection->refused ||
+           (connection->session.close_after_reply &&
+            (transport_has_input(transport) ||
+             (atomic_load(&connection->worker->node->draining) && transport->all != NULL &&
+              net_has_undelivered(transport->fd))));
+}
+
 void connection_close(struct connection *connection)
 {
     struct worker *worker = connection->worker;
@@ -125,8 +140,7 @@ void connection_close(struct connection *connection)
     unread_forget(connection);
     read_ahead_forget(connection);
     large_request_end(connection);
-    if (connection->refused ||
-        (connection->session.close_after_reply && transport_has_input(&connection->transport))) {
+    if (must_linger(connection)) {
         lingering_close_begin(worker, transport_release(&connection->transport));
     } else {
         transport_close(&connection->transport);

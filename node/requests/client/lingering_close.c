@@ -3,6 +3,7 @@
 #include "base/list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/os/net.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include <unistd.h>
 
 #define TIME_MS 5000
-#define COUNT_MAX 64 /* for each worker; beyond that, connections are closed at once */
+#define COUNT_MAX 64 /* for each worker; further connections close at once, except in a stop */
 
 struct lingering_close {
     struct worker *worker;
@@ -43,8 +44,8 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
 
 void lingering_close_begin(struct worker *worker, int fd)
 {
-    struct lingering_close *client =
-        worker->refused_count < COUNT_MAX ? calloc(1, sizeof(*client)) : NULL;
+    const bool has_room = worker->refused_count < COUNT_MAX || atomic_load(&worker->node->draining);
+    struct lingering_close *client = has_room ? calloc(1, sizeof(*client)) : NULL;
     if (client == NULL || shutdown(fd, SHUT_WR) != 0) {
         free(client);
         close(fd);
@@ -64,6 +65,15 @@ void lingering_close_tick(struct worker *worker, uint64_t now_ms)
     while (worker->lingering_closes != NULL && now_ms >= worker->lingering_closes->until_ms) {
         finish(worker->lingering_closes);
     }
+}
+
+bool lingering_close_has_delivered(const struct worker *worker)
+{
+    const struct lingering_close *at = worker->lingering_closes;
+    while (at != NULL && !net_has_undelivered(at->reader.fd)) {
+        at = at->next;
+    }
+    return at == NULL;
 }
 
 void lingering_close_all(struct worker *worker)

@@ -231,6 +231,7 @@ static bool end_empty(struct request *request)
     } else {
         reply_null_array(&writer);
     }
+    request->silent = request->silent || request->blocked->reason == UNBLOCK_SILENTLY;
     return replied(request, STATE_EXECUTED);
 }
 

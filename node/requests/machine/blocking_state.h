@@ -16,7 +16,12 @@
 struct peer;
 struct request;
 
-enum unblock_reason { UNBLOCK_NONE, UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
+enum unblock_reason {
+    UNBLOCK_NONE,
+    UNBLOCK_TIMEOUT,
+    UNBLOCK_ERROR,
+    UNBLOCK_SILENTLY, /* the node stops: without a reply, the client waits again at another node */
+};
 
 /* A blocking command's entry in the queues of one slot. That slot's lock guards it while queued. */
 struct queued_command {

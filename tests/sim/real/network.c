@@ -476,6 +476,15 @@ REPLACE(int, shutdown, int fd, int how)
     return 0;
 }
 
+/* Only SIOCOUTQ. */
+REPLACE(int, ioctl, int fd, unsigned long request, int *size)
+{
+    const struct socket *peer = socket_at(fd)->peer;
+    (void)request;
+    *size = peer == NULL ? 0 : (int)buf_size(&peer->wire);
+    return 0;
+}
+
 REPLACE(int, close, int fd)
 {
     socket_close(fd);

@@ -17,6 +17,7 @@
 #include "tests/sim/real/ports.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
+#include "tests/sim/real/stops.h"
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/turns.h"
 #include "tests/sim/real/waits.h"
@@ -592,6 +593,9 @@ const struct script scripts[] = {
     {"time-limit-of-a-setting", with_three_nodes, time_limit_of_a_setting},
     {"time-limit-behind-a-script", with_three_nodes_and_no_fault, time_limit_behind_a_script},
     {"time-limit-of-a-long-pipeline", with_three_nodes_and_no_fault, time_limit_of_a_long_pipeline},
+    {"stop-under-writes", with_three_nodes, stops_answer_all_writes},
+    {"stop-of-the-only-node", stops_set_up_one_node, stops_answer_all_writes},
+    {"stop-beside-stubborn-clients", with_three_nodes, stops_beside_stubborn_clients},
     {"watcher-in-time", watchers_set_up_long_lease, watchers_fail_over_quickly},
     {"watcher-of-a-slow-end", with_three_nodes, watchers_wait_for_all_threads},
     {"watcher-after-a-restart", with_three_nodes, watchers_meet_the_next_run},
