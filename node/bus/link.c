@@ -350,6 +350,8 @@ static bool accept_part(struct link *link, const struct frame *part)
     }
     if (result == TORC_OK) {
         const uint64_t id = part->id;
+        struct reservation used = ledger_split(&link->room, buf_size(whole.whole));
+        ledger_release(link->node, &used);
         bool open = accept_frame(link, &whole);
         parts_drop(&link->parts, id);
         return open;
@@ -399,9 +401,9 @@ static void ask_for_parts(void *context)
     struct link *link = context;
     size_t got = 0;
     const size_t size = parts_size(link->parts, &got);
-    if (size < link->room.bytes || size == 0) { /* a response has ended */
+    if (size == 0) {
         ledger_stop_waiting(&link->parts_waiter);
-        ledger_keep(link->node, &link->room, ACCOUNT_COPIES, size);
+        ledger_release(link->node, &link->room);
     } else if (lacks_room(link, &link->parts_waiter, size, ask_for_parts)) {
         return;
     }

@@ -320,7 +320,7 @@ static enum room_verdict without_room(const struct books *books, const struct bu
 {
     const struct need *need = &waiter->need;
     const bool is_door = need->account != ACCOUNT_COPIES;
-    const bool others_end = books->balance[need->account] > held_by(waiter);
+    const bool others_end = !waiter->grows && books->balance[need->account] > 0;
     if (need->account == ACCOUNT_INPUT || awaits_replies(books, need) || others_end ||
         lack <= ahead) {
         return VERDICT_WAIT;
@@ -354,8 +354,7 @@ static void plan_eviction(const struct books *books, struct pass *pass,
     }
 }
 
-/* A primary evicts for a large value before it reads the value, so that its replicas have room too.
- */
+/* A primary evicts before it reads a large value, so that its replicas have room too. */
 static int64_t led_lack(const struct books *books, const struct budget_waiter *waiter)
 {
     const struct need *need = &waiter->need;

@@ -11,6 +11,7 @@
  * grant if it is older than MEASURE_US. */
 #define MEASURE_SHARE 256
 #define MEASURE_US 2000
+#define LIMIT_MAX (INT64_C(1) << 52) /* so that thousandths of it do not overflow */
 
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 #define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_relaxed)
@@ -26,7 +27,8 @@ void ledger_init(struct ledger *ledger)
 
 static int64_t limit_of(const struct node *node)
 {
-    return (int64_t)LOAD(node->config.memory_bytes_max);
+    const uint64_t limit = LOAD(node->config.memory_bytes_max);
+    return limit < LIMIT_MAX ? (int64_t)limit : LIMIT_MAX;
 }
 
 uint64_t ledger_mark(const struct node *node, enum memory_mark mark)
@@ -167,6 +169,7 @@ static struct room_plan review_locked(struct node *node, struct review review,
         } else if (waiter != asking) {
             waiter->is_listed = true;
             LIST_APPEND(waiter->worker->answered, entry, next, previous);
+            STORE(waiter->worker->has_answers, true);
             wakes->workers |= waiter->worker->bit;
         }
         atomic_store(&waiter->is_answered, true);
@@ -374,18 +377,19 @@ enum room ledger_reserve(struct worker *thread, struct reservation *reservation,
 void ledger_resume(struct worker *worker)
 {
     struct ledger *ledger = &worker->node->ledger;
-    for (;;) {
+    while (atomic_load(&worker->has_answers)) {
         spin_lock(&ledger->lock);
         struct ledger_waiter *waiter = (struct ledger_waiter *)worker->answered;
         if (waiter != NULL) {
             LIST_REMOVE(worker->answered, &waiter->entry, next, previous);
             waiter->is_listed = false;
         }
+        STORE(worker->has_answers, worker->answered != NULL);
         spin_unlock(&ledger->lock);
-        if (waiter == NULL) {
-            return;
+        if (waiter != NULL) {
+            worker_begin(worker);
+            waiter->resume(waiter->context);
         }
-        waiter->resume(waiter->context);
     }
 }
 

@@ -178,6 +178,7 @@ struct worker {
     _Atomic uint8_t drained;      /* enum drained */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted; /* blocked requests of this worker that were served or taken out */
+    _Atomic bool has_answers;
     struct budget_waiter *answered; /* for ledger_resume; the ledger's lock */
     struct mailbox tasks_done;      /* by helpers: see helpers.h */
     struct mailbox async_replies;   /* given by other threads: see async_reply.h */
