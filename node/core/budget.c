@@ -402,8 +402,16 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     const int64_t doubt = pass->review.is_exact ? 0 : spike(books);
     const int64_t lack = lasting(books) - doubt + added - mark(books, MARK_FULL);
     const int64_t evictable = here + (is_small ? 0 : evictable_elsewhere(books, need));
-    if (lack > evictable) {
+    /* The estimate may be a little off. That must not refuse a request whose keys are gone. */
+    const int64_t error = need->account == ACCOUNT_COPIES && books->may_evict && !need->certain
+                              ? margin(books, MARK_STREAMS) - margin(books, MARK_FULL)
+                              : 0;
+    if (lack > evictable + error) {
         return without_room(books, waiter, lack - evictable, ahead);
+    }
+    if (evictable <= margin(books, MARK_OVER) &&
+        budget_taken(books) + added <= mark(books, MARK_FULL) + error) {
+        return VERDICT_GRANT;
     }
     const int64_t bytes = lack + mark(books, MARK_FULL) - mark(books, MARK_BUSY);
     plan_eviction(books, pass, waiter, larger(bytes, for_led), here);

@@ -113,6 +113,18 @@ START_TEST(a_primary_keeps_to_its_part_although_the_copied_slots_leave_room)
 }
 END_TEST
 
+START_TEST(a_copy_that_nearly_fits_is_made_once_all_keys_are_gone)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, (struct need){.account = ACCOUNT_COPIES, .bytes = (460 + 20 * _i) * MB});
+    evict(plan_at(0).evict);
+    compact();
+    (void)plan_at(0);
+    ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
+    ck_assert_int_eq(books.led, _i == 0 ? 0 : 400 * MB);
+}
+END_TEST
+
 START_TEST(what_cannot_fit_is_refused_at_once_and_evicts_nothing)
 {
     struct budget_waiter waiter;
@@ -338,13 +350,14 @@ static void check_plan(const struct room_plan *plan, int64_t taken_before)
         was_optional &= !at->need.certain && at->need.account != ACCOUNT_CLIENT_BUFFERS;
     }
     if (was_optional && budget_taken(&books) > taken_before) {
-        ck_assert_int_le(budget_taken(&books), budget_mark(books.limit, MARK_FULL));
+        ck_assert_int_le(budget_taken(&books),
+                         budget_mark(books.limit, books.may_evict ? MARK_STREAMS : MARK_FULL));
     }
     ck_assert_int_le(books.balance[ACCOUNT_CLIENT_BUFFERS],
                      budget_bound(books.limit, ACCOUNT_CLIENT_BUFFERS));
 }
 
-/* Nobody who can be refused gets room beyond MARK_FULL, and every wait ends. */
+/* Nobody who can be refused gets room beyond the marks, and every wait ends. */
 START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
 {
     struct budget_waiter waiters[WAITERS];
@@ -395,6 +408,7 @@ int main(void)
     tcase_add_test(tests, what_fits_evicts_what_it_needs_once_and_waits_for_the_pages);
     tcase_add_loop_test(tests, a_primary_keeps_to_its_part_although_the_copied_slots_leave_room, 0,
                         2);
+    tcase_add_loop_test(tests, a_copy_that_nearly_fits_is_made_once_all_keys_are_gone, 0, 2);
     tcase_add_loop_test(tests, what_cannot_fit_is_refused_at_once_and_evicts_nothing, 0, 3);
     tcase_add_test(tests, pages_that_were_not_returned_yet_are_no_reason_to_refuse);
     tcase_add_loop_test(tests, a_door_serves_in_order_within_its_bound, 0, 2);
