@@ -503,7 +503,9 @@ static void plan_for_unreserved(const struct books *books, struct pass *pass)
 {
     const int64_t excess = lasting(books) - buffers_in_margin(books) -
                            mark(books, books->is_lenient ? MARK_FULL : MARK_BUSY);
-    const int64_t cause = passing(books) - books->balance[ACCOUNT_COPIES] + spike(books);
+    /* A small spike is left to the average: evicting leaves unused pages, which would raise it. */
+    const int64_t cause = passing(books) - books->balance[ACCOUNT_COPIES] +
+                          larger(spike(books) - margin(books, MARK_BUSY), 0);
     const int64_t here = evictable_here(books, &(struct need){0});
     pass->plan.evict = larger(pass->plan.evict, smaller(smaller(excess, cause), here));
 }

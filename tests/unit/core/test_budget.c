@@ -298,6 +298,15 @@ START_TEST(bytes_without_a_reservation_evict_what_the_margin_cannot_hold)
 }
 END_TEST
 
+START_TEST(the_buffers_of_moving_slots_cost_no_key)
+{
+    books.is_lenient = true;
+    books.kept += 50 * MB;
+    books.overhead_now += 20 * MB;
+    ck_assert_int_eq(plan_at(0).evict, 0);
+}
+END_TEST
+
 START_TEST(a_node_that_others_overfill_asks_them_and_keeps_its_own_keys)
 {
     books.kept += 100 * MB;
@@ -421,6 +430,7 @@ int main(void)
     tcase_add_loop_test(tests, a_reply_without_room_waits_only_for_other_replies, 0, 2);
     tcase_add_test(tests, a_request_is_refused_when_eviction_finds_nothing);
     tcase_add_test(tests, bytes_without_a_reservation_evict_what_the_margin_cannot_hold);
+    tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key);
     tcase_add_test(tests, a_node_that_others_overfill_asks_them_and_keeps_its_own_keys);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
