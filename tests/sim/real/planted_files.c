@@ -1,0 +1,109 @@
+/* The planted faults of persistence: see planted.h. */
+#include "base/error.h"
+#include "node/core/worker.h"
+#include "node/persistence/files/folder.h"
+#include "node/persistence/files/load_eviction.h"
+#include "node/replicas/publish.h"
+#include "replication/copy_disk.h"
+#include "replication/disk/recovery.h"
+#include "tests/sim/real/host.h"
+#include "tests/sim/real/planted.h"
+
+void __real_holdings_encode(const struct holdings *holdings, struct buf *out);
+REPLACE(void, holdings_encode, const struct holdings *holdings, struct buf *out)
+{
+    struct holdings told = *holdings;
+    told.is_whole = told.is_whole || is_planted(SHORT_IS_WHOLE);
+    told.accepts_loss = told.accepts_loss || is_planted(LOSS_UNASKED);
+    __real_holdings_encode(&told, out);
+}
+
+void __real_slot_collect_member_acks(const struct slot *slot, struct ack_set *acks);
+REPLACE(void, slot_collect_member_acks, const struct slot *slot, struct ack_set *acks)
+{
+    if (!is_planted(CLAIM_EARLY)) {
+        __real_slot_collect_member_acks(slot, acks);
+    }
+}
+
+uint32_t __real_disk_log_needs(const struct disk_log *log, uint64_t cut);
+REPLACE(uint32_t, disk_log_needs, const struct disk_log *log, uint64_t cut)
+{
+    return is_planted(DELETE_EARLY) ? log->segment : __real_disk_log_needs(log, cut);
+}
+
+int __real_segment_reader_next(struct segment_reader *reader, struct read_batch *out);
+REPLACE(int, segment_reader_next, struct segment_reader *reader, struct read_batch *out)
+{
+    const int result = __real_segment_reader_next(reader, out);
+    return is_planted(DAMAGE_IS_END) && result == TORC_ECORRUPT ? TORC_OK : result;
+}
+
+uint64_t __real_disk_add_or_lend(struct disk *disk, struct worker *thread, const struct op *op,
+                                 enum disk_cause cause);
+REPLACE(uint64_t, disk_add_or_lend, struct disk *disk, struct worker *thread, const struct op *op,
+        enum disk_cause cause)
+{
+    const uint64_t position = __real_disk_add_or_lend(disk, thread, op, cause);
+    return is_planted(REPLY_UNSYNCED) ? 0 : position;
+}
+
+uint64_t __real_ledger_allowance(const struct node *node);
+REPLACE(uint64_t, ledger_allowance, const struct node *node)
+{
+    return is_planted(QUEUE_UNBOUNDED) || is_planted(BACKLOG_UNBOUNDED)
+               ? UINT64_MAX
+               : __real_ledger_allowance(node);
+}
+
+static struct disk_target all_of_files[NODE_HOSTS];
+
+void __real_holdings_read_index(struct holdings *holdings, const struct disk_index *index);
+REPLACE(void, holdings_read_index, struct holdings *holdings, const struct disk_index *index)
+{
+    all_of_files[host_self()->index] = disk_index_all(index);
+    __real_holdings_read_index(holdings, index);
+}
+
+void __real_disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment);
+REPLACE(void, disk_log_resume, struct disk_log *log, const struct op *op, uint32_t base_segment)
+{
+    struct op logged = *op;
+    if (is_planted(VOID_RETURNS)) {
+        logged.epoch = all_of_files[host_self()->index].place;
+        logged.sequence = all_of_files[host_self()->index].limit;
+    }
+    __real_disk_log_resume(log, &logged, base_segment);
+}
+
+int __real_load_eviction_thin(struct load_eviction *eviction, struct slot *slot);
+REPLACE(int, load_eviction_thin, struct load_eviction *eviction, struct slot *slot)
+{
+    return is_planted(LOAD_KEEPS_ALL) ? TORC_OK : __real_load_eviction_thin(eviction, slot);
+}
+
+void __real_copy_note_thinned(struct copy *copy, struct thinning thinning);
+REPLACE(void, copy_note_thinned, struct copy *copy, struct thinning thinning)
+{
+    __real_copy_note_thinned(copy, is_planted(THINNING_UNNOTED) ? (struct thinning){0} : thinning);
+}
+
+void __real_disk_log_end_chains(struct disk_log *log, const struct slot_set *slots);
+REPLACE(void, disk_log_end_chains, struct disk_log *log, const struct slot_set *slots)
+{
+    if (!is_planted(THINNED_CHAINED)) {
+        __real_disk_log_end_chains(log, slots);
+    }
+}
+
+int __real_manifest_write(const struct config *config, const struct manifest *manifest);
+REPLACE(int, manifest_write, const struct config *config, const struct manifest *manifest)
+{
+    static bool has_stopped[NODE_HOSTS];
+    struct manifest written = *manifest;
+    has_stopped[host_self()->index] |= manifest->whole == WHOLE_BY_STOP;
+    if (is_planted(STOP_MARK_STAYS) && has_stopped[host_self()->index]) {
+        written.whole = WHOLE_BY_STOP;
+    }
+    return __real_manifest_write(config, &written);
+}
