@@ -30,6 +30,7 @@ enum memory_mark {
     MARK_BUSY = 103,    /* the node evicts down to here for its accounts, and for a ring change */
     MARK_FULL = 105,    /* room is granted up to here; the rest is for work in progress */
     MARK_STREAMS = 107, /* streams pause last, because reading them frees their sender's memory */
+    MARK_PROMISE = 100 + OVERSHOOT_PERCENT,
 };
 
 /* The accounts up to ACCOUNT_BURSTS have a queue, and the queues are served in this order: work

@@ -191,7 +191,7 @@ static bool is_hopeless(struct load *load, const struct slot_load *item)
            (load->eviction.policy == EVICTION_NONE ||
             key_groups_use_slot(load->eviction.groups, item->index, true)) &&
            (int64_t)item->bytes >
-               room_below(load, MARK_SHORT,
+               room_below(load, MARK_PROMISE,
                           measure(load) - (int64_t)(node_memory(load->node) + load->large_read));
 }
 
@@ -452,8 +452,10 @@ static int fill(struct load *load)
     const int64_t kept = (int64_t)load->eviction.kept;
     /* A pass needs room beside the kept keys only if it loads keys that are then evicted. */
     const enum memory_mark most = kept == (int64_t)all ? MARK_SHORT : MARK_FULL;
+    const int64_t promised = capacity(load, MARK_PROMISE);
     load->exceeds = kept > capacity(load, most);
-    if (load->exceeds && !load->may_exceed) {
+    /* Writes that were under way may have taken a full node up to MARK_PROMISE. */
+    if (load->exceeds && !load->may_exceed && (kept < (int64_t)all || kept > promised)) {
         const double bytes = (double)kept * (load->weight > 1 ? load->weight : 1);
         load->loader->needed_bytes = (uint64_t)(bytes * NEEDED_FACTOR + (double)load->overhead);
         return TORC_ETOOBIG;
