@@ -8,6 +8,7 @@
 #define TORC_NODE_CORE_SLOT_H
 
 #include "base/limits.h"
+#include "node/core/streams.h"
 #include "node/os/spinlock.h"
 #include "node/store/store.h"
 #include "replication/copy.h"
@@ -127,6 +128,19 @@ static inline bool slot_serves(const struct slot *slot)
 static inline bool slot_leads(const struct slot *slot)
 {
     return copy_leads(&slot->copy);
+}
+
+/* Slot lock held. True if the stream to an attached member has a backlog above `size` bytes. */
+static inline bool slot_has_member_behind(const struct slot *slot, uint64_t size)
+{
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (member->stage == MEMBER_ATTACHED &&
+            atomic_load_explicit(&member->stream->backlog_size, memory_order_relaxed) > size) {
+            return true;
+        }
+    }
+    return false;
 }
 
 #endif

@@ -135,20 +135,6 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
     return found < SWEEP_KEYS_PER_SLOT;
 }
 
-/* Slot lock held. */
-static bool has_member_behind(const struct slot *slot)
-{
-    for (size_t i = 0; i < slot->copy.member_count; i++) {
-        const struct copy_member *member = &slot->copy.members[i];
-        if (member->stage == MEMBER_ATTACHED &&
-            atomic_load_explicit(&member->stream->backlog_size, memory_order_relaxed) >
-                SWEEP_BACKLOG_BYTES) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A node that rests gets no new expiry times, so one pass over the slots finds the earliest. */
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
@@ -199,7 +185,7 @@ bool maintenance_sweep(struct worker *worker)
             /* Step back, so that this slot is the next one again. */
             worker->sweep_slot =
                 (uint16_t)((slot_index + SLOT_COUNT - node->worker_count) % SLOT_COUNT);
-            rests = has_member_behind(slot);
+            rests = slot_has_member_behind(slot, SWEEP_BACKLOG_BYTES);
         }
         slot_unlock(slot);
         if (rests || (expires && clock_monotonic_us() - started > SWEEP_BUDGET_US)) {

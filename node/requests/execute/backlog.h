@@ -22,15 +22,7 @@ enum backlog_verdict {
 /* A quick test before backlog_judge. False: a write may go on. Slot lock held. */
 static inline bool backlog_is_long(const struct node *node, const struct slot *slot)
 {
-    for (unsigned i = 0; i < slot->copy.member_count; i++) {
-        const struct copy_member *member = &slot->copy.members[i];
-        if (member->stage == MEMBER_ATTACHED &&
-            atomic_load_explicit(&member->stream->backlog_size, memory_order_relaxed) >
-                STREAM_BACKLOG_SIZE_SHORT) {
-            return true;
-        }
-    }
-    return disk_is_crowded(&node->disk);
+    return slot_has_member_behind(slot, STREAM_BACKLOG_SIZE_SHORT) || disk_is_crowded(&node->disk);
 }
 
 /* For a write to a slot that this node leads. Slot lock held. */
