@@ -28,6 +28,15 @@ static void write_node(struct buf *out, const char *field, const struct peer *pe
     buf_append_format(out, " %s=%s", field, id);
 }
 
+/* A request that another thread answers has no command. But its client has sent nothing since. */
+static const struct command *command_of(const struct request *request)
+{
+    const struct connection *client = request->connection;
+    return request->command == NULL && client != NULL && client->blocked == request
+               ? atomic_load(&client->session.last_command)
+               : request->command;
+}
+
 static void write_line(struct buf *out, const struct request *request, uint64_t now_ms)
 {
     const struct request *whole = request->parent != NULL ? request->parent : request;
@@ -44,8 +53,9 @@ static void write_line(struct buf *out, const struct request *request, uint64_t 
         write_node(out, "to", peers_at(request->worker->node->peers, request->target_sent));
     }
     if (request->wait != WAIT_ARGUMENTS) { /* else a helper may be writing these two */
-        if (request->command != NULL) {
-            buf_append_format(out, " cmd=%s", request->command->name);
+        const struct command *command = command_of(request);
+        if (command != NULL) {
+            buf_append_format(out, " cmd=%s", command->name);
         }
         if (request->slot != FRAME_NO_SLOT) {
             buf_append_format(out, " slot=%u", request->slot);

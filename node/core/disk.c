@@ -235,6 +235,30 @@ uint64_t disk_effect_bytes(struct disk *disk)
     return bytes;
 }
 
+void disk_want_snapshot(struct disk *disk, struct ack_set *acks)
+{
+    if (atomic_load(&disk->node->config.persist) != PERSIST_SNAPSHOT) {
+        return;
+    }
+    const uint64_t count = cuts_now(&disk->node->cuts);
+    uint64_t seen = atomic_load(&disk->snapshot_wanted);
+    while (seen < count && !atomic_compare_exchange_weak(&disk->snapshot_wanted, &seen, count)) {
+    }
+    ack_set_add(acks, disk->snapshots, count + 1, count + 1);
+    disk_wake_control(disk);
+}
+
+void disk_wake_waiting(struct disk *disk, struct replica_stream *stream)
+{
+    const struct node *node = disk->node;
+    const uint64_t bits = atomic_exchange(&stream->waiting, 0);
+    for (unsigned i = 0; i < node->worker_count && !atomic_load(&node->stopping); i++) {
+        if ((bits >> i & 1) != 0) {
+            worker_wake(node->workers[i]);
+        }
+    }
+}
+
 void disk_kick(struct disk *disk)
 {
     pthread_mutex_lock(&disk->mutex);

@@ -47,8 +47,10 @@ struct writer;
 struct disk {
     /* constant */
     struct node *node;
-    struct replica_stream *stream;  /* only its acknowledgements are used */
-    struct writer *writer;          /* see persistence/files/writer.h */
+    struct replica_stream *stream; /* only its acknowledgements are used */
+    struct replica_stream
+        *snapshots;        /* as `stream`; its positions are counts: see disk_want_snapshot */
+    struct writer *writer; /* see persistence/files/writer.h */
     struct checkpoint *checkpoints; /* one for each worker: see persistence/files/checkpoint.h */
     struct ev_loop *control_loop;
     ev_async wake; /* only through disk_wake_control */
@@ -76,6 +78,7 @@ struct disk {
     _Atomic bool refuses_writes; /* --persist always, and the disk fails */
     _Atomic bool is_recovering;  /* no slot is taken over, since files may be about to bring it */
     _Atomic uint64_t left_out_epoch;  /* the last epoch in which a slot had no owner up */
+    _Atomic uint64_t snapshot_wanted; /* a reply waits for a snapshot above this count; 0 = none */
     _Atomic bool wants_kick;          /* a worker is to wake the writer at the end of its round */
     _Atomic bool skips_last_snapshot; /* SHUTDOWN NOSAVE, or a second signal */
     _Atomic(struct task *) job;       /* of the loader, for worker 0 to pass to a helper */
@@ -114,6 +117,11 @@ uint64_t disk_effect_bytes(struct disk *disk);
 void disk_limit_queue(struct disk *disk);
 /* Releases `lock` after a call that may have changed the log, and wakes those who wait for that. */
 void disk_unlock(struct disk *disk);
+/* For FLUSHALL, in the mode `snapshot`: asks for a snapshot with all that this node has seen, and
+ * has the reply wait for it. A snapshot that fails ends the wait too, as in Redis. */
+void disk_want_snapshot(struct disk *disk, struct ack_set *acks);
+/* Wakes the workers that wait for an acknowledgement of the stream. */
+void disk_wake_waiting(struct disk *disk, struct replica_stream *stream);
 /* Wakes the writer. `lock` is not held. */
 void disk_kick(struct disk *disk);
 /* Any thread. Tells the control thread that something has happened for persistence. */

@@ -160,6 +160,15 @@ static void follow_first_checkpoint(struct persistence_driver *driver)
     }
 }
 
+/* The checkpoint that begins now serves every BGREWRITEAOF so far. */
+static void note_rewrite(struct persistence_driver *driver)
+{
+    struct generations *generations = &driver->log.generations;
+    const uint64_t rewrite = driver->cuts.progress.rewrite;
+    generations->count += rewrite > generations->rewrite || has_all_slots(&driver->log);
+    generations->rewrite = rewrite > generations->rewrite ? rewrite : generations->rewrite;
+}
+
 static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct log_driver *log = &driver->log;
@@ -175,6 +184,9 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
     }
     follow_first_checkpoint(driver);
     if (log->state == LOG_OPENED) {
+        if (mode_of(driver) == PERSIST_SNAPSHOT && is_up(driver)) {
+            note_rewrite(driver); /* a snapshot writes all keys anyway */
+        }
         enter(driver, LOG_FILLING);
     } else if (log->state == LOG_FAILED && mode_of(driver) == PERSIST_OFF) {
         enter(driver, LOG_CLOSED);
@@ -284,13 +296,11 @@ static void begin_generation(struct persistence_driver *driver)
 {
     struct generations *generations = &driver->log.generations;
     struct disk *disk = &driver->node->disk;
-    const uint64_t rewrite = driver->cuts.progress.rewrite;
     assert(has_all_slots(&driver->log));
     spin_lock(&disk->lock);
     const uint32_t segment = ++disk->log->segment;
     spin_unlock(&disk->lock);
-    generations->rewrite = rewrite > generations->rewrite ? rewrite : generations->rewrite;
-    generations->count++;
+    note_rewrite(driver);
     checkpoint_begin(driver->node, segment);
     generations->effects_before = disk_effect_bytes(disk);
 }

@@ -386,9 +386,19 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
     return await_cut(driver, request, now->has_cut ? reached : 0, writer, now_ms);
 }
 
+/* True if the client has gone, and the cluster has begun all that the client asked for. */
+static bool is_needless(const struct persist_request *request)
+{
+    return request->reply != NULL && async_reply_is_abandoned(request->reply) &&
+           (request->kind == REQUEST_WAIT || request->has_asked_for_cut);
+}
+
 static bool step(struct persistence_driver *driver, struct persist_request *request,
                  struct reply_writer *writer, uint64_t now_ms)
 {
+    if (is_needless(request)) {
+        return true;
+    }
     if (!has_joined(driver)) {
         return refuse(writer, CALL_NOT_JOINED);
     }
@@ -441,8 +451,32 @@ static void finish(struct persist_request **link, struct buf *bytes)
     free(request);
 }
 
+/* See disk_want_snapshot. */
+static void follow_wanted_snapshot(struct persistence_driver *driver)
+{
+    struct disk *disk = &driver->node->disk;
+    const struct cut_progress *progress = &driver->cuts.progress;
+    const uint64_t wanted = atomic_load(&disk->snapshot_wanted);
+    if (!has_joined(driver) || wanted == 0) {
+        return;
+    }
+    const uint64_t tried = mode_of(driver) == PERSIST_OFF       ? wanted + 1
+                           : progress->failed > progress->saved ? progress->failed
+                                                                : progress->saved;
+    if (tried <= wanted && progress->wanted < wanted) {
+        cuts_driver_want(driver, wanted, false);
+    }
+    if (tried > atomic_load(&disk->snapshots->acked)) {
+        atomic_store(&disk->snapshots->acked, tried);
+        disk_wake_waiting(disk, disk->snapshots);
+    }
+    /* The replies' timeout begins again while the disk makes progress. */
+    atomic_store(&disk->snapshots->heard, atomic_load(&disk->written));
+}
+
 void persist_requests_step(struct persistence_driver *driver, uint64_t now_ms)
 {
+    follow_wanted_snapshot(driver);
     take_posted(driver);
     for (struct persist_request **link = &driver->requests; *link != NULL;) {
         struct buf bytes = {0};

@@ -126,7 +126,8 @@ void recovery_driver_receive(struct persistence_driver *driver, size_t sender, u
 {
     struct reader reader;
     reader_init(&reader, content);
-    if (read_u64(&reader) != driver->view->epoch) {
+    if ((kind != MESSAGE_ASK && kind != MESSAGE_HOLDINGS) ||
+        read_u64(&reader) != driver->view->epoch) {
         return;
     }
     if (read_u8(&reader) != 0) {

@@ -239,6 +239,9 @@ static void end(struct coordinator *self, bool executed)
     assert(self->stage != STAGE_VOTES || self->decided);
     self->request = NULL;
     set_stage(self, STAGE_OVER);
+    if (executed && self->flushes_all) {
+        disk_want_snapshot(&self->worker->node->disk, &request->answer.acks);
+    }
     request_returned(request, executed);
     /* Without lock queues, slots that still await the commit would refuse the next transaction. */
     if (executed && (!self->decided || buf_size(&self->prepared) == 0 ||

@@ -4,6 +4,7 @@
 #include "node/bus/bus_frame.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/handlers.h"
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/database.h"
@@ -447,6 +448,9 @@ static enum plan_state take_reply_of_nodes(struct plan *plan)
     drop_steps(plan);
     if (command_flushes(command) && *buf_head(&reply) == '*') {
         plan->flushes = true;
+        if (command->handler == flushall_command && plan->origin.flushes_all != NULL) {
+            *plan->origin.flushes_all = true;
+        }
         result =
             flush_add_steps(plan, plan->origin.worker->node->commands, command, buf_bytes(&reply));
     } else {

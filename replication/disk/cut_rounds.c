@@ -242,7 +242,8 @@ static bool begin_round(struct cut_leader *leader, const struct view *view,
         want_snapshot_if_due(leader, view, clock, progress);
     }
     leader->round = (struct cut_message){.logs = !takes_snapshots || view->changing ||
-                                                 progress->wanted >= progress->saved,
+                                                 progress->wanted >= progress->saved ||
+                                                 progress->rewrite > progress->rewritten,
                                          .epoch = view->epoch,
                                          .cut = clock->counter + 1,
                                          .wall_ms = clock->wall_ms};

@@ -134,6 +134,30 @@ def test_a_cluster_client_may_send_bgrewriteaof_to_every_node(new_cluster):
         assert node.ask("BGREWRITEAOF", direct=True) == b"Background append only file rewriting started"
 
 
+def test_bgrewriteaof_ends_between_snapshots(new_cluster):
+    cluster = persisting(new_cluster, 2, "snapshot")
+    for rewrites in range(1, 4):
+        assert ok(cluster[0], "BGREWRITEAOF") == b"Background append only file rewriting started"
+        wait_until(lambda: [(each["aof_rewrites"], each["aof_rewrite_in_progress"])
+                            for each in map(info, cluster.nodes)] == [(str(rewrites), "0")] * 2)
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("way", ["plain", "direct", "multi", "script"])
+def test_flushall_is_saved_before_its_reply(new_cluster, way):
+    cluster = persisting(new_cluster, 3, "snapshot")
+    ok(cluster[0], "MSET", *range(200))
+    ok(cluster[0], "SAVE")
+    commands = {"multi": [["MULTI"], ["FLUSHALL"], ["EXEC"]],
+                "script": [["EVAL", "return redis.call('flushall')", 0]]}.get(way, [["FLUSHALL", "ASYNC"]])
+    for node in cluster.nodes if way == "direct" else cluster.nodes[:1]:
+        with node.raw(direct=way == "direct") as raw:
+            assert [raw.command(*words) for words in commands][-1] in (b"OK", [b"OK"])
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(cluster[0], "DBSIZE") == 0
+
+
 @pytest.mark.failover
 def test_bgrewriteaof_drops_the_old_log(new_cluster):
     cluster = persisting(new_cluster, 1, "always")

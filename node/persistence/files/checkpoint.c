@@ -219,6 +219,11 @@ void checkpoint_begin(struct node *node, uint32_t from)
 {
     atomic_store(&node->disk.checkpoint_from, from);
     atomic_fetch_add(&node->disk.checkpoint, 1);
+    checkpoint_resume(node);
+}
+
+void checkpoint_resume(struct node *node)
+{
     for (unsigned i = 0; i < node->worker_count && !atomic_load(&node->stopping); i++) {
         worker_wake(node->workers[i]);
     }

@@ -47,6 +47,8 @@ void disk_step(struct worker *worker);
 /* Control thread. Has the workers write every slot that has no chain, or needs a segment before
  * `from`. Each worker wakes the control thread when it is done. */
 void checkpoint_begin(struct node *node, uint32_t from);
+/* Any thread. Wakes the workers, whose checkpoint may have paused for a long queue. */
+void checkpoint_resume(struct node *node);
 /* True if all workers have finished the latest checkpoint. */
 bool checkpoint_is_done(const struct node *node);
 /* When no other thread uses the slots any more: writes every complete copy that has no chain, and

@@ -420,15 +420,6 @@ static void fail(struct writer *writer)
 
 /* ---- the queue ---- */
 
-static void wake_workers(struct node *node, uint64_t bits)
-{
-    for (unsigned i = 0; i < node->worker_count && !atomic_load(&node->stopping); i++) {
-        if ((bits >> i & 1) != 0) {
-            worker_wake(node->workers[i]);
-        }
-    }
-}
-
 static void acknowledge(struct writer *writer)
 {
     struct disk *disk = &writer->node->disk;
@@ -440,7 +431,9 @@ static void acknowledge(struct writer *writer)
         atomic_fetch_add(&disk->stream->heard, 1);
     }
     spin_unlock(&disk->lock);
-    wake_workers(writer->node, grows ? atomic_exchange(&disk->stream->waiting, 0) : 0);
+    if (grows) {
+        disk_wake_waiting(disk, disk->stream);
+    }
 }
 
 /* Writes the batches up to the position `end`. TORC_ECLOSED: a break has dropped some of them. */
@@ -468,7 +461,9 @@ static int write_batches(struct writer *writer, uint64_t end)
         const bool resumes = has_paused && checkpoint_room(disk, disk->log->queued) > 0;
         disk_unlock(disk);
         disk_batch_destroy(batch);
-        wake_workers(writer->node, resumes ? UINT64_MAX : 0);
+        if (resumes) {
+            checkpoint_resume(writer->node);
+        }
         errno = error;
     }
     return result;
@@ -741,6 +736,7 @@ int disk_create(struct node *node)
     struct disk *disk = &node->disk;
     disk_init(disk, node);
     disk->stream = replica_stream_create(PEER_NONE, 0, 0, NULL);
+    disk->snapshots = replica_stream_create(PEER_NONE, 0, 0, NULL);
     disk->log = calloc(1, sizeof(*disk->log));
     disk->checkpoints = calloc(node->config.threads, sizeof(*disk->checkpoints));
     disk->writer = calloc(1, sizeof(*disk->writer));
@@ -750,8 +746,8 @@ int disk_create(struct node *node)
         pthread_cond_init(&disk->writer->reported, NULL);
         folder_source_init(&disk->writer->read_back.files, node->config.data_dir);
     }
-    if (disk->stream == NULL || disk->log == NULL || disk->checkpoints == NULL ||
-        disk->writer == NULL) {
+    if (disk->stream == NULL || disk->snapshots == NULL || disk->log == NULL ||
+        disk->checkpoints == NULL || disk->writer == NULL) {
         return TORC_ENOMEM;
     }
     atomic_store(&disk->stream->acked, UINT64_MAX);
@@ -789,6 +785,7 @@ void disk_destroy(struct node *node)
         disk_log_deinit(disk->log);
     }
     replica_stream_destroy(disk->stream);
+    replica_stream_destroy(disk->snapshots);
     free(disk->log);
     free(disk->checkpoints);
     free(disk->writer);

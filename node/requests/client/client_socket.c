@@ -96,6 +96,7 @@ static void forget_requests(struct connection *connection)
         struct request *next = request->next;
         request->connection = NULL; /* it is freed when it finishes */
         request->deferred = false;
+        atomic_store(&request->is_abandoned, true);
         if (is_behind && request->state >= STATE_EXECUTED && request->wait != WAIT_PUBLISH) {
             buf_reset(&request->answer.messages, 0); /* they would overtake the earlier request */
         }

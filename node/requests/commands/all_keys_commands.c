@@ -311,6 +311,9 @@ static void flush(struct call *call, bool all)
         complete = flush_slot(&visit, &slots[i], i, all);
     }
     listeners_flushed_all(worker_node(call->worker), call->worker);
+    if (complete && all) {
+        disk_want_snapshot(&worker_node(call->worker)->disk, &call->answer->acks);
+    }
     if (complete) {
         reply_ok(call->reply);
     }

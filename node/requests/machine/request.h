@@ -149,6 +149,7 @@ struct request {
     bool is_node_part;      /* one node's part of a command on all nodes: see gather.h */
     bool errors_counted;    /* INFO already has the transient errors of its reply */
     bool is_incomplete;     /* an EXEC whose reply is not complete yet: see late_commands.h */
+    _Atomic bool is_abandoned;      /* any thread: its client has gone */
     struct blocking_state *blocked; /* for a blocking command; owned; NULL otherwise */
 
     /* forwarding to another node: see forward.h */

@@ -63,6 +63,11 @@ void async_reply_give(struct async_reply *pending)
     worker_wake(worker);
 }
 
+bool async_reply_is_abandoned(const struct async_reply *pending)
+{
+    return atomic_load(&pending->request->is_abandoned);
+}
+
 void async_reply_finish(struct async_reply *pending)
 {
     struct request *request = pending->request;

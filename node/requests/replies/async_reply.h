@@ -22,7 +22,7 @@ struct worker;
 struct async_reply {
     struct mail mail;        /* on its way back to the worker */
     struct worker *worker;   /* constant */
-    struct request *request; /* only the worker touches it */
+    struct request *request; /* the worker's, apart from is_abandoned */
     struct buf bytes;        /* one reply, as RESP */
 };
 
@@ -31,6 +31,9 @@ struct async_reply {
 struct async_reply *async_reply_begin(struct call *call);
 /* Any thread, exactly once. Sends pending->bytes to the client, if it is still there. */
 void async_reply_give(struct async_reply *pending);
+
+/* Any thread. True if the client has gone. The reply must still be given, but may be empty. */
+bool async_reply_is_abandoned(const struct async_reply *pending);
 
 /* Instead of async_reply_give, if the client's own worker gives the reply. */
 void async_reply_finish(struct async_reply *pending);
