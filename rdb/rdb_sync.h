@@ -11,5 +11,7 @@
 #define RDB_SYNC_BEGINNING "$EOF:"
 #define RDB_SYNC_MARK_SIZE 40
 #define RDB_SYNC_FAILURE "-ERR the export has failed: "
+/* A reason after which another attempt would fail too. */
+#define RDB_SYNC_TOO_NEW "the cluster has hash fields that expire, which Redis 7.0 cannot hold"
 
 #endif

@@ -14,7 +14,6 @@
 #include "base/attributes.h"
 #include "base/codec.h"
 
-#define RDB_VERSION_OF_TIMED_HASHES 12
 /* The year 4199, Redis's limit for the expiry of a field. Valkey's later expiries are lowered to
  * it. */
 #define RDB_FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1)

@@ -7,8 +7,14 @@
 
 #include <stdint.h>
 
-#define RDB_VERSION_OF_VALKEY 80 /* Valkey 9.0; before, it wrote Redis's version 11 */
-#define RDB_VALKEY 0x100         /* added here to the types that only Valkey has */
+/* A server loads files of its own version, and of all lower versions. Valkey does not load 12. */
+#define RDB_VERSION_OF_REDIS_4_0 8  /* the lowest that Torc writes */
+#define RDB_VERSION_OF_REDIS_7_0 10 /* adds functions, and counters to streams */
+#define RDB_VERSION_OF_REDIS_7_2 11 /* adds the active time of a stream's consumers */
+#define RDB_VERSION_OF_REDIS_7_4 12 /* adds hash fields that expire */
+#define RDB_VERSION_OF_VALKEY 80    /* the same for Valkey 9.0, which wrote version 11 before */
+
+#define RDB_VALKEY 0x100 /* added here to the types that only Valkey has */
 
 enum rdb_type {
     RDB_STRING = 0,

@@ -89,6 +89,7 @@ enum feature {
     FEATURE_WATCHER,       /* a farewell with an unknown epoch, for a process that has ended */
     FEATURE_REPLICA_PORTS, /* gossip and the view have them; a script says that it came to one */
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
+    FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
 
     FEATURE_COUNT
 };
@@ -162,6 +163,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_CLIENT_LABELS] = 3,
     [FEATURE_MARKED_EVENTS] = 3,
     [FEATURE_THINNING] = 3,
+    [FEATURE_EXPORT_SURVEY] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -64,7 +64,7 @@ static int hold_fields(struct holder *holder, unsigned type, struct bytes value)
     rdb_write_length(out, count);
     reader_init(&in, value);
     result = rdb_visit_timed_fields(&in, type, write_held_field, out);
-    write_u16(out, RDB_VERSION_OF_TIMED_HASHES);
+    write_u16(out, RDB_VERSION_OF_REDIS_7_4);
     write_u64(out, 0); /* no checksum */
     holder->has_fields = true;
     return out->failed ? TORC_ENOMEM : result;
@@ -83,7 +83,7 @@ int held_expiry_rewrite_key(struct holder *holder, struct rdb_record *key, uint1
         const struct bytes dump = buf_bytes(&holder->dump);
         key->type = RDB_HASH_TIMED;
         key->value = (struct bytes){dump.data + 1, dump.size - 1 - RDB_END_SIZE};
-        *version = RDB_VERSION_OF_TIMED_HASHES;
+        *version = RDB_VERSION_OF_REDIS_7_4;
     }
     return result == TORC_ENOMEM ? result : TORC_OK;
 }

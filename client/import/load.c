@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION_OF_REDIS_7 10 /* the RDB version of Redis 7.0 */
-
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
     const struct tally_place place = {database, key->name};
@@ -175,7 +173,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     bool is_of_redis_6 = !input->listed && !is_named_as_listed(input->name);
     if (rdb_file_begins(beginning)) {
         result = load_snapshot(pass, input, share, facts);
-        is_of_redis_6 = facts->version < VERSION_OF_REDIS_7;
+        is_of_redis_6 = facts->version < RDB_VERSION_OF_REDIS_7_0;
     } else if (beginning.size > 0 && beginning.data[0] != '*' && beginning.data[0] != '#') {
         result = job_fail(input->job, TORC_ECORRUPT,
                           "%s is neither an RDB file nor an append-only file", input->name);

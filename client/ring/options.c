@@ -20,7 +20,7 @@
     "compare, export"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
 #define ACCEPTED_GROUP "group add NAME PREFIX..., group list, group remove NAME"
-#define ACCEPTED_READERS "redis, valkey"
+#define ACCEPTED_READERS "redis, valkey, redis-7.0"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
 
 /* What was said, before it is known whether it fits together. */
@@ -106,7 +106,8 @@ const char *ring_options_help(void)
            "Import, compare and export\n"
            "      --dry-run            only read the source, and show the plan\n"
            "      --replace            overwrite keys that exist; export: the file\n"
-           "      --for WHOM           export: redis (default) or valkey\n"
+           "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"
+           "                           needed only if the export says so\n"
            "      --flush              check the source, then delete ALL keys and functions\n"
            "                           of the cluster before copying\n"
            "      --follow             go on applying the source's writes until Ctrl-C\n"
@@ -284,11 +285,11 @@ static int parse_export(struct ring_options *out, const struct words *words,
         (void)snprintf(error, RING_ERROR_SIZE, "export: one file is needed; accepted: export FILE");
         return TORC_EINVAL;
     }
-    out->export = (struct export_request){.path = words->words[1],
-                                          .for_valkey = strcmp(reader, "valkey") == 0,
-                                          .replace = out->import.replace};
+    out->export = (struct export_request){
+        .path = words->words[1], .reader = reader, .replace = out->import.replace};
     out->import.replace = false;
-    if (!out->export.for_valkey && strcmp(reader, "redis") != 0) {
+    if (strcmp(reader, "redis") != 0 && strcmp(reader, "valkey") != 0 &&
+        strcmp(reader, "redis-7.0") != 0) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "--for: '%.100s' is not accepted; accepted: " ACCEPTED_READERS, reader);
         return TORC_EINVAL;

@@ -66,8 +66,8 @@ struct import_request {
 };
 
 struct export_request {
-    const char *path; /* borrowed from argv */
-    bool for_valkey;
+    const char *path;   /* borrowed from argv */
+    const char *reader; /* "redis", "valkey" or "redis-7.0" */
     bool replace;
 };
 

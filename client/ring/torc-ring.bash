@@ -61,7 +61,7 @@ _torc_ring() {
     if [ "$skip" = by ]; then
         choices='bytes ops slots'
     elif [ "$skip" = reader ]; then
-        choices='redis valkey'
+        choices='redis valkey redis-7.0'
     elif [[ $skip == file || ($verb == ??port && -z $skip$node && $current != -*) ]]; then
         compopt -o filenames 2>/dev/null
         mapfile -t COMPREPLY < <(compgen -f -- "$current")

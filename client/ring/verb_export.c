@@ -7,7 +7,10 @@
 #include "client/ring/verb.h"
 #include "client/rules/reply.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_file.h"
 #include "rdb/rdb_sync.h"
+#include "rdb/rdb_type.h"
+#include "rdb/rdb_write.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -128,7 +131,7 @@ static int begin(struct download *download)
     struct buf *in = &download->in;
     redisReply *reply = NULL;
     link_put_words(link, "REPLCONF capa eof rdb-only 1 rdb-for ?",
-                   bytes_of(download->request->for_valkey ? "valkey" : "redis"));
+                   bytes_of(download->request->reader));
     int result = link_next(link, &reply);
     if (result == TORC_OK && reply_is_error(reply, "ERR 'replconf' is not supported")) {
         result =
@@ -242,6 +245,27 @@ static int begin_again(struct transfer *transfer, struct download *download)
     return result;
 }
 
+/* Says which servers load the file, and how to get a file for other servers. */
+static void show_result(struct transfer *transfer, const struct download *download)
+{
+    char header[RDB_HEADER_SIZE] = "";
+    char size[CELL_SIZE];
+    struct rdb_file file = {0};
+    (void)!pread(download->fd, header, sizeof(header), 0);
+    (void)!rdb_file_next(&file, (struct bytes){header, sizeof(header)}, &(struct rdb_record){0});
+    cells_number(size, (double)download->job->done, 1024);
+    transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
+                 rdb_name_readers(file.version),
+                 (double)(clock_now_ms() - transfer->begun_ms) / 1000);
+    if (file.version == RDB_VERSION_OF_REDIS_7_4) {
+        transfer_say(transfer, "for Valkey 9, export with --for valkey\n");
+    } else if (file.version == RDB_VERSION_OF_REDIS_7_2) {
+        transfer_say(transfer, "for Redis 7.0, export with --for redis-7.0: that leaves out when "
+                               "each consumer of a stream last got an entry\n");
+    }
+    rdb_file_deinit(&file);
+}
+
 static enum exit_code run(struct transfer *transfer, struct download *download)
 {
     if (create_file(download) != TORC_OK) {
@@ -256,6 +280,9 @@ static enum exit_code run(struct transfer *transfer, struct download *download)
     for (unsigned attempt = 1; result == TORC_OK; attempt++) {
         job_begin(download->job, "exporting", 0);
         result = receive_file(download);
+        if (strstr(download->job->failure, RDB_SYNC_TOO_NEW) != NULL) {
+            return transfer_fail(transfer, EXIT_REFUSED);
+        }
         if (!link_is_broken(result) || attempt == ATTEMPTS_MAX) {
             break;
         }
@@ -264,11 +291,7 @@ static enum exit_code run(struct transfer *transfer, struct download *download)
     if (result != TORC_OK || name_file(download) != TORC_OK) {
         return transfer_fail(transfer, EXIT_UNFINISHED);
     }
-    char size[CELL_SIZE];
-    cells_number(size, (double)download->job->done, 1024);
-    transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
-                 download->request->for_valkey ? "Valkey 9 or later" : "Redis 7.4 or later",
-                 (double)(clock_now_ms() - transfer->begun_ms) / 1000);
+    show_result(transfer, download);
     return EXIT_WELL;
 }
 

@@ -396,6 +396,7 @@
     X(sync)                                                                                        \
     X(torc_export_begin)                                                                           \
     X(torc_export_read)                                                                            \
+    X(torc_export_survey)                                                                          \
     X(torc_export_end)                                                                             \
     X(replicaof)                                                                                   \
     X(sentinel_ckquorum)                                                                           \

@@ -19,8 +19,8 @@
 #include "node/resp/request_text.h"
 #include "node/scripts/library_set.h"
 #include "rdb/rdb_crc.h"
-#include "rdb/rdb_string.h"
 #include "rdb/rdb_sync.h"
+#include "rdb/rdb_write.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -40,11 +40,19 @@
 
 /* A node that is up, whose snapshot is read. */
 struct source {
-    size_t node;   /* index in the view */
-    uint16_t peer; /* PEER_NONE: this node */
+    size_t node;       /* index in the view */
+    uint16_t peer;     /* PEER_NONE: this node */
+    uint32_t surveyed; /* slots */
     enum snapshot_progress progress;
     uint64_t offset;    /* bytes that have come */
     struct buf records; /* received, but not yet sent to the client */
+};
+
+enum stage {
+    STAGE_BEGIN,  /* the client has got nothing yet, so a failed attempt can be repeated */
+    STAGE_SURVEY, /* the client has the line before the file, but the header's version is not known
+                   */
+    STAGE_READ,
 };
 
 struct export
@@ -58,7 +66,10 @@ struct export
     struct source *sources;
     size_t source_count;
     struct source *within; /* the source of which half a record was sent; NULL = none */
-    bool has_header;
+    enum stage stage;
+    struct buf libraries; /* their records, until the header is sent */
+    uint16_t version;     /* the lowest RDB version that has all that was surveyed */
+    bool has_advanced;    /* the survey of some node, in this round */
     uint64_t crc;
     uint64_t size;                           /* of the file so far */
     uint64_t started_ms, asked_ms, moved_ms; /* monotonic clock */
@@ -71,6 +82,13 @@ struct export
 static bool has_option(const struct export *export, enum export_option option)
 {
     return (export->connection->session.export_options & option) != 0;
+}
+
+static enum rdb_family family_of(const struct export *export)
+{
+    return has_option(export, EXPORT_FOR_VALKEY)      ? RDB_FOR_VALKEY
+           : has_option(export, EXPORT_FOR_REDIS_7_0) ? RDB_FOR_REDIS_7_0
+                                                      : RDB_FOR_REDIS;
 }
 
 static void pause_for(struct export *export, uint64_t pause_ms)
@@ -134,6 +152,33 @@ static bool take_records(struct source *source, struct bytes reply)
     return !source->records.failed;
 }
 
+/* False if `reply` is not a valid reply to torc.export.survey. */
+static bool take_survey(struct export *export, struct source *source, struct bytes reply)
+{
+    if (*reply.data != '*' || element_number(reply, &reply) != 2 || *reply.data != ':') {
+        return false;
+    }
+    const int64_t slots = element_number(reply, &reply);
+    const int64_t version = *reply.data == ':' ? element_number(reply, &reply) : -1;
+    if (slots < 0 || slots > SLOT_COUNT || version < 0 || version > RDB_VERSION_OF_VALKEY) {
+        return false;
+    }
+    export->has_advanced = export->has_advanced || slots > source->surveyed;
+    export->version = version > export->version ? (uint16_t)version : export->version;
+    source->surveyed = (uint32_t)slots;
+    return true;
+}
+
+static bool take_result(struct export *export, struct source *source, struct bytes reply)
+{
+    switch (export->stage) {
+    case STAGE_BEGIN: return bytes_equal(reply, BYTES_LITERAL("+OK\r\n"));
+    case STAGE_SURVEY: return take_survey(export, source, reply);
+    case STAGE_READ: return take_records(source, reply);
+    }
+    return false;
+}
+
 static void take_reply(void *owner, struct request *child)
 {
     struct export *export = owner;
@@ -147,8 +192,7 @@ static void take_reply(void *owner, struct request *child)
         const size_t code = blank == NULL ? 0 : (size_t)(blank + 1 - text.data);
         note_failure(export, source, (struct bytes){text.data + code, text.size - code});
         export->is_permanent = export->is_permanent || is_plain;
-    } else if (!is_whole || !(export->has_header ? take_records(source, reply)
-                                                 : bytes_equal(reply, BYTES_LITERAL("+OK\r\n")))) {
+    } else if (!is_whole || !take_result(export, source, reply)) {
         note_failure(export, source, BYTES_LITERAL("its reply cannot be read"));
     }
 }
@@ -181,6 +225,7 @@ static struct async_reply *destroy(struct export *export)
     end_attempt(export);
     ev_timer_stop(export->join.worker->loop, &export->timer);
     export->connection->session.export = NULL;
+    buf_deinit(&export->libraries);
     free(export);
     return reply;
 }
@@ -195,29 +240,29 @@ static void append(struct export *export, struct buf *bytes)
     replies_tell(export->connection, bytes);
 }
 
-static void write_property(struct buf *out, const char *name, struct bytes value)
+/* Sends the line that precedes the file, and reads the functions just before the cut. */
+static void send_beginning(struct export *export)
 {
-    write_u8(out, RDB_OPCODE_PROPERTY);
-    rdb_write_string(out, bytes_of(name));
-    rdb_write_string(out, value);
+    const struct settings *settings = node_settings(export->join.worker->node);
+    struct buf line = {0};
+    libraries_write_rdb(settings, &export->libraries);
+    settings_release(settings);
+    buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->mark);
+    replies_tell(export->connection, &line);
+    export->version =
+        buf_size(&export->libraries) > 0 ? RDB_VERSION_OF_REDIS_7_0 : RDB_VERSION_OF_REDIS_4_0;
+    export->stage = STAGE_SURVEY;
 }
 
 static void send_header(struct export *export)
 {
-    const struct settings *settings = node_settings(export->join.worker->node);
-    char now_s[NUMBER_INT64_SIZE];
-    struct buf line = {0};
     struct buf head = {0};
-    buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->mark);
-    buf_append_text(&head, has_option(export, EXPORT_FOR_VALKEY) ? "VALKEY080" : "REDIS0012");
-    write_property(&head, "torc-ver", bytes_of(TORC_VERSION));
-    write_property(&head, "ctime",
-                   (struct bytes){now_s, format_uint64(now_s, clock_wall_ms() / 1000)});
-    libraries_write_rdb(settings, &head);
-    settings_release(settings);
-    replies_tell(export->connection, &line);
+    rdb_write_header(&head, &(struct rdb_header){.version = export->version,
+                                                 .torc_version = TORC_VERSION,
+                                                 .created_s = clock_wall_ms() / 1000});
     append(export, &head);
-    export->has_header = true;
+    append(export, &export->libraries);
+    export->stage = STAGE_READ;
     export->moved_ms = clock_monotonic_ms();
 }
 
@@ -241,11 +286,10 @@ static void finish(struct export *export)
     } else {
         log_info(log, "exported %llu bytes for %s", (unsigned long long)export->size,
                  session->address);
-        write_u8(last, RDB_OPCODE_END);
-        write_u64(last, rdb_crc_continue(export->crc, buf_bytes(last)));
+        rdb_write_end(last, export->crc);
         buf_append_text(last, export->mark);
     }
-    if (export->has_header) {
+    if (export->stage != STAGE_BEGIN) {
         session_end(session);
     }
     async_reply_finish(destroy(export));
@@ -257,7 +301,7 @@ static void after_begin(void *owner)
 {
     struct export *export = owner;
     if (export->failure[0] == '\0') {
-        send_header(export);
+        send_beginning(export);
         pause_for(export, 0);
     } else if (export->is_permanent || clock_monotonic_ms() > export->started_ms + BEGIN_LIMIT_MS) {
         finish(export);
@@ -298,8 +342,8 @@ static const char *find_sources(struct export *export)
 }
 
 /* Asks all nodes for a snapshot at the next cut (replication/cut.h). No node's counter reaches that
- * cut before the first read, and by then all nodes know of the cut. A node whose counter is already
- * past the cut refuses, and its reply raises this node's counter for the next attempt. */
+ * cut before the next request, and by then all nodes know of the cut. A node whose counter is
+ * already past the cut refuses, and its reply raises this node's counter for the next attempt. */
 static void begin(struct export *export)
 {
     struct worker *worker = export->join.worker;
@@ -309,14 +353,53 @@ static void begin(struct export *export)
     export->join.done = after_begin;
     const char *failure = find_sources(export);
     const uint64_t numbers[] = {export->id, cuts_now(&worker->node->cuts) + 1, export->view->epoch,
-                                has_option(export, EXPORT_FOR_VALKEY) ? RDB_FOR_VALKEY
-                                                                      : RDB_FOR_REDIS,
+                                family_of(export),
                                 (uint64_t)view_find(export->view, &worker->node->id)};
     if (failure != NULL) {
         note_failure(export, NULL, bytes_of(failure));
     }
     for (size_t i = 0; i < export->source_count && failure == NULL; i++) {
         ask(export, &export->sources[i], "torc.export.begin", numbers, NUMBERS_MAX);
+    }
+    join_wait(&export->join);
+}
+
+/* ---- the survey ---- */
+
+static void after_survey(void *owner)
+{
+    struct export *export = owner;
+    bool is_done = true;
+    if (family_of(export) == RDB_FOR_REDIS_7_0 && export->version > RDB_VERSION_OF_REDIS_7_0) {
+        note_failure(export, NULL, BYTES_LITERAL(RDB_SYNC_TOO_NEW));
+    }
+    if (export->failure[0] != '\0') {
+        finish(export);
+        return;
+    }
+    for (size_t i = 0; i < export->source_count; i++) {
+        is_done = is_done && export->sources[i].surveyed == SLOT_COUNT;
+    }
+    if (is_done) {
+        send_header(export);
+    }
+    pause_for(export, is_done || export->has_advanced ? 0 : IDLE_PAUSE_MS);
+}
+
+/* Also asks the nodes that are done, so that they know that the export goes on. */
+static void survey_on(struct export *export)
+{
+    if (!level_has(export->view->level, FEATURE_EXPORT_SURVEY)) {
+        export->version =
+            family_of(export) == RDB_FOR_VALKEY ? RDB_VERSION_OF_VALKEY : RDB_VERSION_OF_REDIS_7_4;
+        send_header(export);
+        pause_for(export, 0);
+        return;
+    }
+    export->has_advanced = false;
+    export->join.done = after_survey;
+    for (size_t i = 0; i < export->source_count; i++) {
+        ask(export, &export->sources[i], "torc.export.survey", &export->id, 1);
     }
     join_wait(&export->join);
 }
@@ -404,7 +487,11 @@ static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
     (void)events;
     struct export *export = timer->data;
     worker_begin(export->join.worker);
-    export->has_header ? read_on(export) : begin(export);
+    switch (export->stage) {
+    case STAGE_BEGIN: begin(export); break;
+    case STAGE_SURVEY: survey_on(export); break;
+    case STAGE_READ: read_on(export); break;
+    }
 }
 
 /* ---- the client ---- */

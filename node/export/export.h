@@ -3,8 +3,10 @@
  * SYNC. The client's node collects the snapshots of all nodes (replicas/snapshot.h). One thread:
  * the client's worker.
  *
- *      begin at all nodes ──► header ──► read from all nodes ... ──► checksum
- *          └─ a node refuses: retry          └─ a node fails: an error line, then a close
+ *      begin at all nodes ──► survey ... ──► header ──► read from all nodes ... ──► checksum
+ *          └─ a node refuses: retry └──────────────────────┴─ a node fails: an error line, a close
+ *
+ * The survey finds the lowest RDB version that has all keys, so that most servers load the file.
  */
 #ifndef TORC_NODE_EXPORT_EXPORT_H
 #define TORC_NODE_EXPORT_EXPORT_H
@@ -19,6 +21,7 @@ enum export_option {
     EXPORT_ALONE = 1 << 1,     /* the client expects no stream of writes after the file */
     EXPORT_FUNCTIONS_ONLY = 1 << 2,
     EXPORT_FOR_VALKEY = 1 << 3,
+    EXPORT_FOR_REDIS_7_0 = 1 << 4,
 };
 
 /* Takes over the reply of the call, or replies with an error. */

@@ -19,8 +19,9 @@ static const struct {
     {"rdb-only", "1", EXPORT_ALONE, 0},
     {"rdb-only", "0", 0, EXPORT_ALONE},
     {"rdb-filter-only", "functions", EXPORT_FUNCTIONS_ONLY, 0},
-    {"rdb-for", "redis", 0, EXPORT_FOR_VALKEY},
-    {"rdb-for", "valkey", EXPORT_FOR_VALKEY, 0},
+    {"rdb-for", "redis", 0, EXPORT_FOR_VALKEY | EXPORT_FOR_REDIS_7_0},
+    {"rdb-for", "valkey", EXPORT_FOR_VALKEY, EXPORT_FOR_REDIS_7_0},
+    {"rdb-for", "redis-7.0", EXPORT_FOR_REDIS_7_0, EXPORT_FOR_VALKEY},
 };
 
 /* False: there is no such option. */
@@ -67,7 +68,10 @@ void sync_command(struct call *call)
     const unsigned needed = EXPORT_WITH_MARK | EXPORT_ALONE;
     const unsigned pushed =
         SESSION_TRACKING | SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO | SESSION_MONITOR;
-    const char *error = node_feature_error(worker_node(call->worker), FEATURE_CUTS,
+    const enum feature feature = (session->export_options & EXPORT_FOR_REDIS_7_0) != 0
+                                     ? FEATURE_EXPORT_SURVEY
+                                     : FEATURE_CUTS;
+    const char *error = node_feature_error(worker_node(call->worker), feature,
                                            "ERR an export needs all nodes to run this release");
     if ((session->export_options & needed) != needed) {
         error = "ERR 'sync' is not supported for a replica: Redis cannot replicate Torc; copy keys "
@@ -105,7 +109,8 @@ void torc_export_begin_command(struct call *call)
     if (!read_numbers(call, numbers)) {
         return;
     }
-    if (numbers[0] == 0 || numbers[1] == 0 || numbers[1] > CUT_MAX || numbers[3] > RDB_FOR_VALKEY) {
+    if (numbers[0] == 0 || numbers[1] == 0 || numbers[1] > CUT_MAX ||
+        numbers[3] > RDB_FOR_REDIS_7_0) {
         call_reply_syntax_error(call);
         return;
     }
@@ -121,6 +126,23 @@ void torc_export_begin_command(struct call *call)
                                                       .family = (enum rdb_family)numbers[3],
                                                       .reader = numbers[4]});
     refusal == NULL ? reply_ok(call->reply) : reply_error(call->reply, "TRYAGAIN %s", refusal);
+}
+
+void torc_export_survey_command(struct call *call)
+{
+    uint64_t id = 0;
+    struct snapshot_survey survey;
+    if (!read_numbers(call, &id)) {
+        return;
+    }
+    const char *failure = snapshot_survey(call->worker, id, &survey);
+    if (failure != NULL) {
+        reply_error(call->reply, "ERR %s", failure);
+        return;
+    }
+    reply_array(call->reply, 2);
+    reply_integer(call->reply, survey.slots);
+    reply_integer(call->reply, survey.version);
 }
 
 void torc_export_read_command(struct call *call)

@@ -19,6 +19,7 @@
 #endif
 #define PIECE_BYTES (30u * 1024)    /* of a big value: nearly fills a buffer of a power of two */
 #define SLOT_STEP_BYTES 32          /* what visiting a slot costs of the step's budget */
+#define SURVEY_STEP_COUNT 1024      /* slots and keys that one step of the survey looks at */
 #define QUEUED_ENOUGH (64u * 1024)  /* with so many bytes queued, the scan waits for the reader */
 #define STALL_BYTES_MAX (16u << 20) /* the most that a worker saves at once, if no helper can */
 #define COST_PER_BYTE 4             /* cost of saving a value, relative to copying it */
@@ -34,6 +35,13 @@
     "written"
 #define TOO_LARGE "a large value that was not saved yet has been evicted or changed"
 
+/* Where the survey continues. */
+struct survey_place {
+    uint32_t slot;
+    unsigned database;
+    uint64_t cursor;
+};
+
 struct snapshot {
     struct spinlock lock; /* no other lock is taken while it is held */
     /* guarded by `lock`, as are writes to node->snapshot_cut */
@@ -47,6 +55,8 @@ struct snapshot {
     uint64_t offset;    /* bytes that were read */
     uint64_t read_ms;   /* monotonic clock */
     uint32_t next_slot; /* all earlier slots are saved */
+    struct survey_place surveyed;
+    uint16_t version; /* the lowest RDB version that has all keys saved or surveyed so far */
     bool was_read;
     /* any thread */
     _Atomic bool has_remains; /* slots may still hold state of a snapshot that has ended */
@@ -138,6 +148,11 @@ static bool unlock_queue(struct node *node, uint64_t cut)
 
 /* ---- saving keys ---- */
 
+static void raise_version_locked(struct snapshot *snapshot, uint16_t version)
+{
+    snapshot->version = version > snapshot->version ? version : snapshot->version;
+}
+
 static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
                        const struct object *object)
 {
@@ -148,6 +163,7 @@ static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
     }
     bool saved = !record.failed && lock_running(part->node, part->cut);
     if (saved) {
+        raise_version_locked(part->node->snapshot, writer.version);
         record_queue_add(&part->node->snapshot->queue, keyspace_number(keys), buf_bytes(&record));
         saved = unlock_queue(part->node, part->cut);
     }
@@ -172,6 +188,7 @@ static enum piece_result save_piece(struct slot_snapshot *part, struct big_value
         return PIECE_FAILED;
     }
     if (value->end == NULL) {
+        raise_version_locked(snapshot, value->writer.version);
         value->end = record_queue_open(&snapshot->queue, keyspace_number(keys));
     }
     if (value->end != NULL) {
@@ -427,6 +444,57 @@ static bool is_overtaken(struct node *node, const struct view *before, uint64_t 
     return is;
 }
 
+/* ---- the survey ---- */
+
+struct survey_step {
+    const struct snapshot_terms *terms;
+    struct survey_place place;
+    uint16_t version;
+    size_t budget;
+};
+
+/* Looks at the slot's present keys. That misses no key of the snapshot: a key that has changed
+ * since the cut was saved first, which has raised the version too. False: the slot is not finished.
+ */
+static bool survey_slot(struct node *node, struct slot *slot, struct survey_step *step)
+{
+    struct survey_place *place = &step->place;
+    if (!slot_try_lock(slot)) {
+        return false;
+    }
+    const bool is_lost = !is_led_since(slot, step->terms->epoch);
+    /* A transaction that locked the slot before the cut may still add keys to the snapshot. */
+    bool is_done = !is_lost && slot_leads(slot) &&
+                   (slot->passed_cut == step->terms->cut || !copy_has_writer(&slot->copy));
+    for (struct keyspace *keys = slot_keys(slot); keys != NULL && is_done;
+         keys = keyspace_next(keys)) {
+        if (keyspace_number(keys) >= place->database) {
+            const uint64_t from = keyspace_number(keys) == place->database ? place->cursor : 0;
+            step->budget += step->budget == 0;
+            place->database = keyspace_number(keys);
+            place->cursor =
+                rdb_survey(keys, step->terms->family, from, &step->budget, &step->version);
+            is_done = place->cursor == 0;
+        }
+    }
+    slot_unlock(slot);
+    if (is_lost) {
+        stop(node, step->terms->cut, NEW_VIEW);
+    }
+    return is_done;
+}
+
+static void survey(struct node *node, const struct view *view, struct survey_step *step)
+{
+    struct survey_place *place = &step->place;
+    while (place->slot < SLOT_COUNT && step->budget > 0 &&
+           (!is_primary(node, view, place->slot) ||
+            survey_slot(node, &node->slots[place->slot], step))) {
+        step->budget -= step->budget > 0;
+        *place = (struct survey_place){.slot = place->slot + 1};
+    }
+}
+
 /* ---- the reader ---- */
 
 const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms)
@@ -449,6 +517,8 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
         snapshot->terms = *terms;
         snapshot->failure = NULL;
         snapshot->scanned_end = NULL;
+        snapshot->surveyed = (struct survey_place){0};
+        snapshot->version = RDB_VERSION_OF_REDIS_4_0;
         snapshot->was_read = false;
         snapshot->offset = snapshot->next_slot = 0;
         snapshot->read_ms = now_ms;
@@ -464,12 +534,17 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
     return is_in_time ? NULL : is_free ? "the cut has passed" : "another export is running";
 }
 
-static enum snapshot_progress explain(struct snapshot *snapshot, struct snapshot_read *read)
+static const char *failure_of(struct snapshot *snapshot, uint64_t id)
 {
     spin_lock(&snapshot->lock);
-    const bool is_known = snapshot->terms.id == read->id && snapshot->failure != NULL;
-    read->error = is_known ? snapshot->failure : "the node has no such export";
+    const char *failure = snapshot->terms.id == id ? snapshot->failure : NULL;
     spin_unlock(&snapshot->lock);
+    return failure != NULL ? failure : "the node has no such export";
+}
+
+static enum snapshot_progress explain(struct snapshot *snapshot, struct snapshot_read *read)
+{
+    read->error = failure_of(snapshot, read->id);
     return SNAPSHOT_FAILED;
 }
 
@@ -482,14 +557,65 @@ static uint64_t cut_of(struct node *node, uint64_t id)
     return cut;
 }
 
+/* For each request of the reader: notes that the reader is alive, and makes sure that the cut has
+ * happened. */
+static void reach_cut(struct node *node, uint64_t cut)
+{
+    struct snapshot *snapshot = node->snapshot;
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (!lock_running(node, cut)) {
+        return;
+    }
+    const uint64_t epoch = snapshot->terms.epoch;
+    const bool is_first = !snapshot->was_read;
+    snapshot->was_read = true;
+    snapshot->read_ms = now_ms;
+    spin_unlock(&snapshot->lock);
+    cuts_advance(&node->cuts, cut);
+    /* A node that joined before the cut would not know that transactions must not straddle it. */
+    if (is_first && atomic_load(&node->epoch) != epoch) {
+        stop(node, cut, NEW_VIEW);
+    }
+}
+
+const char *snapshot_survey(struct worker *worker, uint64_t id, struct snapshot_survey *out)
+{
+    struct node *node = worker->node;
+    struct snapshot *snapshot = node->snapshot;
+    const uint64_t cut = cut_of(node, id);
+    reach_cut(node, cut);
+    if (!lock_running(node, cut)) {
+        return failure_of(snapshot, id);
+    }
+    const struct snapshot_terms terms = snapshot->terms;
+    const struct view *view = view_retain(snapshot->view);
+    struct survey_step step = {.terms = &terms,
+                               .place = snapshot->surveyed,
+                               .version = snapshot->version,
+                               .budget = SURVEY_STEP_COUNT};
+    spin_unlock(&snapshot->lock);
+
+    survey(node, view, &step);
+    view_release(view);
+
+    if (!lock_running(node, cut)) {
+        return failure_of(snapshot, id);
+    }
+    raise_version_locked(snapshot, step.version);
+    snapshot->surveyed = step.place;
+    *out = (struct snapshot_survey){.slots = step.place.slot, .version = snapshot->version};
+    spin_unlock(&snapshot->lock);
+    return NULL;
+}
+
 enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
                                      struct answer *answer)
 {
     struct node *node = worker->node;
     struct snapshot *snapshot = node->snapshot;
     const struct record_queue *queue = &snapshot->queue;
-    const uint64_t now_ms = clock_monotonic_ms();
     const uint64_t cut = cut_of(node, read->id);
+    reach_cut(node, cut);
     if (!lock_running(node, cut)) {
         return explain(snapshot, read);
     }
@@ -500,18 +626,12 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
         is_next && read->size_max > 0 &&
         (queue->size < QUEUED_ENOUGH || record_queue_awaits(queue, snapshot->scanned_end));
     uint32_t slot = snapshot->next_slot;
-    const bool is_first = !snapshot->was_read;
-    snapshot->was_read = true;
-    snapshot->read_ms = now_ms;
     spin_unlock(&snapshot->lock);
 
-    cuts_advance(&node->cuts, cut);
-    /* A node that joined before the cut would not know that transactions must not straddle it. */
-    const bool is_early = is_first && atomic_load(&node->epoch) != terms.epoch;
     slot = scans ? scan(worker, &terms, view, slot, answer) : slot;
     answer_guard(answer, worker->term);
-    const bool has_moved = is_early || is_overtaken(node, view, terms.reader,
-                                                    SLOT_COUNT); /* the scan checks its slots */
+    const bool has_moved =
+        is_overtaken(node, view, terms.reader, SLOT_COUNT); /* the scan checks its slots */
     view_release(view);
     if (!is_next || has_moved) {
         stop(node, cut, is_next ? NEW_VIEW : "a reply was lost");

@@ -4,7 +4,7 @@
  * just before it changes. A node runs one snapshot at a time. Any thread. docs/internals/proof.md
  * shows why the export is a consistent point in time.
  *
- *      snapshot_begin ──► the counter reaches the cut ──► snapshot_read ... ──► done, or failed
+ *      snapshot_begin ──► the cut ──► snapshot_survey ... ──► snapshot_read ... ──► done, or failed
  *
  *      a slot passes the cut ─┬─► a key is about to change ─┬─► queue ──► the reader
  *                             └─► the reader's scan ────────┘
@@ -39,6 +39,16 @@ struct snapshot_terms {
 };
 /* Returns NULL, or the reason why the snapshot cannot begin now. */
 const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms) TORC_MUST_USE;
+
+/* The file's header comes first, and must name an RDB version that has all records. */
+struct snapshot_survey {
+    uint32_t slots;   /* how many have been looked at; SLOT_COUNT = all */
+    uint16_t version; /* the lowest that has the keys of those slots */
+};
+/* Advances the node's counter to the cut, and surveys a little further. Returns NULL, or why the
+ * snapshot has failed. */
+const char *snapshot_survey(struct worker *worker, uint64_t id,
+                            struct snapshot_survey *out) TORC_MUST_USE;
 
 /* These values are part of the protocol between nodes. */
 enum snapshot_progress {

@@ -2,6 +2,7 @@
 
 import contextlib
 import resource
+import shutil
 import signal
 import socket
 import subprocess
@@ -12,7 +13,7 @@ import pytest
 from ring_tool import REFUSED, UNFINISHED, USAGE, WELL, begin, end, run, well
 from seeds import generator
 from server_dumps import LATER_MS, value_of
-from torc_cluster import PATIENCE, Raw, encode, key_for, running_server, slot_of, wait_until
+from torc_cluster import PATIENCE, ROOT, Raw, encode, key_for, running_server, slot_of, wait_until
 
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 BIG = 12000  # elements of a value that is saved in pieces
@@ -107,6 +108,104 @@ def test_redis_and_import_load_all_that_the_cluster_has(cluster, control_program
             cluster[0].ask("FUNCTION", "FLUSH")
 
 
+def version_of(cluster, path, *options):
+    """Of an export by torc-ring. redis-cli cannot choose, and must get the same as the default."""
+    out = well(cluster, "export", path, "--replace", *options)
+    if not options:
+        subprocess.run(["redis-cli", "-p", str(cluster[-1].port), "--rdb", path.with_suffix(".cli")],
+                       check=True, capture_output=True, timeout=30 * PATIENCE)
+        assert path.with_suffix(".cli").read_bytes()[:9] == path.read_bytes()[:9]
+    return path.read_bytes()[:9].decode(), out
+
+
+def add_idle_consumer(raw, key):
+    ask(raw, f"XGROUP CREATE {key} group $ MKSTREAM", f"XGROUP CREATECONSUMER {key} group idle")
+
+
+def test_a_file_has_the_lowest_version_that_holds_the_data(cluster, tmp_path):
+    path = tmp_path / "all.rdb"
+
+    def expect(version, words="", *options):
+        found, out = version_of(cluster, path, *options)
+        assert found == version and words in out
+
+    with cluster[0].raw() as raw:
+        ask(raw, "FUNCTION FLUSH", "SET text 1", "HSET hash f 1", "RPUSH list 1", "ZADD zset 1 a", "SADD set a",
+            *(f"SET {{stream}}{i} 1" for i in range(5000)))  # the survey takes several steps in this slot
+        expect("REDIS0008", "for Redis 4.0 or later, and Valkey")
+        expect("REDIS0008", "", "--for", "valkey")
+        try:
+            ask(raw, ("FUNCTION", "LOAD", LIBRARY))
+            expect("REDIS0010", "for Redis 7.0 or later, and Valkey")
+        finally:
+            ask(raw, "FUNCTION FLUSH")
+        ask(raw, "XADD stream 1-1 f v", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g ann STREAMS stream >")
+        expect("REDIS0010")
+        add_idle_consumer(raw, "{stream}idle")
+        expect("REDIS0011", "export with --for redis-7.0")
+        expect("REDIS0010", "", "--for", "redis-7.0")
+        ask(raw, "RENAME {stream}idle moved", "MOVE moved 2", "SWAPDB 2 5", "DEL stream")
+        expect("REDIS0011")
+        ask(raw, f"HPEXPIREAT hash {LATER_MS} FIELDS 1 f")
+        expect("REDIS0012", "export with --for valkey")
+        expect("VALKEY080", "for Valkey 9 or later", "--for", "valkey")
+        code, _, err = run(cluster, "export", path, "--replace", "--for", "redis-7.0")
+        assert code == REFUSED and "which Redis 7.0 cannot hold" in err
+        assert path.read_bytes().startswith(b"VALKEY080")
+        ask(raw, "HPERSIST hash FIELDS 1 f", "SELECT 5", "DEL moved")
+        expect("REDIS0008")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change, version", [("DEL stream", 11), ("HPERSIST hash FIELDS 1 f", 12)])
+def test_the_version_has_keys_that_change_before_the_survey_reaches_them(new_cluster, change, version):
+    node = new_cluster(1, ["--busy-reply-threshold", "10"])[0]
+    first = key_for(lambda slot: slot < min(slot_of("stream"), slot_of("hash")))
+    with node.raw() as raw, node.raw() as script, node.raw() as export:
+        add_idle_consumer(raw, "stream")
+        ask(raw, "HSET hash f 1", *([f"HPEXPIREAT hash {LATER_MS} FIELDS 1 f"] if version == 12 else []))
+        script.send(encode("EVAL", "while true do end", 1, first))
+        wait_until(lambda: "busy running a script" in str(node.ask("TOUCH", first)))
+        ask(export, "REPLCONF capa eof rdb-only 1")
+        export.send(encode("SYNC"))
+        assert export.socket.recv(100).startswith(b"$EOF:")
+        assert b"sync" in str(ask(raw, "DEBUG REQUESTS")).lower().encode()
+        ask(raw, change, "SCRIPT KILL")
+        assert export.rest().startswith(b"REDIS%04d" % version)
+
+
+def server_program(*version):
+    done = subprocess.run([ROOT / "tools" / "control_redis.sh", *version], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.rstrip("\n")
+
+
+@pytest.mark.slow
+def test_other_servers_load_the_file(cluster, tmp_path):
+    path = tmp_path / "all.rdb"
+    oldest = shutil.which("redis-server")  # Debian 12 has 7.0
+    newest, valkey = server_program("redis", "8.8"), server_program("valkey", "9.1")
+
+    def expect(programs, *options, times=True):
+        version_of(cluster, path, *options)
+        for program in programs:
+            with loaded(program, path) as server:
+                assert "they are equal" in well(cluster, "compare", server.url)
+                assert not times or streams(server) == streams(raw)
+
+    with cluster[0].raw() as raw:
+        fill(raw)
+        expect([newest])
+        expect([valkey], "--for", "valkey")
+        ask(raw, "HPERSIST hash FIELDS 1 g", "HPERSIST big:hash FIELDS 2 7 900")
+        expect([newest, valkey])
+        expect([oldest], "--for", "redis-7.0", times=False)
+        ask(raw, "XGROUP DELCONSUMER stream group idle")
+        expect([oldest, newest, valkey])
+        ask(raw, "DEL stream empty big:stream")
+        expect([oldest, newest, valkey], times=False)
+
+
 @pytest.mark.parametrize("changes", [
     ["APPEND text x", "INCR number", "SREM set b", "RENAME zset other", "HPERSIST hash FIELDS 1 g",
      "DEL plain",
@@ -190,7 +289,7 @@ def test_a_file_is_whole_or_absent(cluster, tmp_path):
     assert code == UNFINISHED and f"cannot write {path}: File too large" in err
     assert list(tmp_path.iterdir()) == [path] and path.read_bytes() == b"mine"
     well(cluster, "export", path, "--replace")
-    assert list(tmp_path.iterdir()) == [path] and path.read_bytes().startswith(b"REDIS0012")
+    assert list(tmp_path.iterdir()) == [path] and path.read_bytes().startswith(b"REDIS00")
     for words in (["export"], ["export", path, "b"], ["export", path, "--for", "memcached"],
                   ["export", path, "--json"], ["export", path, "--flush"], ["status", "--for", "redis"]):
         assert run(cluster, *words)[0] == USAGE

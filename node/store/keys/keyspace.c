@@ -24,9 +24,12 @@ static void note_expiry(struct keyspace *keys, uint64_t hash, bool expired, uint
     }
 }
 
-/* A value has entered the keyspace. It may be a hash whose fields expire. */
+/* A value has entered the keyspace. It may be a stream, or a hash whose fields expire. */
 static void note_entered(struct keyspace *keys, uint64_t hash, const struct object *object)
 {
+    if (object_type(object) == OBJECT_STREAM) {
+        keys->had_stream = true;
+    }
     keyspace_note_field_expiry(keys, hash, false, object_next_field_expiry_ms(object));
 }
 

@@ -13,7 +13,7 @@
 #include <stdalign.h>
 
 #define FILLED_WORDS ((SLOT_COUNT + 63) / 64)
-#define TIMED_HASHES_MAX 0x3fffffff /* of a keyspace: 30 bits */
+#define TIMED_HASHES_MAX 0x1fffffff /* of a keyspace: 29 bits */
 
 /* One cache line, so that no two slots share one, and a lookup reads only one. */
 struct keyspace {
@@ -23,7 +23,8 @@ struct keyspace {
     uint16_t slot;
     bool journaled : 1;         /* see journal.h */
     bool has_snapshot : 1;      /* see snapshot.h */
-    unsigned timed_hashes : 30; /* hashes with a field that expires */
+    bool had_stream : 1;        /* since it was last cleared; for rdb_survey */
+    unsigned timed_hashes : 29; /* hashes with a field that expires */
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
@@ -142,6 +143,7 @@ void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_t
 /* For moving a whole table: what the keyspace has counted of it. */
 struct expiry_counts {
     uint32_t keys, timed_hashes;
+    bool had_stream;
 };
 /* Returns the counts, and sets them to zero. */
 struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys);

@@ -31,6 +31,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
         keys->slot = (uint16_t)slot;
         keys->journaled = false;
         keys->has_snapshot = false;
+        keys->had_stream = false;
         keys->timed_hashes = 0;
     }
 }
@@ -302,7 +303,9 @@ void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_t
 
 struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys)
 {
-    const struct expiry_counts counts = {(uint32_t)keyspace_expiry_count(keys), keys->timed_hashes};
+    const struct expiry_counts counts = {(uint32_t)keyspace_expiry_count(keys), keys->timed_hashes,
+                                         keys->had_stream};
+    keys->had_stream = false;
     keyspace_count_expiries(keys, -(int64_t)counts.keys);
     count_timed_hashes(keys, -(int64_t)counts.timed_hashes);
     return counts;
@@ -312,4 +315,5 @@ void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts coun
 {
     keyspace_count_expiries(keys, counts.keys);
     count_timed_hashes(keys, counts.timed_hashes);
+    keys->had_stream = keys->had_stream || counts.had_stream;
 }

@@ -14,7 +14,7 @@
 struct rdb_variant {
     enum rdb_type type;
     /* The oldest RDB version that has this type. Needed only for a type that Torc writes, and only
-     * if Redis 4.0 does not have it. */
+     * if Redis 4.0 does not have it. rdb_survey must be able to find such values. */
     uint16_t version;
     bool is_extended; /* it translates to value_type.extended_format */
 };

@@ -1,12 +1,61 @@
 #include "node/store/rdb/rdb_record.h"
 
+#include "node/store/keys/keyspace.h"
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_string.h"
 
 #define WHOLE_VALUE ((size_t)1 << 40) /* as a budget */
-#define VERSION_OF_REDIS_4_0 8
+
+static struct rdb_record_writer writer_for(const struct object *object, enum rdb_family family)
+{
+    const struct rdb_format *format = value_type_of(object)->rdb;
+    const struct rdb_variant *variant =
+        format->choose_type == NULL ? &format->variants[0]
+                                    : rdb_find_variant(format, format->choose_type(object, family));
+    return (struct rdb_record_writer){.type = variant->type,
+                                      .version = variant->version == 0 ? RDB_VERSION_OF_REDIS_4_0
+                                                                       : variant->version};
+}
+
+struct survey {
+    enum rdb_family family;
+    uint16_t version;
+    size_t count; /* of keys */
+};
+
+static void raise_version(struct survey *survey, uint16_t version)
+{
+    survey->version = version > survey->version ? version : survey->version;
+}
+
+static void survey_object(void *context, const struct object *object)
+{
+    struct survey *survey = context;
+    survey->count++;
+    raise_version(survey, writer_for(object, survey->family).version);
+}
+
+/* Only timed hashes and streams need more than the lowest version, and a keyspace knows whether it
+ * may have those. */
+uint64_t rdb_survey(struct keyspace *keys, enum rdb_family family, uint64_t cursor, size_t *budget,
+                    uint16_t *version)
+{
+    const uint16_t streams_max =
+        family == RDB_FOR_REDIS_7_0 ? RDB_VERSION_OF_REDIS_7_0 : RDB_VERSION_OF_REDIS_7_2;
+    struct survey survey = {.family = family, .version = *version};
+    if (keys->timed_hashes > 0) {
+        raise_version(&survey,
+                      family == RDB_FOR_VALKEY ? RDB_VERSION_OF_VALKEY : RDB_VERSION_OF_REDIS_7_4);
+    }
+    cursor = keys->had_stream && survey.version < streams_max
+                 ? keyspace_scan(keys, cursor, *budget, survey_object, &survey)
+                 : 0;
+    *budget -= survey.count < *budget ? survey.count : *budget;
+    *version = survey.version;
+    return cursor;
+}
 
 void rdb_write_count(struct rdb_record_writer *writer, const struct object *object, struct buf *out)
 {
@@ -19,9 +68,7 @@ static void begin_value(struct rdb_record_writer *writer, enum rdb_family family
                         const struct object *object, bool with_key, struct buf *out)
 {
     const struct rdb_format *format = value_type_of(object)->rdb;
-    *writer = (struct rdb_record_writer){.type = format->choose_type == NULL
-                                                     ? format->variants[0].type
-                                                     : format->choose_type(object, family)};
+    *writer = writer_for(object, family);
     write_u8(out, (uint8_t)(writer->type % RDB_VALKEY));
     if (with_key) {
         rdb_write_string(out, object_key(object));
@@ -55,6 +102,5 @@ void rdb_write_dump(const struct object *object, struct buf *out)
     while (!rdb_record_continue(&writer, object, WHOLE_VALUE, out)) {
     }
     /* The oldest possible version, so that as many servers as possible accept the payload. */
-    const uint16_t version = rdb_find_variant(value_type_of(object)->rdb, writer.type)->version;
-    rdb_close(out, begin, version == 0 ? VERSION_OF_REDIS_4_0 : version);
+    rdb_close(out, begin, writer.version);
 }

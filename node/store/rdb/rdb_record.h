@@ -11,17 +11,27 @@
 #include "node/store/store.h"
 #include "rdb/rdb_type.h"
 
-/* The RDB files of Redis and of Valkey differ in their header, and in hashes whose fields expire.
- */
-enum rdb_family { RDB_FOR_REDIS, RDB_FOR_VALKEY };
+/* Who is to load a file. Redis and Valkey differ only in hashes whose fields expire. These values
+ * are part of the protocol between nodes. */
+enum rdb_family {
+    RDB_FOR_REDIS = 0,
+    RDB_FOR_VALKEY = 1,
+    RDB_FOR_REDIS_7_0 = 2, /* like RDB_FOR_REDIS, but consumers lose their active time */
+};
 
 /* How far a value has been written. */
 struct rdb_record_writer {
     enum rdb_type type;
+    uint16_t version; /* the lowest RDB version that has this type */
     /* These two start as zeros, and belong to the type of value: see rdb_format.h. */
     uint64_t cursor;
     uint64_t state[6];
 };
+
+/* Raises *version until it has the record of every key. Looks at about *budget keys, and subtracts
+ * those from *budget; most keyspaces take no step at all. Cursors are as for keyspace_scan. */
+uint64_t rdb_survey(struct keyspace *keys, enum rdb_family family, uint64_t cursor, size_t *budget,
+                    uint16_t *version);
 
 /* Appends what stands before the elements. `expire_at_ms` 0 = never. */
 void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,

@@ -40,8 +40,8 @@ static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
 static enum rdb_type choose_type(const struct object *object, enum rdb_family family)
 {
     return !object_is_timed_hash(object) ? RDB_HASH
-           : family == RDB_FOR_REDIS     ? RDB_HASH_TIMED
-                                         : RDB_VALKEY_HASH_TIMED;
+           : family == RDB_FOR_VALKEY    ? RDB_VALKEY_HASH_TIMED
+                                         : RDB_HASH_TIMED;
 }
 
 /* RDB_HASH_TIMED has the soonest expiry, and that of each field relative to it. The writer keeps
@@ -94,11 +94,11 @@ static const struct rdb_variant variants[] = {
     {.type = RDB_HASH_LISTPACK},
     {.type = RDB_TEMPLATE_LISTPACK},
     {.type = RDB_TEMPLATE_STRINGS},
-    {.type = RDB_HASH_TIMED, .version = RDB_VERSION_OF_TIMED_HASHES, .is_extended = true},
+    {.type = RDB_HASH_TIMED, .version = RDB_VERSION_OF_REDIS_7_4, .is_extended = true},
     {.type = RDB_HASH_TIMED_LISTPACK, .is_extended = true},
     {.type = RDB_HASH_TIMED_EARLY, .is_extended = true},
     {.type = RDB_HASH_TIMED_LISTPACK_EARLY, .is_extended = true},
-    {.type = RDB_VALKEY_HASH_TIMED, .is_extended = true},
+    {.type = RDB_VALKEY_HASH_TIMED, .version = RDB_VERSION_OF_VALKEY, .is_extended = true},
 };
 
 const struct rdb_format hash_rdb_format = {

@@ -284,14 +284,15 @@ static bool needs_active_times(const struct stream *stream)
 /* The oldest type that loses nothing of the stream. */
 static enum rdb_type choose_type(const struct object *object, enum rdb_family family)
 {
-    (void)family;
-    return needs_active_times(object_stream(object)) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
+    return family != RDB_FOR_REDIS_7_0 && needs_active_times(object_stream(object))
+               ? RDB_STREAM_7_2
+               : RDB_STREAM_7_0;
 }
 
 static const struct rdb_variant variants[] = {
     {.type = RDB_STREAM},
-    {.type = RDB_STREAM_7_0, .version = 10},
-    {.type = RDB_STREAM_7_2, .version = 11},
+    {.type = RDB_STREAM_7_0, .version = RDB_VERSION_OF_REDIS_7_0},
+    {.type = RDB_STREAM_7_2, .version = RDB_VERSION_OF_REDIS_7_2},
     {.type = RDB_STREAM_8_6},
     {.type = RDB_STREAM_8_8},
 };
