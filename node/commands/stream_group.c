@@ -5,6 +5,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_options.h"
+#include "node/store/keys/snapshot.h"
 #include "node/store/types/stream/stream_lag.h"
 
 #include <stdlib.h>
@@ -160,6 +161,8 @@ void group_forget(struct call *call, const struct group_place *place, const stru
 
 /* ---- deliveries ---- */
 
+#define SEEN_LAG_MS_MAX 1000 /* of a consumer's seen time, at replicas and in the log */
+
 /* Of the flags of an effect. */
 #define COUNTS_ON 1u
 #define AGAIN 2u
@@ -216,8 +219,8 @@ static bool deliver(struct stream_group *group, struct delivery *delivery, uint6
     if (group_put_consumer(group, delivery->consumer, now_ms, &consumer, NULL) != TORC_OK) {
         return false;
     }
-    consumer->asked_ms = now_ms;
     consumer->seen_ms = now_ms;
+    consumer->replicated_ms = now_ms;
     if (delivery->no_ack) {
         return true;
     }
@@ -232,25 +235,34 @@ static bool deliver(struct stream_group *group, struct delivery *delivery, uint6
     return true;
 }
 
-/* An idle consumer that asks again and again changes nothing that replicas need to know. */
-static bool is_only_seen(struct call *call, const struct stream_group *group,
+bool consumer_note_seen(struct call *call, struct bytes key, struct stream_consumer *consumer)
+{
+    if (consumer == NULL || keyspace_snapshot_pending(call->keys, key) != NULL) {
+        return false;
+    }
+    consumer->seen_ms = call_time_ms(call);
+    return true;
+}
+
+/* A read that gets nothing changes only the consumer's seen time. An effect for each such read
+ * would make an idle consumer wait for the replicas and the disk again and again. */
+static bool is_only_seen(struct call *call, const struct group_place *place,
                          const struct delivery *delivery)
 {
+    const struct stream_group *group = place->group;
     struct stream_consumer *consumer =
         delivery->count > 0 || stream_id_compare(delivery->last_id, group->last_id) > 0
             ? NULL
             : group_find_consumer(group, delivery->consumer);
-    if (consumer != NULL) {
-        consumer->asked_ms = call_time_ms(call);
-    }
-    return consumer != NULL;
+    return consumer != NULL && call_time_ms(call) < consumer->replicated_ms + SEEN_LAG_MS_MAX &&
+           consumer_note_seen(call, place->key, consumer);
 }
 
 bool group_deliver(struct call *call, const struct group_place *place, struct delivery *delivery,
                    size_t mark)
 {
     struct stream_group *group = place->group;
-    if (is_only_seen(call, group, delivery)) {
+    if (is_only_seen(call, place, delivery)) {
         return true;
     }
     const size_t wanted = delivery->count;

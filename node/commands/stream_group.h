@@ -60,6 +60,9 @@ struct delivery {
  * no memory for all of them. Then the reply from `mark` on is replaced by that error. */
 bool group_deliver(struct call *call, const struct group_place *place, struct delivery *delivery,
                    size_t mark);
+/* Sets the consumer's seen time at this copy alone, without an effect. False if that needs a real
+ * change of the stream: `consumer` is NULL, or an export has yet to save the stream. */
+bool consumer_note_seen(struct call *call, struct bytes key, struct stream_consumer *consumer);
 /* Acknowledges entries that were deleted, which nobody can get any more, and records the effect. */
 void group_forget(struct call *call, const struct group_place *place, const struct id_list *ids);
 /* Records only the effect, for entries that the caller has acknowledged. `ids` must not be

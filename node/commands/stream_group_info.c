@@ -63,7 +63,7 @@ static void reply_consumer(struct reply_writer *writer, const struct stream_grou
     reply_map(writer, 5);
     reply_bulk_text(writer, "name");
     reply_bulk(writer, consumer_name(consumer));
-    reply_named_count(writer, "seen-time", consumer->asked_ms);
+    reply_named_count(writer, "seen-time", consumer->seen_ms);
     reply_bulk_text(writer, "active-time");
     reply_integer(writer, active_time(consumer));
     reply_pending(writer, group, consumer, limit);
@@ -166,7 +166,7 @@ void xinfo_consumers_command(struct call *call)
         reply_bulk(call->reply, consumer_name(consumer));
         reply_named_count(call->reply, "pending", consumer->pending.count);
         reply_bulk_text(call->reply, "idle");
-        reply_integer(call->reply, elapsed(call, consumer->asked_ms));
+        reply_integer(call->reply, elapsed(call, consumer->seen_ms));
         reply_bulk_text(call->reply, "inactive");
         reply_integer(call->reply,
                       consumer->active_ms == 0 ? -1 : elapsed(call, consumer->active_ms));

@@ -64,10 +64,7 @@ bool group_note_asked(struct call *call, const struct object *object,
 {
     struct stream_consumer *consumer = group_find_consumer(
         groups_find(object_stream(object)->groups, awaited->group), awaited->consumer);
-    if (consumer != NULL) {
-        consumer->asked_ms = call_time_ms(call);
-    }
-    return consumer != NULL;
+    return consumer_note_seen(call, object_key(object), consumer);
 }
 
 /* Entries that the group has not had. */

@@ -43,7 +43,7 @@ struct awaited_group awaited_group_read(struct bytes word);
  * exist. `object` may be NULL. */
 bool group_read_waits(const struct object *object, struct bytes group);
 /* Updates the consumer as an XREADGROUP that finds nothing does; that needs no effect. The group
- * must exist. False: the consumer does not exist, so XREADGROUP has to create it. */
+ * must exist. False: XREADGROUP has to run, for example to create the consumer. */
 bool group_note_asked(struct call *call, const struct object *object,
                       const struct awaited_group *awaited);
 

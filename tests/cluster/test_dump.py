@@ -1,10 +1,12 @@
 """DUMP and RESTORE speak Redis's format, so that values travel between Redis and Torc both ways."""
 
+import pytest
 import redis
 
+from persisted import persisting, start_all, stop_all
 from seeds import generator
 from server_dumps import recorded, stream_of, value_of
-from torc_cluster import Raw, encode
+from torc_cluster import Raw, encode, wait_until
 
 PLAIN = ("list-max-listpack-size", "hash-max-listpack-entries", "zset-max-listpack-entries")
 
@@ -99,6 +101,47 @@ def test_a_dump_says_when_each_consumer_got_an_entry(cluster, redis_server):
             assert raw.command("RESTORE", "consumed", 0, dump, "REPLACE") == b"OK"
             assert stream_of(raw, "consumed") == value
             raw.command("DEL", "consumed")
+
+
+def seen_time(raw, key):
+    return stream_of(raw, key)[2][0][3][0][1]
+
+
+def poll_until_seen_after(raw, key, time_ms):
+    wait_until(lambda: raw.command("XREADGROUP", "GROUP", "g", "ann", "STREAMS", key, ">") is None and
+               seen_time(raw, key) > time_ms)
+
+
+def test_a_dump_has_the_time_of_a_read_that_got_nothing(cluster, redis_server):
+    with cluster[0].raw() as torc, Raw(redis_server) as server:
+        torc.command("XADD", "polled", "1-1", "f", "v")
+        torc.command("XGROUP", "CREATE", "polled", "g", 0)
+        torc.command("XREADGROUP", "GROUP", "g", "ann", "STREAMS", "polled", ">")
+        poll_until_seen_after(torc, "polled", seen_time(torc, "polled"))
+        full, value = torc.command("XINFO", "STREAM", "polled", "FULL"), stream_of(torc, "polled")
+        dump = torc.command("DUMP", "polled")
+        assert server.command("RESTORE", "restored", 0, dump) == b"OK"
+        assert stream_of(server, "restored") == value
+        torc.command("RESTORE", "restored", 0, dump)
+        torc.command("COPY", "polled", "copied")
+        torc.command("RENAME", "polled", "renamed")
+        for key in ("restored", "copied", "renamed"):
+            assert torc.command("XINFO", "STREAM", key, "FULL") == full
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("mode", ["snapshot", "everysec"])
+def test_the_time_of_a_read_that_got_nothing_survives_a_restart(new_cluster, mode):
+    cluster = persisting(new_cluster, 1, mode)
+    with cluster[0].raw() as raw:
+        raw.command("XADD", "polled", "1-1", "f", "v")
+        raw.command("XGROUP", "CREATE", "polled", "g", 0)
+        raw.command("XREADGROUP", "GROUP", "g", "ann", "STREAMS", "polled", ">")
+        poll_until_seen_after(raw, "polled", seen_time(raw, "polled") + 1000)
+        full = raw.command("XINFO", "STREAM", "polled", "FULL")
+    stop_all(cluster)
+    start_all(cluster)
+    assert cluster[0].ask("XINFO", "STREAM", "polled", "FULL") == full
 
 
 FOREIGN = {"array": "no arrays", "vector set": "of type vectorset", "idempotent stream": "XADD IDMP"}

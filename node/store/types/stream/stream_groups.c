@@ -323,7 +323,7 @@ int group_put_consumer(struct stream_group *group, struct bytes name, uint64_t s
             return TORC_ENOMEM;
         }
         *consumer = (struct stream_consumer){
-            .asked_ms = seen_ms, .seen_ms = seen_ms, .name_size = (uint32_t)name.size};
+            .seen_ms = seen_ms, .replicated_ms = seen_ms, .name_size = (uint32_t)name.size};
         memcpy(consumer->name, name.data, name.size);
         pending_tree_init(&consumer->pending, false, &group->owner->memory);
         consumer->number = take_number(group, consumer);
@@ -523,6 +523,7 @@ static int clone_group(const struct stream_group *group, struct groups **groups)
         struct stream_consumer *copy;
         result = group_put_consumer(clone, consumer_name(consumer), consumer->seen_ms, &copy, NULL);
         if (result == 0) {
+            copy->replicated_ms = consumer->replicated_ms;
             copy->active_ms = consumer->active_ms;
         }
     }

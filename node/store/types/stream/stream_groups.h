@@ -30,8 +30,8 @@
 struct groups;
 
 struct stream_consumer {
-    uint64_t asked_ms;           /* when it last asked for entries; known to this node alone */
-    uint64_t seen_ms;            /* the same, as all copies know it */
+    uint64_t seen_ms;            /* when it last asked for entries */
+    uint64_t replicated_ms;      /* its seen_ms at its last effect; not in dumps */
     uint64_t active_ms;          /* when it last got one; 0 = never */
     struct pending_tree pending; /* pending.count: entries that it has */
     uint32_t number;             /* internal */

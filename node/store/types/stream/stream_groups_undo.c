@@ -51,8 +51,8 @@ void undo_note_consumer(struct buf *undo, const struct stream_group *group, stru
     const size_t start = begin(undo, UNDO_CONSUMER, group_name(group));
     dump_write_value(undo, name);
     write_u8(undo, consumer != NULL ? 1 : 0);
-    write_u64(undo, consumer != NULL ? consumer->asked_ms : 0);
     write_u64(undo, consumer != NULL ? consumer->seen_ms : 0);
+    write_u64(undo, consumer != NULL ? consumer->replicated_ms : 0);
     write_u64(undo, consumer != NULL ? consumer->active_ms : 0);
     finish(undo, start);
 }
@@ -94,8 +94,8 @@ static int put_consumer_back(struct reader *note, struct stream_group *group)
     }
     int result = group_put_consumer(group, name, 0, &consumer, NULL);
     if (result == TORC_OK) {
-        consumer->asked_ms = read_u64(note);
         consumer->seen_ms = read_u64(note);
+        consumer->replicated_ms = read_u64(note);
         consumer->active_ms = read_u64(note);
     }
     return result;
