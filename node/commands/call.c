@@ -7,6 +7,7 @@
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/snapshot.h"
 
 #include <assert.h>
 
@@ -30,10 +31,16 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
     if (call_may_not_tidy(call)) {
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
     }
+    /* To remove anything of a big value, an export would have to save all of that value now, and
+     * would rather fail. A write has been given a helper for that: see snapshot_defers. */
+    const bool spares_export = keyspace_snapshot_is_costly(call->keys, object);
     if (!expired) {
         /* More fields may expire at any moment. */
         call_depends_on_time(call, (call->now_ms + 1) * 1000);
-        return expired_fields_remove(call, key, hash);
+        return spares_export ? object : expired_fields_remove(call, key, hash);
+    }
+    if (spares_export && (call->command->flags & COMMAND_WRITE) == 0) {
+        return NULL;
     }
     bool deleted = keyspace_delete(call->keys, key, hash);
     assert(deleted);

@@ -1,7 +1,8 @@
 /*
  * How commands treat the expired fields of a hash. Only the primary removes them, with the effect
- * "torc.hexpired key field ...". call_find removes a bounded number, and a replica none. So a
- * handler may still meet some: it removes those that it is about to change, and skips the others.
+ * "torc.hexpired key field ...". call_find removes a bounded number, and none at a replica or of a
+ * big hash that an export has yet to save. So a handler may still meet some: it removes those that
+ * it is about to change, and skips the others.
  */
 #ifndef TORC_NODE_COMMANDS_EXPIRED_FIELDS_H
 #define TORC_NODE_COMMANDS_EXPIRED_FIELDS_H

@@ -510,6 +510,7 @@ void export_start(struct call *call)
         call_reply_no_memory(call);
         return;
     }
+    export->reply->request->command = call->command; /* for DEBUG REQUESTS */
     export->connection = connection;
     export->join = (struct join){.worker = worker, .owner = export, .at_most_once = true};
     export->started_ms = clock_monotonic_ms();

@@ -89,8 +89,7 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
 static void sweep_object(void *context, struct keyspace *keys, struct object *object)
 {
     struct sweep *sweep = context;
-    if (TORC_UNLIKELY(keyspace_has_snapshot(keys)) && object_is_big(object) &&
-        keyspace_snapshot_pending(keys, object_key(object)) != NULL) {
+    if (keyspace_snapshot_is_costly(keys, object)) {
         return; /* saving it now would stall the worker: it expires after the snapshot's scan */
     }
     if (object_type(object) != OBJECT_HASH ||

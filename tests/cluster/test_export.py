@@ -130,8 +130,8 @@ def test_a_file_has_the_lowest_version_that_holds_the_data(cluster, tmp_path):
         assert found == version and words in out
 
     with cluster[0].raw() as raw:
-        ask(raw, "FUNCTION FLUSH", "SET text 1", "HSET hash f 1", "RPUSH list 1", "ZADD zset 1 a", "SADD set a",
-            *(f"SET {{stream}}{i} 1" for i in range(5000)))  # the survey takes several steps in this slot
+        ask(raw, "FUNCTION FLUSH", "SET text 1", "HSET hash f 1", "RPUSH list 1", "ZADD zset 1 a", "SADD set a")
+        ask(raw, *(f"SET {{stream}}{i} 1" for i in range(5000)))  # this slot's survey takes several steps
         expect("REDIS0008", "for Redis 4.0 or later, and Valkey")
         expect("REDIS0008", "", "--for", "valkey")
         try:
@@ -169,7 +169,7 @@ def test_the_version_has_keys_that_change_before_the_survey_reaches_them(new_clu
         ask(export, "REPLCONF capa eof rdb-only 1")
         export.send(encode("SYNC"))
         assert export.socket.recv(100).startswith(b"$EOF:")
-        assert b"sync" in str(ask(raw, "DEBUG REQUESTS")).lower().encode()
+        assert b"cmd=sync" in ask(raw, "DEBUG REQUESTS")
         ask(raw, change, "SCRIPT KILL")
         assert export.rest().startswith(b"REDIS%04d" % version)
 
@@ -231,6 +231,33 @@ def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, c
         assert ask(during, "DEBUG DIGEST") == ask(before, "DEBUG DIGEST")
         assert streams(during) == streams(before)
     assert_all_freed(cluster.nodes)
+
+
+@pytest.mark.slow
+def test_reading_what_has_expired_of_a_large_value_ends_no_export(new_cluster, control_program, tmp_path):
+    node = new_cluster(1)[0]
+    tag = key_for(lambda slot: slot > 16300)  # so that the export stalls before it reaches these keys
+    fields, whole, written = (f"{{{tag}}}{name}" for name in ("fields", "whole", "written"))
+    with node.raw() as raw:
+        fill_ballast(raw)
+        for key in (fields, written):
+            ask(raw, *(("HSET", key, i, bytes(20000)) for i in range(1000)))
+        ask(raw, f"SETRANGE {whole} 20000000 x", "RPUSH names a", "DEBUG SET-ACTIVE-EXPIRE 0",
+            f"HPEXPIRE {fields} 1 FIELDS 2 1 2", f"HPEXPIRE {written} 1 FIELDS 1 1", f"PEXPIRE {whole} 1")
+        with stalled_export(node) as export:
+            ask(raw, "DEBUG SET-ACTIVE-EXPIRE 1")
+            assert ask(raw, f"HMGET {fields} 1 3") == [None, bytes(20000)]
+            assert (ask(raw, f"HLEN {fields}"), ask(raw, f"STRLEN {whole}")) == (998, 0)
+            assert ask(raw, "MULTI", f"HEXISTS {fields} 2", f"EXISTS {whole}", "INCR n", "EXEC") == [0, 0, 1]
+            assert ask(raw, ("EVAL", "return redis.call('hexists', KEYS[1], 2)", 1, fields)) == 0
+            assert ask(raw, f"SORT names BY nosort GET {{{tag}}}fields*->2") == [None]
+            assert ask(raw, f"HSETNX {written} 1 new") == 1
+            line, _, rest = export.rest().partition(b"\r\n")
+        assert rest[-MARK_SIZE:] == line[-MARK_SIZE:], rest[-200:]
+        wait_until(lambda: node.client().info("stats")["expired_keys"] == 1)
+    (tmp_path / "during.rdb").write_bytes(rest[:-MARK_SIZE])
+    with loaded(control_program, tmp_path / "during.rdb") as server:
+        assert (ask(server, f"HGET {fields} 3"), ask(server, f"HGET {written} 1")) == (bytes(20000), None)
 
 
 def test_the_sum_of_a_bank_holds(cluster, control_program, tmp_path):

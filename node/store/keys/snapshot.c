@@ -126,6 +126,12 @@ const struct object *keyspace_snapshot_pending(struct keyspace *keys, struct byt
                : NULL;
 }
 
+bool keyspace_snapshot_is_costly(struct keyspace *keys, const struct object *object)
+{
+    return keys->has_snapshot && object_is_big(object) &&
+           keyspace_snapshot_pending(keys, object_key(object)) != NULL;
+}
+
 void keyspace_snapshot_skip(struct keyspace *keys, struct bytes key)
 {
     assert(keyspace_snapshot_pending(keys, key) != NULL);

@@ -29,6 +29,9 @@ void keyspace_snapshot_end(struct keyspace *keys);
 bool keyspace_has_snapshot(const struct keyspace *keys);
 /* The key's object if the snapshot has yet to save it; else NULL. */
 const struct object *keyspace_snapshot_pending(struct keyspace *keys, struct bytes key);
+/* True if a change of this object would first have to save a big value (piece.h). Work that can
+ * wait, such as removing what has expired, should then leave the object to the scan. */
+bool keyspace_snapshot_is_costly(struct keyspace *keys, const struct object *object);
 
 /* Saves pending keys of about *budget bytes, and subtracts the bytes that it has looked at from
  * *budget. If one of those keys is big (piece.h), saves nothing and returns the big object. The
