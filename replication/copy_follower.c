@@ -35,10 +35,7 @@
 void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
                        struct bytes reply)
 {
-    if (*outcomes == NULL) {
-        *outcomes = outcomes_create();
-    }
-    if (*outcomes == NULL || outcomes_note(*outcomes, write_name, reply) != TORC_OK) {
+    if (outcomes_note(outcomes, write_name, reply) != TORC_OK) {
         abort(); /* a retried write would be applied twice */
     }
 }

@@ -237,9 +237,7 @@ static void send_outcome(void *context, const struct write_name *write_name, str
 
 void copy_age(struct copy *copy)
 {
-    if (copy->outcomes != NULL) {
-        outcomes_age(copy->outcomes);
-    }
+    outcomes_age(copy->outcomes);
 }
 
 /* send_changed must parse the effect, so a large value is first copied back into the text. */

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,17 +23,37 @@ struct outcome {
 struct outcome_list {
     uint64_t origin;
     uint64_t settled; /* the highest value that the origin has sent */
-    struct outcome *items;
-    size_t start; /* first in use */
-    size_t end;
-    size_t capacity;
+    uint32_t start;   /* first in use */
+    uint32_t end;
+    uint32_t capacity;
+    union {
+        struct outcome only;   /* with a capacity of 1 */
+        struct outcome *items; /* owned */
+    };
 };
 
+/* Most origins have one outcome in a slot, so a write usually finds all that it needs in this one
+ * block of memory. */
 struct outcomes {
-    struct outcome_list *lists;
-    size_t list_count;
-    size_t client_count; /* lists whose origin is a client */
+    uint32_t list_count;
+    uint32_t client_count; /* lists whose origin is a client */
+    struct outcome_list lists[];
 };
+
+static_assert(sizeof(struct outcomes) + 2 * sizeof(struct outcome_list) == OUTCOMES_USUAL_BYTES,
+              "for prefetching");
+
+static struct outcome *items_of(const struct outcome_list *list)
+{
+    return list->capacity == 1 ? (struct outcome *)(uintptr_t)&list->only : list->items;
+}
+
+static void free_items(struct outcome_list *list)
+{
+    if (list->capacity > 1) {
+        free(list->items);
+    }
+}
 
 static struct bytes reply_of(const struct outcome *outcome)
 {
@@ -85,11 +106,6 @@ int write_name_decode(struct bytes *input, struct write_name *out)
     return TORC_OK;
 }
 
-struct outcomes *outcomes_create(void)
-{
-    return calloc(1, sizeof(struct outcomes));
-}
-
 void outcomes_destroy(struct outcomes *outcomes)
 {
     if (outcomes == NULL) {
@@ -98,20 +114,19 @@ void outcomes_destroy(struct outcomes *outcomes)
     for (size_t i = 0; i < outcomes->list_count; i++) {
         struct outcome_list *list = &outcomes->lists[i];
         while (list->start < list->end) {
-            drop_reply(&list->items[list->start]);
+            drop_reply(&items_of(list)[list->start]);
             list->start++;
         }
-        free(list->items);
+        free_items(list);
     }
-    free(outcomes->lists);
     free(outcomes);
 }
 
 static struct outcome_list *find_list(const struct outcomes *outcomes, uint64_t origin)
 {
-    for (size_t i = 0; i < outcomes->list_count; i++) {
+    for (size_t i = 0; outcomes != NULL && i < outcomes->list_count; i++) {
         if (outcomes->lists[i].origin == origin) {
-            return &outcomes->lists[i];
+            return (struct outcome_list *)(uintptr_t)&outcomes->lists[i];
         }
     }
     return NULL;
@@ -124,7 +139,7 @@ static size_t lower_bound(const struct outcome_list *list, uint64_t id)
     size_t high = list->end;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (list->items[middle].id < id) {
+        if (items_of(list)[middle].id < id) {
             low = middle + 1;
         } else {
             high = middle;
@@ -135,12 +150,11 @@ static size_t lower_bound(const struct outcome_list *list, uint64_t id)
 
 struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_name *write_name)
 {
-    const struct outcome_list *list =
-        outcomes == NULL ? NULL : find_list(outcomes, write_name->origin);
+    const struct outcome_list *list = find_list(outcomes, write_name->origin);
     if (list != NULL) {
         size_t at = lower_bound(list, write_name->id);
-        if (at < list->end && list->items[at].id == write_name->id) {
-            return reply_of(&list->items[at]);
+        if (at < list->end && items_of(list)[at].id == write_name->id) {
+            return reply_of(&items_of(list)[at]);
         }
     }
     return (struct bytes){NULL, 0};
@@ -148,18 +162,16 @@ struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_n
 
 bool outcomes_settled(const struct outcomes *outcomes, const struct write_name *write_name)
 {
-    const struct outcome_list *list =
-        outcomes == NULL ? NULL : find_list(outcomes, write_name->origin);
+    const struct outcome_list *list = find_list(outcomes, write_name->origin);
     return list != NULL && write_name->id < list->settled;
 }
 
 bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name *write_name)
 {
-    const struct outcome_list *list =
-        outcomes == NULL ? NULL : find_list(outcomes, write_name->origin);
+    const struct outcome_list *list = find_list(outcomes, write_name->origin);
     for (size_t at = list == NULL ? 0 : list->end;
-         list != NULL && at > list->start && list->items[at - 1].id > write_name->id; at--) {
-        if (!bytes_equal(reply_of(&list->items[at - 1]), OUTCOME_UNCHANGED)) {
+         list != NULL && at > list->start && items_of(list)[at - 1].id > write_name->id; at--) {
+        if (!bytes_equal(reply_of(&items_of(list)[at - 1]), OUTCOME_UNCHANGED)) {
             return true;
         }
     }
@@ -178,17 +190,20 @@ bool outcomes_full(const struct outcomes *outcomes, const struct write_name *wri
            find_list(outcomes, write_name->origin) == NULL;
 }
 
-static struct outcome_list *add_list(struct outcomes *outcomes, uint64_t origin)
+static struct outcome_list *add_list(struct outcomes **outcomes, uint64_t origin)
 {
-    struct outcome_list *lists =
-        realloc(outcomes->lists, (outcomes->list_count + 1) * sizeof(*lists));
-    if (lists == NULL) {
+    const uint32_t count = *outcomes == NULL ? 0 : (*outcomes)->list_count;
+    const uint32_t clients = *outcomes == NULL ? 0 : (*outcomes)->client_count;
+    struct outcomes *grown =
+        realloc(*outcomes, sizeof(*grown) + (count + 1) * sizeof(grown->lists[0]));
+    if (grown == NULL) {
         return NULL;
     }
-    outcomes->lists = lists;
-    lists[outcomes->list_count] = (struct outcome_list){.origin = origin};
-    outcomes->client_count += is_client(origin) ? 1 : 0;
-    return &lists[outcomes->list_count++];
+    *outcomes = grown;
+    grown->list_count = count + 1;
+    grown->client_count = clients + (is_client(origin) ? 1 : 0);
+    grown->lists[count] = (struct outcome_list){.origin = origin, .capacity = 1};
+    return &grown->lists[count];
 }
 
 /* Makes room for one more outcome at the end. False: there is no memory. */
@@ -197,52 +212,55 @@ static bool make_room(struct outcome_list *list)
     if (list->end < list->capacity) {
         return true;
     }
-    size_t count = list->end - list->start;
-    if (list->start > 0 && list->start >= list->capacity / 2) {
-        memmove(list->items, list->items + list->start, count * sizeof(list->items[0]));
+    const uint32_t count = list->end - list->start;
+    struct outcome *old = items_of(list);
+    if (list->start >= count) {
+        memmove(old, old + list->start, count * sizeof(*old));
     } else {
-        size_t capacity = list->capacity == 0 ? 2 : 2 * list->capacity;
-        struct outcome *items = malloc(capacity * sizeof(*items));
+        struct outcome *items =
+            list->capacity > UINT32_MAX / 2 ? NULL : malloc(2 * sizeof(*items) * list->capacity);
         if (items == NULL) {
             return false;
         }
-        if (count > 0) {
-            memcpy(items, list->items + list->start, count * sizeof(*items));
-        }
-        free(list->items);
+        memcpy(items, old + list->start, count * sizeof(*items));
+        free_items(list);
         list->items = items;
-        list->capacity = capacity;
+        list->capacity *= 2;
     }
     list->start = 0;
     list->end = count;
     return true;
 }
 
-int outcomes_note(struct outcomes *outcomes, const struct write_name *write_name,
+int outcomes_note(struct outcomes **outcomes, const struct write_name *write_name,
                   struct bytes reply)
 {
-    struct outcome_list *list = find_list(outcomes, write_name->origin);
-    if (list == NULL) {
-        list = add_list(outcomes, write_name->origin);
+    struct outcome_list *list = find_list(*outcomes, write_name->origin);
+    if (list == NULL && (list = add_list(outcomes, write_name->origin)) == NULL) {
+        return TORC_ENOMEM;
+    }
+    list->settled = write_name->settled > list->settled ? write_name->settled : list->settled;
+    while (list->start < list->end && items_of(list)[list->start].id < list->settled) {
+        drop_reply(&items_of(list)[list->start]);
+        list->start++;
+    }
+    if (write_name->id < list->settled) {
+        return TORC_OK;
     }
     struct outcome noted = {.id = write_name->id};
-    if (list == NULL || !make_room(list) || !keep_reply(&noted, reply)) {
+    if (!make_room(list) || !keep_reply(&noted, reply)) {
         return TORC_ENOMEM;
     }
     size_t at = lower_bound(list, write_name->id);
-    struct outcome *item = &list->items[at];
-    if (at < list->end && item->id == write_name->id) {
+    struct outcome *item = &items_of(list)[at];
+    if (at == list->end) {
+        list->end++;
+    } else if (item->id == write_name->id) {
         drop_reply(item); /* a refill has sent the outcome again */
     } else {
-        memmove(item + 1, item, (list->end - at) * sizeof(*item));
-        list->end++;
+        memmove(item + 1, item, (list->end++ - at) * sizeof(*item));
     }
     *item = noted;
-    list->settled = write_name->settled > list->settled ? write_name->settled : list->settled;
-    while (list->start < list->end && list->items[list->start].id < list->settled) {
-        drop_reply(&list->items[list->start]);
-        list->start++;
-    }
     return TORC_OK;
 }
 
@@ -257,27 +275,30 @@ size_t outcomes_count(const struct outcomes *outcomes)
 
 void outcomes_age(struct outcomes *outcomes)
 {
+    if (outcomes == NULL) {
+        return;
+    }
     size_t kept_lists = 0;
     for (size_t i = 0; i < outcomes->list_count; i++) {
         struct outcome_list list = outcomes->lists[i];
         size_t kept = list.start;
         for (size_t at = list.start; at < list.end; at++) {
-            if (list.items[at].aged) {
-                drop_reply(&list.items[at]);
+            if (items_of(&list)[at].aged) {
+                drop_reply(&items_of(&list)[at]);
             } else {
-                list.items[kept] = list.items[at];
-                list.items[kept++].aged = true;
+                items_of(&list)[kept] = items_of(&list)[at];
+                items_of(&list)[kept++].aged = true;
             }
         }
-        list.end = kept;
+        list.end = (uint32_t)kept;
         if (list.start == list.end) {
-            free(list.items);
+            free_items(&list);
             outcomes->client_count -= is_client(list.origin) ? 1 : 0;
         } else {
             outcomes->lists[kept_lists++] = list;
         }
     }
-    outcomes->list_count = kept_lists;
+    outcomes->list_count = (uint32_t)kept_lists;
 }
 
 void outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, void *context)
@@ -286,8 +307,8 @@ void outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, voi
         const struct outcome_list *list = &outcomes->lists[i];
         for (size_t at = list->start; at < list->end; at++) {
             struct write_name write_name = {
-                .origin = list->origin, .id = list->items[at].id, .settled = list->settled};
-            visit(context, &write_name, reply_of(&list->items[at]));
+                .origin = list->origin, .id = items_of(list)[at].id, .settled = list->settled};
+            visit(context, &write_name, reply_of(&items_of(list)[at]));
         }
     }
 }

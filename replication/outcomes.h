@@ -49,10 +49,9 @@ void write_name_encode(struct buf *out,
  * id 0). */
 int write_name_decode(struct bytes *input, struct write_name *out) TORC_MUST_USE;
 
-struct outcomes;
+struct outcomes;                 /* NULL = none; outcomes_note allocates and moves it */
+#define OUTCOMES_USUAL_BYTES 136 /* with two origins; so much is worth a prefetch */
 
-/* NULL without memory. */
-struct outcomes *outcomes_create(void);
 void outcomes_destroy(struct outcomes *outcomes); /* NULL is allowed */
 /* Returns the reply to the write of that name, borrowed until the next change. data NULL: the write
  * was not made here. Size 0: it was made, and its reply was too long to keep. `outcomes` may be
@@ -69,7 +68,7 @@ bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name
 bool outcomes_full(const struct outcomes *outcomes, const struct write_name *write_name);
 /* Records the reply to a write, and forgets the origin's writes below write_name->settled. 0 or
  * TORC_ENOMEM. */
-int outcomes_note(struct outcomes *outcomes, const struct write_name *write_name,
+int outcomes_note(struct outcomes **outcomes, const struct write_name *write_name,
                   struct bytes reply) TORC_MUST_USE;
 size_t outcomes_count(const struct outcomes *outcomes); /* `outcomes` may be NULL */
 /* Forgets the outcomes that already existed at the previous call. So the interval between calls

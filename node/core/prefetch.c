@@ -3,11 +3,12 @@
 #include "node/resp/request.h"
 
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
-                          struct bytes command)
+                          struct bytes command, bool named)
 {
     struct bytes argv[2];
     if (slot < SLOT_COUNT && request_peek(command, argv, 2) >= 2) {
         prefetch_add(batch, node, slot, key_hash(argv[1]));
+        batch->named[batch->count - 1] = named;
     }
 }
 
@@ -21,7 +22,7 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
     }
     /* Taking a lock waits for the page walks of earlier prefetches. So the addresses are collected
      * first, and their walks overlap. */
-    uintptr_t blocks[2 * CONNECTION_BATCH_MAX];
+    uintptr_t blocks[4 * CONNECTION_BATCH_MAX];
     size_t count = 0;
     for (size_t i = 0; i < batch->count; i++) {
         struct slot *slot = &node->slots[batch->slots[i]];
@@ -30,6 +31,11 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
             count += blocks[count] != 0;
             blocks[count] = (uintptr_t)slot->copy.members;
             count += slot->copy.member_count > 0;
+            if (batch->named[i] && slot->copy.outcomes != NULL) {
+                blocks[count++] = (uintptr_t)slot->copy.outcomes;
+                blocks[count++] =
+                    (uintptr_t)slot->copy.outcomes + OUTCOMES_USUAL_BYTES - CACHE_LINE - 1;
+            }
             slot_unlock(slot);
         }
     }

@@ -20,6 +20,7 @@ struct prefetch {
     size_t count;
     uint16_t slots[CONNECTION_BATCH_MAX];
     uint64_t hashes[CONNECTION_BATCH_MAX];
+    bool named[CONNECTION_BATCH_MAX]; /* a write with a request ID */
 };
 
 /* Adds one of at most CONNECTION_BATCH_MAX keys, and makes the first step for it. */
@@ -27,6 +28,7 @@ static inline void prefetch_add(struct prefetch *batch, const struct node *node,
                                 uint64_t hash)
 {
     batch->slots[batch->count] = slot;
+    batch->named[batch->count] = false;
     batch->hashes[batch->count++] = hash;
     __builtin_prefetch(&node->slots[slot], 1);
     __builtin_prefetch(&node->slots[slot].copy.sequence, 1);
@@ -34,9 +36,9 @@ static inline void prefetch_add(struct prefetch *batch, const struct node *node,
 }
 
 /* As prefetch_add, for a command in RESP that is not parsed yet. Assumes that its first argument is
- * the key. */
+ * the key. `named`: it has a request ID, so the slot will store its outcome. */
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
-                          struct bytes command);
+                          struct bytes command, bool named);
 /* Makes the other two steps. */
 void prefetch_finish(const struct prefetch *batch, const struct node *node);
 

@@ -134,7 +134,8 @@ static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
          i < CONNECTION_BATCH_MAX &&
          op_decode((struct bytes){input.data + at, input.size - at}, &op, &size) == TORC_OK;
          i++) {
-        prefetch_add_command(&keys, node, op.slot, copy_peek_effects(&op));
+        prefetch_add_command(&keys, node, op.slot, copy_peek_effects(&op),
+                             (op.flags & OP_FLAG_ONCE) != 0);
         at += size;
     }
     prefetch_finish(&keys, node);

@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/core/prefetch.h"
 #include "node/core/worker.h"
-#include "replication/outcomes.h"
+#include "node/requests/peer/request_head.h"
 
 size_t bus_prefetch_frames(const struct worker *worker, struct bytes input, size_t at)
 {
@@ -12,7 +12,7 @@ size_t bus_prefetch_frames(const struct worker *worker, struct bytes input, size
     keys.count = 0;
     for (size_t i = 0; i < CONNECTION_BATCH_MAX; i++) {
         struct frame frame;
-        struct write_name name;
+        struct request_head head;
         size_t size = 0;
         if (frame_decode((struct bytes){input.data + at, input.size - at}, &frame, &size) !=
             TORC_OK) {
@@ -20,9 +20,9 @@ size_t bus_prefetch_frames(const struct worker *worker, struct bytes input, size
         }
         at += size;
         __builtin_prefetch(&worker->routes[frame.slot % SLOT_COUNT]);
-        if ((frame.flags & FRAME_FLAG_NAMED) == 0 ||
-            write_name_decode(&frame.payload, &name) == TORC_OK) {
-            prefetch_add_command(&keys, node, frame.slot, frame.payload);
+        if (request_head_take(&frame, &head)) {
+            prefetch_add_command(&keys, node, frame.slot, frame.payload,
+                                 (frame.flags & FRAME_FLAG_NAMED) != 0);
         }
     }
     prefetch_finish(&keys, node);

@@ -204,7 +204,7 @@ START_TEST(a_refill_replaces_what_was_there)
     write_once(1, "a1", ":1\r\n");
     fake_deliver_all(&cluster);
     struct write_name stray = {.origin = ORIGIN, .id = 9};
-    ck_assert_int_eq(outcomes_note(copy_at(1)->outcomes, &stray, BYTES_LITERAL("x")), TORC_OK);
+    ck_assert_int_eq(outcomes_note(&copy_at(1)->outcomes, &stray, BYTES_LITERAL("x")), TORC_OK);
     fake_break_stream(&cluster, 0, 1);
     write_once(2, "b2", ":2\r\n");
     fake_join(&cluster, 0, slot);

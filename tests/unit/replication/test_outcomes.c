@@ -13,8 +13,7 @@ static struct outcomes *outcomes;
 
 static void setup(void)
 {
-    outcomes = outcomes_create();
-    ck_assert_ptr_nonnull(outcomes);
+    outcomes = NULL;
 }
 
 static void teardown(void)
@@ -25,7 +24,7 @@ static void teardown(void)
 static void note(uint64_t origin, uint64_t id, uint64_t settled, const char *reply)
 {
     struct write_name write_name = {origin, id, settled};
-    ck_assert_int_eq(outcomes_note(outcomes, &write_name, bytes_of(reply)), TORC_OK);
+    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, bytes_of(reply)), TORC_OK);
 }
 
 static struct bytes find(uint64_t origin, uint64_t id)
@@ -215,8 +214,8 @@ START_TEST(test_settled_is_known_as_such)
     ck_assert(!settled(1, 8));
     ck_assert(!settled(1, 10));
     ck_assert(!settled(2, 7));
-    struct outcomes *copied = outcomes_create();
-    outcomes_each(outcomes, note_elsewhere, copied); /* by a refill */
+    struct outcomes *copied = NULL;
+    outcomes_each(outcomes, note_elsewhere, &copied); /* by a refill */
     ck_assert_uint_eq(outcomes_count(copied), 2);
     ck_assert(outcomes_settled(copied, &write_name));
     outcomes_destroy(copied);
@@ -260,17 +259,17 @@ START_TEST(test_replies_over_the_limit)
     memset(reply, 'x', OUTCOME_REPLY_SIZE_MAX + 1);
     struct write_name write_name = {1, 1, 0};
     ck_assert_int_eq(
-        outcomes_note(outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
+        outcomes_note(&outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
         TORC_OK);
     ck_assert_uint_eq(find(1, 1).size, OUTCOME_REPLY_SIZE_MAX);
     write_name.id = 2;
     ck_assert_int_eq(
-        outcomes_note(outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
+        outcomes_note(&outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
         TORC_OK);
     ck_assert_ptr_nonnull(find(1, 2).data); /* the write was made */
     ck_assert_uint_eq(find(1, 2).size, 0);
     write_name.id = 3;
-    ck_assert_int_eq(outcomes_note(outcomes, &write_name, (struct bytes){NULL, 0}), TORC_OK);
+    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, (struct bytes){NULL, 0}), TORC_OK);
     ck_assert_ptr_nonnull(find(1, 3).data);
     ck_assert_uint_eq(find(1, 3).size, 0);
     free(reply);
@@ -334,8 +333,8 @@ START_TEST(test_there_is_room_for_so_many_clients)
     for (uint64_t i = 0; i < OUTCOME_CLIENTS_MAX; i++) {
         write_name.origin = i | WRITE_NAME_OF_CLIENT;
         ck_assert(!outcomes_full(outcomes, &write_name));
-        ck_assert_int_eq(outcomes_note(outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
-        ck_assert_int_eq(outcomes_note(outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
+        ck_assert_int_eq(outcomes_note(&outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
+        ck_assert_int_eq(outcomes_note(&outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
     }
     ck_assert(!outcomes_full(outcomes, &write_name)); /* it is kept already */
     write_name.origin = OUTCOME_CLIENTS_MAX;
@@ -391,7 +390,7 @@ static void model_note(struct model *model, struct prng *prng)
     uint32_t number = prng_below(prng, 8) == 0 ? 0 : (uint32_t)prng_below(prng, 1u << 30) + 1;
     struct write_name write_name = {origin, id, first};
     int size = number == 0 ? (int)sizeof(text) : snprintf(text, sizeof(text), "%u", number);
-    ck_assert_int_eq(outcomes_note(outcomes, &write_name, (struct bytes){text, (size_t)size}),
+    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, (struct bytes){text, (size_t)size}),
                      TORC_OK);
     model->items[origin][id].known = true;
     model->items[origin][id].aged = false;
@@ -448,7 +447,7 @@ START_TEST(test_against_a_model)
             model->settled[i] = 1;
         }
         outcomes_destroy(outcomes);
-        outcomes = outcomes_create();
+        outcomes = NULL;
         for (size_t step = 0; step < MODEL_STEPS; step++) {
             if (prng_below(&prng, 60) == 0) {
                 model_age(model);
