@@ -42,6 +42,7 @@
 #include "node/requests/machine/request.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/async_reply.h"
+#include "node/requests/replies/cork.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
@@ -311,7 +312,7 @@ static void set_tick(struct worker *worker)
     bool expires = maintenance_sweep_wanted(worker);
     bool busy = worker->waits.held != NULL || refills_wanted(worker->refills) ||
                 checkpoint_is_wanted(worker) || awaits_replicas(worker) || worker->bus_held > 0 ||
-                pubsub_waits(worker) ||
+                worker->corked != NULL || pubsub_waits(worker) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
@@ -539,6 +540,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     lingering_close_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
+    cork_tick(worker);
     unread_tick(worker, now_ms, connection_close);
     read_ahead_tick(worker, now_ms);
     worker_trim_arguments(worker);

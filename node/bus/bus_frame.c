@@ -13,11 +13,10 @@
 void frame_header_encode(struct buf *out, const struct frame *frame, size_t payload_size)
 {
     assert(payload_size <= BUS_FRAME_SIZE_MAX);
-    write_u32(out, (uint32_t)payload_size);
-    write_u8(out, frame->kind);
-    write_u8(out, frame->flags);
-    write_u16(out, frame->slot);
-    write_u64(out, frame->id);
+    const uint64_t words[] = {htole64(payload_size | (uint64_t)frame->kind << 32 |
+                                      (uint64_t)frame->flags << 40 | (uint64_t)frame->slot << 48),
+                              htole64(frame->id)};
+    write_fixed(out, words, FRAME_HEADER_SIZE);
 }
 
 void frame_encode(struct buf *out, const struct frame *frame)

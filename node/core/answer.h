@@ -20,13 +20,13 @@ struct worker;
 struct answer {
     struct buf bytes;
     struct buf messages; /* that the commands have published: see commands/messages.h */
-    struct ack_set acks; /* positions that the replicas must have acknowledged */
     unsigned count;      /* number of replies; if the answer fails, so many errors replace them */
     bool guarded;        /* at least one reply needs the lease */
-    uint64_t term;       /* the term in which that reply's command was executed */
     /* No client waits for this answer, so its effects may be sent to the replicas with later
      * ones. */
     bool lazy;
+    uint64_t term;       /* with `guarded`: the term in which that reply's command was executed */
+    struct ack_set acks; /* positions that the replicas must have acknowledged */
 };
 
 /* Lets the answer be sent only if this node still has its lease, in the same term. */

@@ -53,7 +53,7 @@ struct key_listener {
     /* Every slot of this node was flushed. */
     void (*flushed_all)(struct node *node, const struct worker *self);
     /* read_sent: a tracked read is about to be forwarded. read_answered: its response has come, and
-     * request->reads is set. `noted`: the other node tracks the keys that were read. */
+     * the request has its `reads`. `noted`: the other node tracks the keys that were read. */
     void (*read_sent)(struct request *request);
     void (*read_answered)(const struct request *request, const struct session *session, bool noted);
     /* Another node wants its clients' reads to be tracked. False: not possible now. */

@@ -93,9 +93,9 @@ struct ack_range {
 
 struct ack_set {
     size_t count;
-    size_t capacity; /* of `many` */
-    struct ack_range few[ACK_SET_INLINE];
+    size_t capacity;        /* of `many` */
     struct ack_range *many; /* NULL while `few` suffices */
+    struct ack_range few[ACK_SET_INLINE];
 };
 
 enum ack_state { ACKS_PENDING, ACKS_DONE, ACKS_FAILED };

@@ -236,6 +236,7 @@ struct worker {
     struct connection *turns;          /* clients with requests that may go on, in order */
     size_t made;                       /* bytes of large replies in the present client's turn */
     struct connection *pushing;        /* clients with messages to send, the oldest first */
+    struct connection *corked;         /* see requests/replies/cork.h */
     struct connection *unread;         /* clients that have not read all their replies */
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
     struct read_ahead *reading_ahead;  /* see requests/client/read_ahead.h */

@@ -458,6 +458,7 @@ static inline __attribute__((always_inline)) bool parse_array_fast(const char *i
     out->first = list->count;
     out->count = count;
     out->consumed = (size_t)(at - input);
+    out->text = input;
     list->count += count;
     return true;
 }

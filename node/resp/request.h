@@ -45,11 +45,12 @@ enum request_status {
 };
 
 struct parsed_request {
-    size_t first;    /* index in the argument list */
-    size_t count;    /* number of arguments, with the command's name; >= 1 */
-    size_t consumed; /* bytes of input that this request took */
-    size_t wanted;   /* REQUEST_MORE: at least so many bytes of input are needed to get any further,
-                        so that the reader can make its buffer large enough for a large bulk */
+    size_t first;     /* index in the argument list */
+    size_t count;     /* number of arguments, with the command's name; >= 1 */
+    size_t consumed;  /* bytes of input that this request took */
+    const char *text; /* those bytes, if they are an array that was parsed in one go; or NULL */
+    size_t wanted; /* REQUEST_MORE: at least so many bytes of input are needed to get any further,
+                      so that the reader can make its buffer large enough for a large bulk */
     const char *error; /* REQUEST_ERROR: for example "Protocol error: invalid bulk length", without
                           "ERR " before it; static or in the parser. Otherwise NULL. */
 };

@@ -97,12 +97,12 @@ void remote_reads_answered(const struct request *request, const struct session *
     /* A BCAST client of the direct port hears only of changes at this node, not at the peer. */
     bool notes = kept && !tracking_is_broadcast(session);
     struct remote_reads_peer *peer = notes ? peer_reads_of(worker, request->target_sent) : NULL;
-    if (!read_keys_are_known(&request->reads)) {
+    if (!read_keys_are_known(&request_rare(request)->reads)) {
         tracking_forget_at_once(worker, session, (struct bytes){NULL, 0});
         return;
     }
     struct bytes key;
-    for (size_t at = 0; read_keys_next(&request->reads, &at, &key);) {
+    for (size_t at = 0; read_keys_next(&request_rare(request)->reads, &at, &key);) {
         peer == NULL ? tracking_forget_at_once(worker, session, key)
                      : tracking_note_key(worker, &peer->keys, session, key);
     }

@@ -309,7 +309,8 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution) ||
                outcome_refuse_if_lost(worker->node, &execution);
-        read_keys_reset(&self->request->reads, !made && request_reads(self->request) != NULL);
+        read_keys_reset(&request_edit_rare(self->request)->reads,
+                        !made && request_reads(self->request) != NULL);
     }
     if (made) {
         slot_collect_all_acks(slot, &self->request->answer.acks);

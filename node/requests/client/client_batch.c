@@ -15,6 +15,7 @@
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/named_write.h"
 #include "node/requests/machine/pause.h"
+#include "node/requests/replies/cork.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/refuse.h"
 #include "node/requests/replies/replies.h"
@@ -313,6 +314,7 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     }
     replies_seal(connection);
     if (input->ended) {
+        cork_note_input(connection);
         keep_input(input, &rest);
     }
 }

@@ -15,6 +15,7 @@
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
 #include "node/requests/peer/client_numbers.h"
+#include "node/requests/replies/cork.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
@@ -152,11 +153,13 @@ void connection_close(struct connection *connection)
     leave_turns(connection);
     order_forget(connection);
     replies_forget_pushes(connection);
+    cork_forget(connection);
     forget_requests(connection);
     LIST_REMOVE(worker->connections, connection, next, previous);
     request_parser_deinit(&connection->parser);
     deferred_free_buffer(worker, &connection->in);
     deferred_free_buffer(worker, &connection->out);
+    deferred_free_buffer(worker, &connection->following);
     free(connection);
 }
 
@@ -176,7 +179,8 @@ bool connection_end_waiting(struct connection *connection)
 static struct bytes next_output(void *context)
 {
     struct connection *connection = context;
-    if (connection->gone || connection->out.failed || buf_size(&connection->out) == 0) {
+    if (connection->gone || connection->out.failed || buf_size(&connection->out) == 0 ||
+        cork_holds(connection)) {
         return (struct bytes){NULL, 0};
     }
     return buf_bytes(&connection->out);
@@ -256,9 +260,10 @@ static bool on_sent(void *context, ssize_t size)
         }
         buf_consume(out, buf_size(out));
     }
+    cork_note_sent(connection);
     if (no_memory || is_finished(connection) ||
         (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
-         !unread_note(connection))) {
+         !cork_holds(connection) && !unread_note(connection))) {
         connection_close(connection);
         return false;
     }

@@ -111,7 +111,7 @@ static struct request *make_empty_request(struct connection *connection,
         }
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
-            request->script = rewritten_script(execution);
+            request_edit_rare(request)->script = rewritten_script(execution);
             request->reroute = execution->asker != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
         } else if (TORC_UNLIKELY(execution->routed_by != NULL)) {
             request->is_routed = execution->routed_by == request->groups;
@@ -133,6 +133,9 @@ static struct request *make_request(struct connection *connection,
         connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
         large_copy_write(connection, request, execution->argc, execution->argv);
+    } else if (TORC_LIKELY(execution->sent->request.text != NULL && !execution->sent->named)) {
+        buf_append(&request->text, execution->sent->request.text,
+                   execution->sent->request.consumed);
     } else {
         request_append(&request->text, execution->argc, execution->argv);
     }
@@ -212,7 +215,7 @@ static void begin_request(struct connection *connection, const struct execution 
     }
     /* The request takes over the reservation. */
     if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) {
-        request->intake = connection->large.intake;
+        request_edit_rare(request)->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, request);

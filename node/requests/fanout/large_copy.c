@@ -63,8 +63,8 @@ void large_copy_write(struct connection *connection, struct request *request, si
         /* An EXEC has no reservation, and its queue is about to leave the ledger. */
         if (buf_size(out) >= REQUEST_LARGE && (request->command->flags & COMMAND_BATCH) != 0 &&
             connection->large.intake.bytes == 0) {
-            ledger_adopt(request->worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
-                         buf_size(out));
+            ledger_adopt(request->worker->node, &request_edit_rare(request)->intake,
+                         ACCOUNT_CLIENT_REQUESTS, buf_size(out));
         }
         return;
     }
@@ -129,7 +129,8 @@ void large_copy_start(struct request *request, const char *error)
         return;
     }
     request_renew_deadline(request);
-    ledger_adopt(node, &request->intake, ACCOUNT_CLIENT_REQUESTS, buf_size(&request->text));
+    ledger_adopt(node, &request_edit_rare(request)->intake, ACCOUNT_CLIENT_REQUESTS,
+                 buf_size(&request->text));
     request_start(request);
 }
 

@@ -138,7 +138,7 @@ bool large_route_begin(struct connection *connection, struct request *request,
         connection_take_request(connection, &self->request);
         self->arguments = worker->arguments; /* a large request has a batch of its own */
         argument_list_init(&worker->arguments);
-        request->intake = connection->large.intake;
+        request_edit_rare(request)->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, request);

@@ -338,7 +338,7 @@ static enum served serve(struct worker *worker, struct slot *slot, struct queued
     execution.hash = key_hash(queued->argv[queued->command->first_key]);
     execution.answer = &answer;
     const struct bytes outer_label = worker->activity.client_label;
-    worker->activity.client_label = buf_bytes(&blocked->request->client_label);
+    worker->activity.client_label = buf_bytes(&request_rare(blocked->request)->client_label);
     enum served served = NOT_SERVED;
     if (atomic_load(&blocked->claimed) || execute_waiting(worker, slot, &execution)) {
         served = claim(slot, queued) ? SERVED : SERVED_ELSEWHERE;

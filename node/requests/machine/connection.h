@@ -65,17 +65,25 @@ struct overtakers {
     uint64_t unlisted; /* sequence of the last read that `by_slot` had no memory to record */
 };
 
+/* See cork.h. */
+struct cork {
+    bool is_due;                        /* the output has the last reply to some read */
+    struct connection *next, *previous; /* in the worker's list, while output is held back */
+};
+
 struct connection {
     struct worker *worker;
     struct transport transport;
     struct request_parser parser;
-    struct buf in;  /* unexecuted input; has no memory while the client is idle */
-    struct buf out; /* replies ready to be sent */
+    struct buf in;        /* unexecuted input; has no memory while the client is idle */
+    struct buf out;       /* replies ready to be sent */
+    struct buf following; /* output that waits between the replies of the queue, in order */
     /* The large request in `in` that is being executed; size 0 = none. */
     struct bytes large_request;
     struct request *first, *last; /* the queue: requests whose replies are awaited, in order */
     struct request *unfinished;   /* the first request without a final reply; NULL = none */
     struct request *blocked;      /* the last request, if it is a blocking command that waits */
+    struct cork cork;
     struct order order;
     struct overtakers overtakers;
     size_t pending_count;

@@ -89,7 +89,7 @@ static uint8_t write_key_terms(const struct request *request, struct buf *before
         terms.switches_seen = request->switches_seen;
     }
     if (node_may_use(request->worker->node, FEATURE_CLIENT_LABELS)) {
-        terms.client_label = buf_bytes(&request->client_label);
+        terms.client_label = buf_bytes(&request_rare(request)->client_label);
     }
     if (key_terms_are_usual(&terms)) {
         return 0;
@@ -210,15 +210,16 @@ static void take_keys_for_reads(struct request *request)
         argc -= 2;
         command = command_resolve(command_find(request->worker->node->commands, *argv), argv, argc);
     }
-    read_keys_reset(&request->reads, true);
-    read_keys_add_command(&request->reads, command, argv, argc);
+    struct read_keys *reads = &request_edit_rare(request)->reads;
+    read_keys_reset(reads, true);
+    read_keys_add_command(reads, command, argv, argc);
 }
 
 void forward_settle_read(struct request *request, bool noted)
 {
     const struct node *node = request->worker->node;
     const struct buf *reply = &request->answer.bytes;
-    if (!read_keys_are_known(&request->reads)) {
+    if (!read_keys_are_known(&request_rare(request)->reads)) {
         if (!command_hides_reads(request->command) || !node_may_use(node, FEATURE_READ_KEYS)) {
             take_keys_for_reads(request);
         } else if (buf_size(reply) > 0 && *buf_head(reply) == '-') {
@@ -244,9 +245,12 @@ bool forward_take_reply(struct request *request, const struct frame *frame, bool
 {
     prefetch_next_answered(request);
     frame_take_payload(frame, &request->answer.bytes);
-    request->reads.complete = false; /* an earlier attempt here does not count */
+    if (TORC_UNLIKELY(request_rare(request)->reads.complete)) {
+        request_edit_rare(request)->reads.complete =
+            false; /* an earlier attempt here does not count */
+    }
     if (TORC_UNLIKELY((frame->flags & RESPONSE_WITH_READS) != 0) &&
-        read_keys_decode(&request->answer.bytes, &request->reads) != TORC_OK) {
+        read_keys_decode(&request->answer.bytes, &request_edit_rare(request)->reads) != TORC_OK) {
         return false;
     }
     if (TORC_UNLIKELY(messages_are_attached(&request->answer.bytes))) {

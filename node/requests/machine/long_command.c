@@ -54,7 +54,7 @@ static void execute(struct long_command *command, struct worker *helper)
     struct execution execution = request_execution(request, &command->session);
     execution.argv = argv;
     execution.argc = argc;
-    execution.intake = &request->intake;
+    execution.intake = &request_edit_rare(request)->intake;
     execution.reads = request_reads(request);
     if (task->waits && !wait_for_scripts(helper)) {
         task->refused = true;
@@ -77,7 +77,7 @@ static void run(struct offload *work, struct worker *helper, bool stopping)
 {
     if (!stopping) {
         struct long_command *command = (struct long_command *)work;
-        helper->activity.client_label = buf_bytes(&work->request->client_label);
+        helper->activity.client_label = buf_bytes(&request_rare(work->request)->client_label);
         execute(command, helper);
         helper->activity.client_label = (struct bytes){NULL, 0};
         command->reply_size = (int64_t)buf_size(&work->request->answer.bytes);

@@ -11,15 +11,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SPARE_BYTES_MAX (1024u * 1024)
+/* The pool of each worker may take a share of --memory, within these bounds. */
+#define SPARE_BYTES_MIN (1024u * 1024)
+#define SPARE_BYTES_MAX (16u * 1024 * 1024)
+#define SPARE_SHARE 128
 
 /* ---- memory ---- */
 
+/* Of a request in the pool. */
 static size_t memory_of(const struct request *request)
 {
-    return sizeof(*request) + request->text.capacity + request->answer.bytes.capacity +
-           request->following.capacity + request->reads.list.capacity +
-           request->sent_words.capacity + request->client_label.capacity;
+    return sizeof(*request) + request->text.capacity + request->answer.bytes.capacity;
 }
 
 static struct request *pop_spare(struct worker *worker)
@@ -34,10 +36,6 @@ static void free_request(struct request *request)
 {
     answer_deinit(&request->answer);
     buf_deinit(&request->text);
-    buf_deinit(&request->following);
-    buf_deinit(&request->sent_words);
-    buf_deinit(&request->client_label);
-    buf_deinit(&request->reads.list);
     free(request);
 }
 
@@ -52,13 +50,36 @@ static struct request *take_spare(struct worker *worker)
     const struct request *next = worker->spare_requests;
     if (next != NULL) {
         __builtin_prefetch(next->text.data, 1);
+        __builtin_prefetch(next, 1);
+        __builtin_prefetch(&next->write_name, 1);
         request_prefetch(next->next);
     }
-    /* keep_spare has already emptied the fields from `text` on. */
+    /* request_destroy has already emptied the fields from `text` on. */
     memset(request, 0, offsetof(struct request, text));
     request->answer.messages.failed = false;
-    request->reads.complete = false;
     return request;
+}
+
+static void empty_rare(struct request *request)
+{
+    struct request_rare *rare = &request->rare;
+    if (rare->intake.bytes > 0) {
+        ledger_release(request->worker->node, &rare->intake);
+    }
+    buf_deinit(&rare->sent_words);
+    buf_deinit(&rare->client_label);
+    buf_deinit(&rare->reads.list);
+    *rare = (struct request_rare){0};
+}
+
+static bool pool_may_hold(const struct worker *worker, size_t bytes)
+{
+    if (TORC_LIKELY(bytes <= SPARE_BYTES_MIN)) {
+        return true;
+    }
+    const uint64_t limit = ledger_mark(worker->node, MARK_LIMIT);
+    return bytes <= SPARE_BYTES_MAX &&
+           (limit == 0 || bytes * worker->node->worker_count <= limit / SPARE_SHARE);
 }
 
 static void keep_spare(struct worker *worker, struct request *request)
@@ -69,18 +90,8 @@ static void keep_spare(struct worker *worker, struct request *request)
     }
     answer_reset(&request->answer, REQUEST_BUFFER_KEPT);
     buf_reset(&request->text, REQUEST_BUFFER_KEPT);
-    buf_reset(&request->following, REQUEST_BUFFER_KEPT);
-    if (TORC_UNLIKELY(request->sent_words.end > 0 || request->sent_words.failed)) {
-        buf_reset(&request->sent_words, REQUEST_BUFFER_KEPT);
-    }
-    if (TORC_UNLIKELY(request->client_label.end > 0)) {
-        buf_reset(&request->client_label, REQUEST_BUFFER_KEPT);
-    }
-    if (TORC_UNLIKELY(request->reads.list.data != NULL || request->reads.list.failed)) {
-        buf_reset(&request->reads.list, REQUEST_BUFFER_KEPT);
-    }
     const size_t spare_bytes = worker->spare_bytes + memory_of(request);
-    if (spare_bytes > SPARE_BYTES_MAX) {
+    if (!pool_may_hold(worker, spare_bytes)) {
         free_request(request);
         return;
     }
@@ -132,8 +143,8 @@ void request_destroy(struct request *request)
         assert(!request->blocked->waiting);
         blocked_destroy(request->blocked);
     }
-    if (TORC_UNLIKELY(request->intake.bytes > 0)) {
-        ledger_release(request->worker->node, &request->intake);
+    if (TORC_UNLIKELY(request->has_rare)) {
+        empty_rare(request);
     }
     keep_spare(request->worker, request);
 }
@@ -207,7 +218,7 @@ struct session *request_session(const struct request *request)
 void request_label_client(struct request *request)
 {
     const struct request *whole = request->parent == NULL ? request : request->parent;
-    struct buf *label = &request->client_label;
+    struct buf *label = &request_edit_rare(request)->client_label;
     if (buf_size(label) == 0 && whole->connection != NULL) {
         client_label_write(label, &whole->connection->session);
     }
@@ -218,7 +229,9 @@ void request_label_client(struct request *request)
 
 struct read_keys *request_reads(struct request *request)
 {
-    return request->tracked && command_hides_reads(request->command) ? &request->reads : NULL;
+    return request->tracked && command_hides_reads(request->command)
+               ? &request_edit_rare(request)->reads
+               : NULL;
 }
 
 struct execution request_execution(struct request *request, struct session *session)

@@ -95,41 +95,65 @@ enum reroute {
     REROUTE_DUE,        /* the request was refused, and now waits for the move */
 };
 
+/* What few requests need. Reach it only through request_rare and request_edit_rare, so that the
+ * others never touch this memory. */
+struct request_rare {
+    const struct command *script; /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
+    struct reservation intake;    /* memory reserved for a large `text` */
+    struct read_keys reads;       /* the keys that it has read, if `tracked` */
+    struct buf sent_words;        /* see large_logs_remember */
+    struct buf client_label;      /* see request_client_label */
+};
+
+/* A deep pipeline has more requests in flight than fit in the CPU's cache. So the fields that a
+ * forwarded command uses lie together, from `worker` to the beginning of `answer`. */
 struct request {
+    /* an asker other than a client */
+    struct join *join;          /* the parent's join; NULL once cancelled */
+    size_t part;                /* index among the children of the join */
+    struct bus_connection *bus; /* a peer; NULL once the connection is gone */
+    uint64_t peer_request_id;
+    struct request *previous; /* the queue of a peer or a join is doubly linked */
+
+    /* some waits */
+    void *context; /* for the module that has the request in STATE_UNDER_WAY */
+    struct request *client_next, *client_previous; /* see request_list_by_client */
+    uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
+
+    /* a write: see forward.h */
+    uint64_t named_ms;    /* when the request ID was assigned; monotonic clock */
+    uint64_t named_epoch; /* the view's epoch at that time, or a lower one */
+    struct request *named_next, *named_previous; /* in the worker's list, by id */
+    struct write_name write_name;                /* the request ID; id 0 = none */
+
+    /* the state */
     struct worker *worker;
     enum request_state state;
     enum wait_reason wait;
-    struct request *wait_next, *wait_previous;     /* in the worker's list for `wait` */
-    struct request *client_next, *client_previous; /* see request_list_by_client */
-    uint64_t sequence;    /* grows with each request that the worker creates */
-    uint64_t began_ms;    /* monotonic clock */
-    uint64_t deadline_ms; /* monotonic clock */
+    struct request *wait_next, *wait_previous; /* in the worker's list for `wait` */
+    uint64_t sequence;                         /* grows with each request that the worker creates */
+    uint64_t began_ms;                         /* monotonic clock */
+    uint64_t deadline_ms;                      /* monotonic clock */
 
     /* the asker */
     const struct asker *asker;
     struct connection *connection; /* a client; NULL once it is gone */
-    struct join *join;             /* the parent's join; NULL once cancelled */
     const struct request *parent;  /* the client's command of which this is a part; or NULL */
-    size_t part;                   /* index among the children of the join */
-    void *context;                 /* for the module that has the request in STATE_UNDER_WAY */
-    struct bus_connection *bus;    /* a peer; NULL once the connection is gone */
-    uint64_t peer_request_id;
-    struct request *next;         /* in the asker's queue */
-    struct request *previous;     /* the queue of a peer or a join is doubly linked */
-    struct request_origin origin; /* blamed if the node crashes while executing the request */
+    struct request *next;          /* in the asker's queue */
+    struct request_origin origin;  /* blamed if the node crashes while executing the request */
+    size_t following; /* bytes of connection->following that go right after this reply */
 
     /* the command */
     const struct command *command;   /* NULL for a chunk of replies */
-    const struct command *script;    /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
     const struct key_groups *groups; /* the key groups used to route it and its parts */
-    struct reservation intake;       /* memory reserved for a large `text` */
+    struct blocking_state *blocked;  /* for a blocking command; owned; NULL otherwise */
+    uint64_t writer;                 /* id of the client if it uses CLIENT TRACKING NOLOOP; or 0 */
+    union {                          /* see order.h */
+        uint64_t read_hash;          /* of a client's read: the hash of its only key; or 0 */
+        uint64_t awaited_read; /* of a deferred write: sequence of the read it waits for; or 0 */
+    };
     uint32_t gaps; /* gaps in `text` that a helper has yet to fill: see large_copy.h */
     uint32_t missed_user_changes; /* the node's counter when the ACL check passed */
-    uint64_t writer;              /* id of the client if it uses CLIENT TRACKING NOLOOP; or 0 */
-    union {                       /* see order.h */
-        uint64_t read_hash;       /* of a client's read: the hash of its only key; or 0 */
-        uint64_t awaited_read;    /* of a deferred write: sequence of the read it waits for; or 0 */
-    };
     int protocol;
     uint32_t client;        /* identifies the client: see client_numbers.h */
     uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
@@ -149,33 +173,38 @@ struct request {
     bool is_node_part;      /* one node's part of a command on all nodes: see gather.h */
     bool errors_counted;    /* INFO already has the transient errors of its reply */
     bool is_incomplete;     /* an EXEC whose reply is not complete yet: see late_commands.h */
-    _Atomic bool is_abandoned;      /* any thread: its client has gone */
-    struct blocking_state *blocked; /* for a blocking command; owned; NULL otherwise */
+    bool ends_input;        /* the last in the queue after a read from the client: see cork.h */
+    bool has_rare;          /* `rare` may not be empty */
+    _Atomic bool is_abandoned; /* any thread: its client has gone */
 
     /* forwarding to another node: see forward.h */
+    uint8_t reroute;             /* enum reroute */
+    bool listed;                 /* this worker assigned the request ID */
+    bool uncertain;              /* an earlier attempt may have been executed */
+    bool was_recalled;           /* an attempt came back without a reply */
+    bool is_repeated;            /* the client or the peer has sent this write before */
+    uint16_t switches_seen;      /* see key_check_switches_seen */
+    uint16_t target_sent;        /* the peer to which it was last sent */
+    uint32_t invalidation_stamp; /* remote_reads_stamp when it was sent */
     struct link_request link_request;
-    struct write_name write_name; /* the request ID of a write; id 0 = none */
-    uint64_t named_ms;            /* when the request ID was assigned; monotonic clock */
-    uint64_t named_epoch;         /* the view's epoch at that time, or a lower one */
-    struct request *named_next, *named_previous; /* in the worker's list, by id */
-    uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
-    uint16_t switches_seen;                      /* see key_check_switches_seen */
-    uint16_t target_sent;                        /* the peer to which it was last sent */
-    uint8_t reroute;                             /* enum reroute */
-    bool listed;                                 /* this worker assigned the request ID */
-    bool uncertain;                              /* an earlier attempt may have been executed */
-    bool was_recalled;                           /* an attempt came back without a reply */
-    bool is_repeated; /* the client or the peer has sent this write before */
-    uint64_t heard;   /* ack_set_heard when the deadline for the replicas was set */
 
     /* These fields come last: their buffers are reused by the next request. */
     struct buf text; /* the command and its arguments, as RESP */
     struct answer answer;
-    struct read_keys reads;  /* the keys that it has read, if `tracked` */
-    struct buf sent_words;   /* usually empty: see large_logs_remember */
-    struct buf client_label; /* usually empty: see request_client_label */
-    struct buf following;    /* later output of the client, to be sent right after this reply */
+    struct request_rare rare;
 };
+
+static inline const struct request_rare *request_rare(const struct request *request)
+{
+    static const struct request_rare none;
+    return TORC_UNLIKELY(request->has_rare) ? &request->rare : &none;
+}
+
+static inline struct request_rare *request_edit_rare(struct request *request)
+{
+    request->has_rare = true;
+    return &request->rare;
+}
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
 #define REQUEST_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
@@ -200,7 +229,7 @@ struct session *request_session(const struct request *request);
 /* The list in which execution must record the keys that the request reads. NULL if the request is
  * not tracked, or if its arguments already name those keys. */
 struct read_keys *request_reads(struct request *request);
-/* Fills request->client_label, if the request has a client at this node. */
+/* Fills the request's client_label, if the request has a client at this node. */
 void request_label_client(struct request *request);
 /* The label of the request's client (core/client_label.h), borrowed from the request. Empty for
  * commands such as GET and SET, which should not pay for a label that is hardly ever used. */
@@ -214,7 +243,7 @@ static inline struct bytes request_client_label(struct request *request)
                          CALL_UNDEFERRED_US_MAX) {
         request_label_client(request);
     }
-    return buf_bytes(&request->client_label);
+    return buf_bytes(&request_rare(request)->client_label);
 }
 /* Releases the request ID that this worker gave to a write. The ID will not be sent again. */
 void request_forget_name(struct request *request);
@@ -235,10 +264,12 @@ static inline uint64_t request_timeout_ms(const struct worker *worker)
 /* Restarts the request's timeout. */
 void request_renew_deadline(struct request *request);
 
-/* Deep pipelines have more requests in flight than fit in the CPU's cache. NULL is allowed. */
+/* Pulls the fields that a forwarded command uses into the CPU's cache. NULL is allowed. */
 static inline void request_prefetch(const struct request *request)
 {
-    for (size_t at = 0; request != NULL && at < sizeof(*request); at += CACHE_LINE) {
+    const size_t end = offsetof(struct request, answer.acks.few);
+    for (size_t at = offsetof(struct request, worker); request != NULL && at < end;
+         at += CACHE_LINE) {
         __builtin_prefetch((const char *)request + at, 1);
     }
 }

@@ -193,9 +193,10 @@ static void deliver(struct request *request)
 {
     pass_messages_on(request->worker, &request->answer);
     if (request->bus != NULL) {
-        const bool with_reads = TORC_UNLIKELY(request->reads.complete) && !request->uncertain &&
-                                node_may_use(request->worker->node, FEATURE_READ_KEYS) &&
-                                read_keys_encode(&request->reads, &request->answer.bytes);
+        const bool with_reads =
+            TORC_UNLIKELY(request_rare(request)->reads.complete) && !request->uncertain &&
+            node_may_use(request->worker->node, FEATURE_READ_KEYS) &&
+            read_keys_encode(&request_rare(request)->reads, &request->answer.bytes);
         const unsigned status = request->uncertain ? RESPONSE_UNCERTAIN
                                 : request->tracked ? RESPONSE_NOTED
                                 : request->crosses ? RESPONSE_CROSSED
@@ -325,7 +326,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     }
     const struct bytes label = bus->worker->activity.client_label;
     if (label.size > 0) {
-        buf_append(&request->client_label, label.data, label.size);
+        buf_append(&request_edit_rare(request)->client_label, label.data, label.size);
     }
     LIST_PREPEND(bus->first, request, next, previous);
     return request;
@@ -352,7 +353,7 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
             buf_append_consuming(&request->text, frame->payload.data, frame->payload.size);
         }
         if (frame->payload.size >= PEER_INTAKE_MIN) { /* the request has the payload now */
-            request->intake = ledger_split(&bus->intake, frame->payload.size);
+            request_edit_rare(request)->intake = ledger_split(&bus->intake, frame->payload.size);
         }
         request_start(request);
     }

@@ -55,24 +55,25 @@ void large_logs_add_reply(struct connection *connection, const struct prepared *
 
 void large_logs_remember(struct request *request, const struct prepared *sent)
 {
-    if (buf_size(&request->sent_words) == 0 &&
+    if (buf_size(&request_rare(request)->sent_words) == 0 &&
         config_log_threshold(&request->worker->node->config, COMMAND_LOG_LARGE_REPLY) !=
             CONFIG_OFF) {
-        write_words(sent->command, sent->argv, sent->request.count, &request->sent_words);
+        write_words(sent->command, sent->argv, sent->request.count,
+                    &request_edit_rare(request)->sent_words);
     }
 }
 
 void large_logs_add_late_reply(struct connection *connection, struct request *request)
 {
     struct buf *text = &request->text;
-    if (buf_size(&request->sent_words) == 0 && request->command != NULL && buf_size(text) > 0 &&
+    struct buf *words = &request_edit_rare(request)->sent_words;
+    if (buf_size(words) == 0 && request->command != NULL && buf_size(text) > 0 &&
         !request_is_large(buf_size(text))) {
         struct argument_list arguments = {0};
         if (request_parse_whole(buf_head(text), buf_size(text), &arguments)) {
-            write_words(request->command, arguments.items, arguments.count, &request->sent_words);
+            write_words(request->command, arguments.items, arguments.count, words);
         }
         argument_list_deinit(&arguments);
     }
-    add(connection, COMMAND_LOG_LARGE_REPLY, &request->sent_words,
-        buf_size(&request->answer.bytes));
+    add(connection, COMMAND_LOG_LARGE_REPLY, words, buf_size(&request->answer.bytes));
 }

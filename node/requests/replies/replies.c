@@ -6,10 +6,12 @@
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/replies/cork.h"
 #include "node/requests/replies/large_logs.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/unread.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define PUSHES_IN_TURN 32        /* clients that get messages in one round of the loop */
@@ -45,11 +47,13 @@ static void deliver(struct request *request)
     if (TORC_UNLIKELY(failed)) {
         count_transient_errors(request);
     }
-    if (TORC_UNLIKELY(request->script != NULL)) {
+    const struct command *script = request_rare(request)->script;
+    if (TORC_UNLIKELY(script != NULL)) {
         if (failed) {
-            command_stats_failed(&request->worker->command_stats, request->script);
+            command_stats_failed(&request->worker->command_stats, script);
         }
-        request->script = NULL; /* count once: deliver runs again after publishing */
+        request_edit_rare(request)->script =
+            NULL; /* count once: deliver runs again after publishing */
     }
     if (TORC_UNLIKELY(request->silent)) {
         buf_reset(&request->answer.bytes, 0);
@@ -100,6 +104,31 @@ static void append_output(struct buf *to, const struct buf *from)
     to->failed = to->failed || from->failed;
 }
 
+/* Has the output sent right after the reply of `last`. No later request has such output. */
+static void append_following(struct connection *connection, struct request *last,
+                             const struct buf *from)
+{
+    struct buf *following = &connection->following;
+    assert(last->next == NULL ||
+           (last->next == connection->last && connection->last->following == 0));
+    if (following->data == NULL) {
+        (void)buf_reserve(following, REQUEST_BUFFER_KEPT); /* a failure shows below */
+    }
+    const size_t before = buf_size(following);
+    append_output(following, from);
+    last->following += buf_size(following) - before;
+    connection->out.failed = connection->out.failed || following->failed;
+}
+
+static void take_following(struct connection *connection, size_t size)
+{
+    buf_append(&connection->out, buf_head(&connection->following), size);
+    buf_consume(&connection->following, size);
+    if (buf_size(&connection->following) == 0) {
+        buf_deinit(&connection->following);
+    }
+}
+
 /* Moves the replies of the chunk to the output. If nothing is in front of them, a large chunk is
  * sent directly, without copying. If sending fails, writing the rest will show it. */
 static void take_chunk(struct connection *connection)
@@ -135,9 +164,9 @@ static void seal_chunk(struct connection *connection)
     /* Short replies between forwarded ones need no request of their own. Longer replies must count
      * as pending. */
     if (last != NULL && is_plain && !connection_completes_exec(connection) &&
-        buf_size(&last->following) + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
+        last->following + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {
-        append_output(&last->following, &chunk->bytes);
+        append_following(connection, last, &chunk->bytes);
         answer_reset(chunk, CHUNK_KEPT);
         return;
     }
@@ -200,7 +229,8 @@ static struct request *last_before_blocked(const struct connection *connection)
 void replies_tell(struct connection *connection, struct buf *message)
 {
     struct request *last = last_before_blocked(connection);
-    append_output(last == NULL ? &connection->out : &last->following, message);
+    last == NULL ? append_output(&connection->out, message)
+                 : append_following(connection, last, message);
     buf_deinit(message);
     connection_want_flush(connection);
 }
@@ -237,6 +267,16 @@ void replies_flush_pushes(struct worker *worker)
     }
 }
 
+/* NULL is allowed. */
+static inline void prefetch_reply(const struct request *next)
+{
+    if (next != NULL) {
+        __builtin_prefetch(next->answer.bytes.data);
+        __builtin_prefetch((const void *)((uintptr_t)next->answer.bytes.data + CACHE_LINE));
+        request_prefetch(next->next);
+    }
+}
+
 void replies_advance(struct connection *connection)
 {
     struct buf *out = &connection->out;
@@ -249,7 +289,7 @@ void replies_advance(struct connection *connection)
         struct request *request = connection->first;
         struct buf *reply = &request->answer.bytes;
         connection->first = request->next;
-        request_prefetch(request->next);
+        prefetch_reply(request->next);
         if (connection->first == NULL) {
             connection->last = NULL;
         }
@@ -266,7 +306,10 @@ void replies_advance(struct connection *connection)
         } else {
             append_output(out, reply);
         }
-        append_output(out, &request->following);
+        if (request->following > 0) {
+            take_following(connection, request->following);
+        }
+        cork_note_reply(connection, request);
         if (TORC_UNLIKELY(size >= REPLIES_SENT_MIN)) {
             unread_count(connection);
         }

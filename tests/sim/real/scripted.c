@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "tests/sim/real/commits.h"
+#include "tests/sim/real/corks.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
@@ -593,6 +594,7 @@ const struct script scripts[] = {
     {"time-limit-of-a-setting", with_three_nodes, time_limit_of_a_setting},
     {"time-limit-behind-a-script", with_three_nodes_and_no_fault, time_limit_behind_a_script},
     {"time-limit-of-a-long-pipeline", with_three_nodes_and_no_fault, time_limit_of_a_long_pipeline},
+    {"replies-leave-together", with_three_nodes_and_no_fault, corks_hold_replies_briefly},
     {"stop-under-writes", with_three_nodes, stops_answer_all_writes},
     {"stop-of-the-only-node", stops_set_up_one_node, stops_answer_all_writes},
     {"stop-beside-stubborn-clients", with_three_nodes, stops_beside_stubborn_clients},

@@ -106,10 +106,10 @@ static struct request sent(void)
 
 static void answer(struct request *request, bool is_noted)
 {
-    read_keys_reset(&request->reads, true);
-    read_keys_add_command(&request->reads, request->command, words, 2);
+    read_keys_reset(&request_edit_rare(request)->reads, true);
+    read_keys_add_command(&request_edit_rare(request)->reads, request->command, words, 2);
     remote_reads_answered(request, &session, is_noted);
-    buf_deinit(&request->reads.list);
+    buf_deinit(&request_edit_rare(request)->reads.list);
 }
 
 static void read_key(void)
