@@ -9,13 +9,14 @@
 
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
-#include "node/requests/replies/replies.h"
+
+#define CORK_BYTES_MAX (16u * 1024) /* so much is worth a send of its own */
 
 /* True if the output must not be sent yet. */
 static inline bool cork_holds(const struct connection *connection)
 {
     return connection->first != NULL && !connection->cork.is_due && connection->blocked == NULL &&
-           buf_size(&connection->out) < REPLIES_SENT_MIN;
+           buf_size(&connection->out) < CORK_BYTES_MAX;
 }
 
 /* All requests of a read have begun. */
