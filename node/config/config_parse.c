@@ -6,6 +6,7 @@
 #include "node/config/config_ports.h"
 #include "node/config/group_line.h"
 #include "node/config/persist_names.h"
+#include "node/config/redis_habits.h"
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
 #include "ring/persistence.h"
@@ -14,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define PROGRAM "torc-node"
 #define MEMORY_PLAUSIBLE_MIN (1 << 20)
@@ -42,6 +44,7 @@ static bool apply(struct config *config, const char *where, const struct config_
 
 /* What a file and those that it includes have in common. */
 struct reading {
+    struct redis_habits *habits;
     struct buf options_set; /* the offset of each, as a size_t */
     unsigned includes, depth;
     struct persist_words persist_words; /* Redis's directives since the last `persist` line */
@@ -271,6 +274,7 @@ static bool apply_line(struct config *config, struct file *file, const struct co
 {
     const struct config_choice *choices = NULL;
     const struct config_option *option = config_option_of_redis(line->name, &choices);
+    redis_habits_note(file->reading->habits, line->name, line->value);
     if (bytes_equal_nocase(line->name, "include")) {
         return include(config, file, line, out);
     }
@@ -418,14 +422,15 @@ static bool apply_persist_words(struct config *config, const struct persist_word
     return true;
 }
 
-static bool read_config(struct config *config, const char *path, struct buf *out)
+static bool read_config(struct config *config, struct redis_habits *habits, const char *path,
+                        struct buf *out)
 {
     if (strlen(path) > CONFIG_PATH_SIZE_MAX) {
         buf_append_format(out, PROGRAM ": --config: the path is longer than %d bytes\n",
                           CONFIG_PATH_SIZE_MAX);
         return false;
     }
-    struct reading reading = {0};
+    struct reading reading = {.habits = habits};
     const bool good = read_file(config, &reading, path, out) &&
                       apply_persist_words(config, &reading.persist_words, path, out);
     buf_deinit(&reading.options_set);
@@ -440,12 +445,20 @@ struct argument {
     const char *joined; /* the value after '='; NULL if it was a separate argument */
 };
 
+static bool is_option(const char *text)
+{
+    return strncmp(text, "--", 2) == 0 && text[2] != '\0';
+}
+
 static bool take_argument(int argc, char **argv, int index, struct argument *out, struct buf *error)
 {
     const char *text = argv[index];
-    if (strncmp(text, "--", 2) != 0 || text[2] == '\0') {
-        buf_append_format(error, PROGRAM ": unexpected argument '%s'; see " PROGRAM " --help\n",
-                          text);
+    if (!is_option(text)) {
+        buf_append_format(error, PROGRAM ": unexpected argument '%s'; ", text);
+        if (strstr(text, ".conf") != NULL || access(text, R_OK) == 0) { /* as for redis-server */
+            buf_append_format(error, "for a config file, write --config %s; ", text);
+        }
+        buf_append_text(error, "see " PROGRAM " --help\n");
         return false;
     }
     const char *equals = strchr(text, '=');
@@ -468,8 +481,9 @@ static bool apply_argument(struct config *config, const struct argument *argumen
         return false;
     }
     if (option == NULL && !names_file) {
-        buf_append_format(out, PROGRAM ": there is no option --%.*s; see " PROGRAM " --help\n",
-                          (int)argument->name.size, argument->name.data);
+        buf_append_format(out, PROGRAM ": there is no option --%.*s; ", (int)argument->name.size,
+                          argument->name.data);
+        redis_habits_advise(argument->name, out);
         return false;
     }
     if (argument->value == NULL) {
@@ -556,8 +570,10 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->persist = CHOICE_NOT_GIVEN;
     config->tls_clients = CHOICE_NOT_GIVEN;
     config->secret_mode = CHOICE_NOT_GIVEN;
+    struct redis_habits habits = {0};
     struct argument argument;
-    for (int i = 1; i < argc; i++) {
+    /* The second pass refuses a stray word, after an unknown option as in "--save 60 1". */
+    for (int i = 1; i < argc && is_option(argv[i]); i++) {
         if (asks_for_text(argv[i])) {
             return print_and_exit(argv[i], out);
         }
@@ -565,7 +581,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
             return CONFIG_EXIT_USAGE;
         }
         if (bytes_equal(argument.name, BYTES_LITERAL("config")) && argument.value != NULL &&
-            !read_config(config, argument.value, out)) {
+            !read_config(config, &habits, argument.value, out)) {
             return CONFIG_EXIT_USAGE;
         }
         i += argument.joined == NULL ? 1 : 0;
@@ -575,6 +591,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
             !apply_argument(config, &argument, out)) {
             return CONFIG_EXIT_USAGE;
         }
+        redis_habits_note(&habits, argument.name, bytes_of(argument.value));
         i += argument.joined == NULL ? 1 : 0;
     }
     if (!finish_encryption(config, out) || !config_derive_ports(config, out)) {
@@ -588,7 +605,11 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->persist_given = config->persist != CHOICE_NOT_GIVEN;
     config->persist = config->persist_given ? config->persist : PERSIST_OFF;
     config->persist_asked = (unsigned)config->persist;
-    return derive_directories(config, out) ? CONFIG_RUN : CONFIG_EXIT_USAGE;
+    if (!derive_directories(config, out)) {
+        return CONFIG_EXIT_USAGE;
+    }
+    redis_habits_report(&habits, config, out);
+    return CONFIG_RUN;
 }
 
 enum config_outcome config_parse(struct config *config, int argc, char **argv)

@@ -1,9 +1,11 @@
 """Files that people write: options, users, passwords and secrets."""
 
 import hashlib
+import shlex
 import subprocess
 
 from secure_cluster import write_secrets
+from test_import import ask, serving
 from torc_cluster import BUILD, free_port_base, run_node, wait_until
 from users import LockedCluster, add_user, error, try_login
 
@@ -80,3 +82,17 @@ def test_acl_save_with_a_read_only_file(tmp_path):
             path.write_text(text)
             assert (node.ask("ACL", "LOAD") == b"OK") == ("wrong" not in text)
             assert node.ask("ACL", "USERS") == [*users, b"default"]
+
+
+def test_a_redis_conf_gets_the_command_that_imports_its_data(control_program, new_cluster, tmp_path):
+    with serving(control_program, "--dir", tmp_path, "--dbfilename", "my keys.rdb") as server:
+        ask(server, "SET kept 1", "SAVE")
+    (tmp_path / "redis.conf").write_text(f'dir {tmp_path}\ndbfilename "my keys.rdb"\nmaxmemory 100mb\n')
+    node = new_cluster(1, ["--config", tmp_path / "redis.conf"])[0]
+    log = node.log()
+    assert "my keys.rdb has data of Redis" in log and "add 'maxmemory-policy noeviction'" in log
+    assert "add 'persist snapshot'" in log and "6379" not in log
+    assert node.ask("DBSIZE") == 0 and node.ask("CONFIG", "GET", "eviction")[1] == b"s3fifo"
+    command = shlex.split(next(line for line in log.splitlines() if line.startswith("    torc-ring")))
+    subprocess.run([BUILD / "client" / command[0], *command[1:]], check=True, capture_output=True)
+    assert node.ask("GET", "kept") == b"1"

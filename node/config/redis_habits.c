@@ -1,0 +1,133 @@
+#include "node/config/redis_habits.h"
+
+#include "node/config/config_options.h"
+#include "node/config/persist_names.h"
+#include "node/config/redis_names.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define WARNING "torc-node: warning: "
+#define PATH_SIZE (2 * CONFIG_PATH_SIZE_MAX + 2)
+
+static const struct {
+    const char *name, *initial;
+} path_options[REDIS_PATH_COUNT] = {
+    [REDIS_DIR] = {"dir", "."},
+    [REDIS_RDB] = {"dbfilename", "dump.rdb"},
+    [REDIS_AOF_DIR] = {"appenddirname", "appendonlydir"},
+    [REDIS_AOF] = {"appendfilename", "appendonly.aof"}, /* before Redis 7 */
+};
+
+static bool is(struct bytes name, const char *wanted)
+{
+    return bytes_equal_nocase(name, wanted);
+}
+
+void redis_habits_note(struct redis_habits *habits, struct bytes name, struct bytes value)
+{
+    for (size_t i = 0; i < REDIS_PATH_COUNT; i++) {
+        if (is(name, path_options[i].name)) {
+            snprintf(habits->paths[i], sizeof(habits->paths[i]), "%.*s", (int)value.size,
+                     value.size > 0 ? value.data : "");
+        }
+    }
+    const bool is_persistence = persist_name_find(name) != PERSIST_NAMES;
+    const struct config_choice *choices = NULL;
+    habits->is_redis_file |= !is_persistence && redis_name_find(name) != REDIS_NAME_UNKNOWN &&
+                             config_option_of_redis(name, &choices) == NULL;
+    habits->appends = is(name, "appendonly") ? is(value, "yes") : habits->appends;
+    habits->has_maxmemory |= is(name, "maxmemory");
+    habits->has_eviction |= is(name, "maxmemory-policy") || is(name, "eviction");
+    habits->has_port |= is(name, "port");
+    habits->has_persistence |= is(name, "save") || is(name, "persist");
+}
+
+/* ---- files of Redis ---- */
+
+static const char *path_of(const struct redis_habits *habits, enum redis_path which)
+{
+    return habits->paths[which][0] != '\0' ? habits->paths[which] : path_options[which].initial;
+}
+
+/* Finds the file or folder that Redis would load, or else any other that it has left. */
+static bool find_data(const struct redis_habits *habits, const char *folder, char out[PATH_SIZE])
+{
+    static const enum redis_path rdb_first[] = {REDIS_RDB, REDIS_AOF_DIR, REDIS_AOF};
+    static const enum redis_path aof_first[] = {REDIS_AOF_DIR, REDIS_AOF, REDIS_RDB};
+    const enum redis_path *order = habits->appends ? aof_first : rdb_first;
+    for (size_t i = 0; i < sizeof(rdb_first) / sizeof(rdb_first[0]); i++) {
+        struct stat status;
+        snprintf(out, PATH_SIZE, "%s/%s", folder, path_of(habits, order[i]));
+        if (stat(out, &status) == 0 && (S_ISDIR(status.st_mode) || status.st_size > 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_data(const struct redis_habits *habits, const struct config *config,
+                        struct buf *out)
+{
+    const bool means_folder =
+        habits->is_redis_file || habits->has_maxmemory || habits->paths[REDIS_DIR][0] != '\0';
+    char path[PATH_SIZE];
+    if (!(means_folder && find_data(habits, path_of(habits, REDIS_DIR), path)) &&
+        !find_data(habits, config->state_dir, path) && !find_data(habits, config->data_dir, path)) {
+        return;
+    }
+    const bool binds_all = config->bind[0] == '\0' || strcmp(config->bind, "0.0.0.0") == 0 ||
+                           strcmp(config->bind, "::") == 0;
+    const char *host = binds_all ? "127.0.0.1" : config->bind;
+    const bool is_ipv6 = strchr(host, ':') != NULL;
+    buf_append_format(out,
+                      WARNING "%s has data of Redis, which Torc neither loads nor changes. To copy "
+                              "its keys, run this once the node is up, and then move it away:\n"
+                              "    torc-ring -s %s%s%s%s:%u import '%s'\n",
+                      path, config->port == 0 ? "rediss://" : "", is_ipv6 ? "[" : "", host,
+                      is_ipv6 ? "]" : "", config_main_port(config), path);
+}
+
+/* ---- defaults ---- */
+
+void redis_habits_report(const struct redis_habits *habits, const struct config *config,
+                         struct buf *out)
+{
+    report_data(habits, config, out);
+    if (habits->has_maxmemory && !habits->has_eviction && config->memory_bytes_max != 0) {
+        buf_append_text(out, WARNING "maxmemory without maxmemory-policy: at the limit Torc evicts "
+                                     "keys, where Redis refuses writes. For that, add "
+                                     "'maxmemory-policy noeviction'\n");
+    }
+    if (habits->is_redis_file && !habits->has_persistence && !habits->appends) {
+        buf_append_text(out, WARNING "without a line 'save', Redis writes snapshots, but Torc "
+                                     "does not. For that, add 'persist snapshot'\n");
+    }
+    if (habits->is_redis_file && !habits->has_port) {
+        buf_append_format(out, WARNING "without a line 'port', Torc listens at %u, not at 6379\n",
+                          config->port);
+    }
+}
+
+/* ---- options ---- */
+
+void redis_habits_advise(struct bytes name, struct buf *out)
+{
+    const struct config_choice *choices = NULL;
+    const struct config_option *option = config_option_of_redis(name, &choices);
+    if (is(name, "dir") || is(name, "dbfilename") || is(name, "appenddirname") ||
+        is(name, "appendfilename")) {
+        buf_append_text(out, "Torc keeps its own files in --state-dir, and 'torc-ring import' "
+                             "copies those of Redis; ");
+    } else if (option != NULL) {
+        buf_append_format(out, "Torc's name is --%s; ", option->name);
+    } else if (persist_name_find(name) != PERSIST_NAMES) {
+        buf_append_text(out, "Torc has --persist; ");
+    } else if (is(name, "replicaof") || is(name, "slaveof")) {
+        buf_append_text(out, "--join joins other nodes, and 'torc-ring import' copies a Redis; ");
+    } else if (redis_name_find(name) == REDIS_NAME_IDLE) {
+        buf_append_text(out, "Torc does not need this option of Redis; ");
+    }
+    buf_append_text(out, "see torc-node --help\n");
+}
