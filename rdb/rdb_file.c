@@ -175,6 +175,11 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
 {
     struct rdb_walk walk = {0};
     *out = (struct rdb_record){.idle_s = -1, .frequency = -1, .size = 1};
+    if (file->next_key.are_set) {
+        out->expire_at_ms = file->next_key.expire_at_ms;
+        out->idle_s = file->next_key.idle_s;
+        out->frequency = file->next_key.frequency;
+    }
     if (input.size == 0) {
         return TORC_EAGAIN;
     }
@@ -189,6 +194,10 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
         return walk.missing > 0 ? TORC_EAGAIN : TORC_ECORRUPT;
     }
     out->size = input.size - reader_left(&walk.in);
+    file->next_key = (struct rdb_attributes){.are_set = out->kind != RDB_RECORD_KEY,
+                                             .expire_at_ms = out->expire_at_ms,
+                                             .idle_s = out->idle_s,
+                                             .frequency = out->frequency};
     if (result == TORC_OK && !file->unchecked) {
         file->crc = rdb_crc_continue(file->crc, (struct bytes){input.data, (size_t)out->size});
     }

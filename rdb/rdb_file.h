@@ -3,7 +3,7 @@
  * when a record is incomplete. Pure. Source: files of Redis 6.2 to 8.8 and of Valkey 9.1.
  *
  *      REDIS0012   properties   libraries   database  key  key ...   database ...   end  checksum
- *      a key:      [expiry]  [idle time | frequency]  type  name  value
+ *      a key:      [expiry]  [idle time | frequency]  [properties]  type  name  value
  */
 #ifndef TORC_RDB_RDB_FILE_H
 #define TORC_RDB_RDB_FILE_H
@@ -14,12 +14,21 @@
 
 #define RDB_HEADER_SIZE 9
 
+/* What may stand before a key. Other records may come between the attributes and their key: KeyDB
+ * writes a property there. */
+struct rdb_attributes {
+    bool are_set;
+    uint64_t expire_at_ms;
+    int64_t idle_s, frequency;
+};
+
 /* Zeroed = at the beginning of a file. */
 struct rdb_file {
     bool unchecked;    /* set by the caller: do not compute the checksum */
     uint16_t version;  /* 0 until the header is read */
     uint64_t database; /* of the keys that follow */
     uint64_t crc;
+    struct rdb_attributes next_key;
     struct buf scratch[2];
     struct rdb_templates templates;
 };
