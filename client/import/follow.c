@@ -255,7 +255,10 @@ int follower_check_switch(struct source *source)
 {
     int result = check_primaries(source);
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
-        result = link_call(&source->shards[i].link, NULL, "CLIENT PAUSE 0 WRITE");
+        struct link *link = &source->shards[i].link;
+        result = link_call(link, NULL, "CLIENT PAUSE 0 WRITE");
+        result =
+            result == TORC_OK ? link_call(link, NULL, "SCAN 0 COUNT 1") : result; /* to compare */
     }
     return result;
 }

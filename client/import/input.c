@@ -2,11 +2,14 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "client/engine/clock.h"
 #include "rdb/aof.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -16,6 +19,8 @@
 #define STEP_SIZE_MAX ((size_t)16 * 1024 * 1024) /* the limit of reading ahead */
 #define WINDOW_SIZE_MAX ((uint64_t)REQUEST_BULK_SIZE_MAX + READ_SIZE)
 #define MANIFEST_SIZE_MAX ((size_t)1024 * 1024)
+#define EXPANDER_SILENCE_MS 60000
+#define EXPANDER_POLL_MS 100
 
 static int fail_reading(struct job *job, const char *name)
 {
@@ -56,6 +61,7 @@ static int add_file(struct inputs *inputs, struct job *job, const char *path)
         return fail_reading(job, path);
     }
     inputs->items[inputs->count - 1].size = (uint64_t)status.st_size;
+    inputs->items[inputs->count - 1].modified = status.st_mtim;
     inputs->items[inputs->count - 1].compression =
         compression_of((struct bytes){magic, (size_t)size});
     return TORC_OK;
@@ -159,6 +165,9 @@ static bool stop_expanding(struct input *input)
 void inputs_deinit(struct inputs *inputs)
 {
     for (size_t i = 0; i < inputs->count; i++) {
+        if (inputs->items[i].expander.pid != 0) {
+            (void)kill(inputs->items[i].expander.pid, SIGKILL); /* it may hang */
+        }
         (void)stop_expanding(&inputs->items[i]);
         (void)close(inputs->items[i].fd);
         buf_deinit(&inputs->items[i].window);
@@ -172,6 +181,22 @@ void input_seek(struct input *input, uint64_t offset)
 {
     buf_reset(&input->window, 0);
     input->offset = offset;
+}
+
+int input_check_unchanged(const struct input *input)
+{
+    struct stat status;
+    if (fstat(input->fd, &status) != 0) {
+        return fail_reading(input->job, input->name);
+    }
+    const bool is_touched = status.st_mtim.tv_sec != input->modified.tv_sec ||
+                            status.st_mtim.tv_nsec != input->modified.tv_nsec;
+    if ((uint64_t)status.st_size < input->size ||
+        ((uint64_t)status.st_size == input->size && is_touched)) {
+        return job_fail(input->job, TORC_ESTALE, "%s has changed since it was checked",
+                        input->name);
+    }
+    return TORC_OK;
 }
 
 int input_rewind(struct input *input)
@@ -190,6 +215,22 @@ int input_rewind(struct input *input)
     return TORC_OK;
 }
 
+/* Signals are blocked, so a plain read from a decompressor that hangs would never end. */
+static int await_expander(struct input *input)
+{
+    const uint64_t deadline_ms = clock_now_ms() + EXPANDER_SILENCE_MS;
+    struct pollfd output = {.fd = input->expander.output, .events = POLLIN};
+    int result = TORC_OK;
+    while (result == TORC_OK && poll(&output, 1, EXPANDER_POLL_MS) <= 0) {
+        result =
+            clock_now_ms() < deadline_ms
+                ? job_check(input->job)
+                : job_fail(input->job, TORC_EIO, "%s has given nothing of %s for %d s",
+                           input->compression->program, input->name, EXPANDER_SILENCE_MS / 1000);
+    }
+    return result;
+}
+
 /* Adds at most `size` bytes to the window. TORC_ENOTFOUND at the end. */
 static int read_some(struct input *input, size_t size)
 {
@@ -202,6 +243,10 @@ static int read_some(struct input *input, size_t size)
         size = size < input->size - at ? size : (size_t)(input->size - at);
         got = size == 0 ? 0 : pread(input->fd, buf_tail(&input->window), size, (off_t)at);
     } else if (input->expander.pid != 0) {
+        const int result = await_expander(input);
+        if (result != TORC_OK) {
+            return result;
+        }
         got = read(input->expander.output, buf_tail(&input->window), size);
     }
     if (got < 0) {

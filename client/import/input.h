@@ -10,11 +10,14 @@
 #include "base/expander.h"
 #include "client/import/job.h"
 
+#include <time.h>
+
 struct input {
     struct job *job;
-    char *name;    /* for messages; owned */
-    int fd;        /* owned */
-    uint64_t size; /* of the file; raise it to read bytes that were appended later */
+    char *name;               /* for messages; owned */
+    int fd;                   /* owned */
+    uint64_t size;            /* of the file; raise it to read bytes that were appended later */
+    struct timespec modified; /* when the file was opened */
     const struct compression *compression; /* NULL = none */
     struct expander expander;              /* the decompressor; pid 0 = not running */
     bool listed;                           /* a manifest lists the file, so it may be empty */
@@ -36,8 +39,10 @@ void inputs_deinit(struct inputs *inputs);
 /* Appends to a temporary file. The caller raises the input's `size`. */
 int input_append(int fd, struct job *job, struct bytes bytes) TORC_MUST_USE;
 
+/* Fails if the file has been overwritten or cut since it was opened. It may have grown. */
+int input_check_unchanged(const struct input *input) TORC_MUST_USE;
 int input_rewind(struct input *input) TORC_MUST_USE;
-/* Goes back in a file that is not compressed. */
+/* Only for a file that is not compressed. */
 void input_seek(struct input *input, uint64_t offset);
 /* Makes the window at least `size` bytes long. TORC_ENOTFOUND: the file ends earlier. TORC_ETOOBIG:
  * `size` exceeds what a node accepts. For these two errors the caller sets the job's failure. */

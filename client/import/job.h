@@ -12,6 +12,7 @@
  *      scan_copy       copies by SCAN and DUMP, where PSYNC is forbidden
  *      compare         compares the keys of source and target; value_digest reads one value
  *      input           reads a file, or the files of an appendonlydir, and decompresses them
+ *      backup          warns of a file that is only a part of a backup
  *      load            makes a pass over an input: first to check and count, then to copy
  *      replay          executes the commands of an append-only file or a replication stream
  *      plain_command   rewrites commands that only a replica would accept

@@ -96,7 +96,11 @@ static int log_in(struct link *link, const struct credentials *credentials)
     credentials_write_auth(credentials, &link->out);
     int result = link_next(link, &reply);
     if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR) {
-        result = link_fail_reply(link, "AUTH", reply);
+        result = credentials->password_doubt == NULL
+                     ? link_fail_reply(link, "AUTH", reply)
+                     : job_fail(link->job, TORC_EREPLY,
+                                "%s refuses AUTH: %.300s (the password in the file %s)", link->name,
+                                reply->str, credentials->password_doubt);
     }
     torc_reply_free(reply);
     return result;

@@ -1,5 +1,6 @@
 #include "client/import/load.h"
 
+#include "client/import/backup.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
 #include "rdb/rdb_type.h"
@@ -19,7 +20,7 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
         rdb_name_foreign_value(key->type, version, key->value, reason);
         tally_leave_out(pass->tally, key->value_kind, reason, place);
     } else if (1 + key->value.size + RDB_END_SIZE > (size_t)REQUEST_BULK_SIZE_MAX) {
-        tally_leave_out(pass->tally, key->value_kind, "its dump is longer than 512 MiB", place);
+        tally_leave_out(pass->tally, key->value_kind, LOAD_TOO_LONG, place);
     } else if (pass->planning) {
         tally_add_planned(pass->tally, key);
         if (pass->hints != NULL) {
@@ -56,6 +57,10 @@ static void note_property(struct load_facts *facts, const struct rdb_record *pro
     } else if (bytes_equal_nocase(property->name, "repl-stream-db") &&
                !aof_parse_number(property->value, &facts->stream_database)) {
         facts->stream_database = 0;
+    } else if (bytes_equal_nocase(property->name, "aof-base")) {
+        facts->is_aof_base = bytes_equal_nocase(property->value, "1");
+    } else if (bytes_equal_nocase(property->name, "slot-info")) {
+        facts->is_shard = true; /* Valkey's form of RDB_OPCODE_SLOT_SIZES */
     }
 }
 
@@ -65,6 +70,13 @@ static int load_record(struct pass *pass, const struct rdb_file *file, struct rd
     switch (record->kind) {
     case RDB_RECORD_KEY: return load_key(pass, file->database, record, file->version);
     case RDB_RECORD_LIBRARY: return load_library(pass, record->value);
+    case RDB_RECORD_PROPERTY:
+        if (bytes_equal_nocase(record->name, "keydb-subexpire-when")) {
+            tally_add_reason(pass->tally,
+                             "an expiry that EXPIREMEMBER of KeyDB has set; the member stays",
+                             (struct tally_place){0});
+        }
+        return TORC_OK;
     case RDB_RECORD_MODULE_DATA:
         rdb_name_foreign_value(RDB_MODULE, file->version, record->value, reason);
         tally_leave_out(pass->tally, RDB_KIND_MODULE, reason, (struct tally_place){0});
@@ -125,9 +137,11 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
         if (result != TORC_OK) {
             break;
         }
+        facts->is_shard = facts->is_shard || record.type == RDB_OPCODE_SLOT_SIZES;
         if (record.kind == RDB_RECORD_PROPERTY) {
             note_property(facts, &record);
-        } else if (record.kind != RDB_RECORD_LIBRARY || share != SHARE_OTHER_SHARD) {
+        }
+        if (record.kind != RDB_RECORD_LIBRARY || share != SHARE_OTHER_SHARD) {
             result = load_record(pass, &file, &record);
         }
         input_consume(input, record.size);
@@ -152,13 +166,6 @@ static int load_commands(struct pass *pass, struct input *input, bool is_of_redi
     return result == TORC_OK ? target_drain(pass->target) : result;
 }
 
-/* True for a file from the appendonlydir of Redis 7 or later, which may be given without its
- * manifest. */
-static bool is_named_as_listed(const char *name)
-{
-    return strstr(name, ".incr.aof") != NULL || strstr(name, ".base.aof") != NULL;
-}
-
 int load_input(struct pass *pass, struct input *input, enum share share, struct load_facts *facts)
 {
     job_begin(input->job, pass->planning ? "checking" : "copying", input->size);
@@ -170,7 +177,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
         return result;
     }
     const struct bytes beginning = buf_bytes(&input->window);
-    bool is_of_redis_6 = !input->listed && !is_named_as_listed(input->name);
+    bool is_of_redis_6 = !input->listed && !backup_names_part(input->name);
     if (rdb_file_begins(beginning)) {
         result = load_snapshot(pass, input, share, facts);
         is_of_redis_6 = facts->version < RDB_VERSION_OF_REDIS_7_0;

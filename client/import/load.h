@@ -9,12 +9,15 @@
 #include "client/import/replay.h"
 
 #define LOAD_WRITER_SIZE 48
+#define LOAD_TOO_LONG "its dump is longer than 512 MiB"
 
 /* What an RDB says about itself. */
 struct load_facts {
     char writer[LOAD_WRITER_SIZE]; /* such as "Redis 7.4.2"; "" = unknown */
     uint64_t stream_database;      /* selected when the replication stream begins */
     uint16_t version;              /* of the format */
+    bool is_aof_base;              /* it is the first part of an appendonlydir */
+    bool is_shard;                 /* a node of a cluster has written it */
 };
 
 /* When it returns 0, the cluster has answered every request. Sets the facts that the file states,

@@ -144,6 +144,23 @@ static int list_shards(struct source *source)
     return result;
 }
 
+static int open_shards(struct source *source)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        struct link *link = &source->shards[i].link;
+        redisReply *info = NULL;
+        result = source_reopen(source, i, link);
+        result = result == TORC_OK ? link_call(link, &info, "INFO") : result;
+        result = result == TORC_OK ? check_server(source, link, info) : result;
+        if (result == TORC_OK && info_says(info, "master_link_status", "down")) {
+            source->is_cut_off = true;
+        }
+        torc_reply_free(info);
+    }
+    return result == TORC_OK ? source_check_unchanged(source) : result;
+}
+
 int source_open(struct source *source, struct job *job, const struct source_options *options)
 {
     static const char of_url[] = "seeds: ";
@@ -167,7 +184,7 @@ int source_open(struct source *source, struct job *job, const struct source_opti
     result = resolve_sentinel(source, options->master_name, &seed, &was_sentinel);
     result = result == TORC_OK ? discover(source, &seed, was_sentinel) : result;
     result = result == TORC_OK ? list_shards(source) : result;
-    return result == TORC_OK ? source_check_usable(source) : result;
+    return result == TORC_OK ? open_shards(source) : result;
 }
 
 void source_close(struct source *source)
@@ -246,20 +263,6 @@ int source_check_unchanged(struct source *source)
         } while (source_reconnect_if_broken(source, i, &source->shards[i].link, begun_ms, &result));
     }
     return result;
-}
-
-int source_check_usable(struct source *source)
-{
-    int result = TORC_OK;
-    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
-        struct link *link = &source->shards[i].link;
-        redisReply *info = NULL;
-        result = source_reopen(source, i, link); /* the server may have closed an idle link */
-        result = result == TORC_OK ? link_call(link, &info, "INFO") : result;
-        result = result == TORC_OK ? check_server(source, link, info) : result;
-        torc_reply_free(info);
-    }
-    return result == TORC_OK ? source_check_unchanged(source) : result;
 }
 
 const char *source_expiry_words(const struct source *source)

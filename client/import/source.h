@@ -22,6 +22,7 @@ struct source {
     struct shard *shards;
     size_t count;
     bool has_expiry_times; /* PEXPIRETIME, from Redis 7 on */
+    bool is_cut_off;       /* a replica that has lost its primary, so its keys may be old */
     char target_id[NODE_ID_TEXT_SIZE];
 };
 
@@ -33,8 +34,9 @@ struct source_options {
     const struct node_id *target_id; /* of the cluster that is imported into */
 };
 
-/* TORC_EINVAL: the URL or the options are wrong. Also fails as source_check_usable does. Call
- * source_close in any case. */
+/* TORC_EINVAL: the URL or the options are wrong. TORC_ENOTFOUND: a server does not have its keys,
+ * for example while it loads. TORC_ESTALE: a server belongs to the target, or
+ * source_check_unchanged fails. Call source_close in any case. */
 int source_open(struct source *source, struct job *job,
                 const struct source_options *options) TORC_MUST_USE;
 void source_close(struct source *source);
@@ -51,10 +53,6 @@ enum share source_share(const struct source *source, size_t shard);
 bool source_shard_has(const struct source *source, size_t shard, struct bytes key);
 /* Fails if a source cluster is migrating slots, or its primaries have changed since source_open. */
 int source_check_unchanged(struct source *source) TORC_MUST_USE;
-/* Connects to every shard anew, and checks that it can be read. TORC_ENOTFOUND: a server does not
- * have its keys, for example while it loads. TORC_ESTALE: a server belongs to the target, or
- * source_check_unchanged fails. */
-int source_check_usable(struct source *source) TORC_MUST_USE;
 
 /* The request for a key's expiry, as words for link_put_words. */
 const char *source_expiry_words(const struct source *source);

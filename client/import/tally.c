@@ -45,6 +45,7 @@ void tally_leave_out(struct tally *tally, enum rdb_kind kind, const char *reason
                      struct tally_place place)
 {
     tally->rows[kind].left_out++;
+    tally->keys_left_out += place.key.data != NULL;
     tally_add_reason(tally, reason, place);
 }
 

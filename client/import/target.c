@@ -168,6 +168,12 @@ int target_create(struct target **out, const struct target_options *options)
     return open_lanes(target);
 }
 
+int target_reopen(struct target *target)
+{
+    close_lanes(target);
+    return open_lanes(target);
+}
+
 void target_destroy(struct target *target)
 {
     if (target != NULL) {
@@ -334,6 +340,29 @@ int target_count_keys(struct target *target, uint64_t *out)
 {
     const int result = renew_queries(target);
     return result == TORC_OK ? key_count(&target->queries, out) : result;
+}
+
+/* A node checks permissions and its own state before it looks at the arguments, so these requests
+ * are refused as the real ones would be. Otherwise they fail with ERR, or with OOM, which the flush
+ * will cure. The key has no prefix that a user might be limited to. */
+int target_check_writes(struct target *target)
+{
+    static const struct {
+        const char *name, *words;
+    } probes[] = {{"RESTORE of any key", "RESTORE ? 0 ?"},
+                  {"FUNCTION FLUSH", "FUNCTION FLUSH ?"},
+                  {"FUNCTION LOAD", "FUNCTION LOAD ?"}};
+    int result = renew_queries(target);
+    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]) && result == TORC_OK; i++) {
+        redisReply *reply = NULL;
+        link_put_words(&target->queries, probes[i].words, BYTES_LITERAL("\1probe"));
+        result = link_next(&target->queries, &reply);
+        if (result == TORC_OK && !reply_is_error(reply, "ERR") && !reply_is_error(reply, "OOM")) {
+            result = link_fail_reply(&target->queries, probes[i].name, reply);
+        }
+        torc_reply_free(reply);
+    }
+    return result;
 }
 
 int target_empty(struct target *target)

@@ -36,6 +36,9 @@ struct target_options {
 int target_create(struct target **out, const struct target_options *options) TORC_MUST_USE;
 void target_destroy(struct target *target); /* NULL is allowed */
 
+/* Replaces all connections, by the newest view. No request may be unanswered. */
+int target_reopen(struct target *target) TORC_MUST_USE;
+
 /* Retains a newer view. The caller has checked that no slot has lost its data. */
 void target_note_view(struct target *target, const struct view *view);
 bool target_is_in_doubt(const struct target *target);
@@ -56,6 +59,9 @@ int target_check_database(struct target *target, uint64_t database) TORC_MUST_US
 /* Lists the databases that have passed target_check_database, and returns their count. */
 size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX]);
 int target_count_keys(struct target *target, uint64_t *out) TORC_MUST_USE;
+/* Fails if the cluster would refuse what follows a flush, for example for a lack of permissions.
+ * Changes nothing. */
+int target_check_writes(struct target *target) TORC_MUST_USE;
 /* Deletes all keys and libraries. */
 int target_empty(struct target *target) TORC_MUST_USE;
 

@@ -67,6 +67,7 @@ void info_read(struct node_info *out, struct bytes text)
         {"server_time_usec:", &out->clock_us},
         {"used_memory:", &out->memory_bytes},
         {"maxmemory:", &out->memory_limit},
+        {"used_memory_overhead:", &out->memory_overhead},
         {"evicted_keys:", &out->evicted_keys},
         {"memory_lacking_bytes:", &out->lacking_bytes},
         {"instantaneous_ops_per_sec:", &out->ops_per_second},

@@ -30,6 +30,7 @@ struct node_info {
     uint64_t keys;                    /* in the slots that it leads; never unknown */
     uint64_t memory_bytes;            /* never unknown */
     uint64_t memory_limit;            /* 0 = none */
+    uint64_t memory_overhead;         /* the part of the limit that keys cannot use */
     uint64_t evicted_keys;
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */

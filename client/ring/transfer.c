@@ -5,7 +5,9 @@
 #include "client/ring/info.h"
 #include "client/rules/reply.h"
 
+#include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +35,13 @@ void transfer_say(struct transfer *transfer, const char *format, ...)
 void transfer_print(struct transfer *transfer, struct buf *text)
 {
     transfer_say(transfer, "%.*s", (int)buf_size(text), buf_size(text) > 0 ? buf_head(text) : "");
+    buf_deinit(text);
+}
+
+void transfer_warn(struct transfer *transfer, struct buf *text)
+{
+    transfer_say(transfer, "%s", "");
+    (void)fprintf(stderr, "%.*s", (int)buf_size(text), buf_size(text) > 0 ? buf_head(text) : "");
     buf_deinit(text);
 }
 
@@ -81,9 +90,39 @@ static void show_progress(struct transfer *transfer)
     }
 }
 
-/* Fails if the node has evicted keys since the last check. Adds its memory to *sum. */
+/* The part of all slots of which the node has a copy. */
+static double share_of_node(const struct view *view, size_t node)
+{
+    size_t slots = 0;
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        for (size_t i = view_owners(view, slot, owners); i-- > 0;) {
+            slots += owners[i] == node;
+        }
+    }
+    return (double)slots / SLOT_COUNT;
+}
+
+/* Lowers *memory to what fits into a node with this share of the keys. */
+static void limit_memory(struct cluster_memory *memory, const struct node_info *info, double share)
+{
+    if (!info->answers || info->memory_limit == 0 || info->memory_limit == INFO_UNKNOWN ||
+        share == 0) {
+        return;
+    }
+    const double overhead =
+        info->memory_overhead == INFO_UNKNOWN ? 0 : (double)info->memory_overhead;
+    const double room = (double)info->memory_limit - overhead;
+    const double empty = room > 0 ? room / share : 0;
+    const double used = (double)info->memory_bytes / share;
+    const double left = empty > used ? empty - used : 0;
+    memory->empty_bytes = empty < memory->empty_bytes ? empty : memory->empty_bytes;
+    memory->free_bytes = left < memory->free_bytes ? left : memory->free_bytes;
+}
+
+/* Fails if the node has evicted keys since the last check. `memory` may be NULL. */
 static int check_node(struct transfer *transfer, size_t index, const redisReply *reply,
-                      struct cluster_memory *sum)
+                      struct cluster_memory *memory)
 {
     uint64_t *before = &transfer->evicted[index];
     struct node_info info;
@@ -91,12 +130,8 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     if (reply != NULL && bytes_equal(link_info_field(reply, "acks"), BYTES_LITERAL("primary"))) {
         transfer->acks_early = true;
     }
-    if (!info.answers || info.memory_limit == 0 || info.memory_limit == INFO_UNKNOWN) {
-        *sum = (struct cluster_memory){UINT64_MAX, UINT64_MAX};
-    } else if (sum->limit_bytes != UINT64_MAX) {
-        sum->limit_bytes += info.memory_limit;
-        sum->free_bytes +=
-            info.memory_limit > info.memory_bytes ? info.memory_limit - info.memory_bytes : 0;
+    if (memory != NULL) {
+        limit_memory(memory, &info, share_of_node(transfer->watched, index));
     }
     if (info.evicted_keys != INFO_UNKNOWN && info.evicted_keys > *before) {
         char address[CELL_SIZE];
@@ -166,7 +201,9 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
                                  BYTES_LITERAL("stats"), BYTES_LITERAL("torc")};
     bool is_up[NODES_MAX];
     struct answers answers;
-    struct cluster_memory sum = {0};
+    if (memory != NULL) {
+        *memory = (struct cluster_memory){INFINITY, INFINITY};
+    }
     int result = follow_view(transfer);
     if (result != TORC_OK) {
         return result;
@@ -184,12 +221,9 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
         return job_fail(&transfer->job, result, "cannot ask the nodes for their memory");
     }
     for (size_t i = 0; i < answers.count && result == TORC_OK; i++) {
-        result = is_up[i] ? check_node(transfer, i, answers.replies[i], &sum) : result;
+        result = is_up[i] ? check_node(transfer, i, answers.replies[i], memory) : result;
     }
     answers_deinit(&answers);
-    if (memory != NULL) {
-        *memory = sum;
-    }
     return result;
 }
 
@@ -199,6 +233,13 @@ void transfer_stop_watching(struct transfer *transfer)
     free(transfer->evicted);
     transfer->watched = NULL;
     transfer->evicted = NULL;
+}
+
+void transfer_refresh_view(struct transfer *transfer)
+{
+    assert(transfer->watched == NULL);
+    (void)session_refresh(transfer->session);
+    target_note_view(transfer->target, session_view(transfer->session));
 }
 
 static int tick(void *context)
@@ -248,6 +289,12 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
                                               .target_id = &session_view(session)->cluster_id};
         result = source_open(&transfer->source, &transfer->job, &source);
     }
+    if (result == TORC_OK && transfer->source.is_cut_off) {
+        (void)fputs(
+            "warning: the source is a replica that has lost its primary, so its keys may be "
+            "old; use the primary, or if that is gone send REPLICAOF NO ONE\n",
+            stderr);
+    }
     switch (result) {
     case TORC_OK: return EXIT_WELL;
     case TORC_EINVAL: return transfer_fail(transfer, EXIT_USAGE);
@@ -276,7 +323,9 @@ int transfer_compare(struct transfer *transfer, bool *equal)
         buf_append_format(
             &text, "compared %" PRIu64 " keys of the source and %" PRIu64 " of the cluster: %s\n",
             comparison.source_keys, comparison.target_keys,
-            *equal ? "they are equal" : "they differ");
+            !*equal                                                      ? "they differ"
+            : comparison.source_keys == 0 && comparison.target_keys == 0 ? "both are empty"
+                                                                         : "they are equal");
         tally_write_reasons(&comparison.differences, "differing:", &text);
         transfer_print(transfer, &text);
     }

@@ -29,20 +29,25 @@ struct transfer {
 enum exit_code transfer_init(struct transfer *transfer, struct session *session);
 void transfer_deinit(struct transfer *transfer);
 
-/* The sum over all nodes. Both are UINT64_MAX if a node does not answer or has no limit. */
+/* How many bytes of keys fit, with one copy each, until the first node is full: if the cluster were
+ * empty, and now. Both are INFINITY if no node that answers has a limit. */
 struct cluster_memory {
-    uint64_t limit_bytes, free_bytes;
+    double empty_bytes, free_bytes;
 };
 
 /* From the first call on, the job fails if a node evicts keys, or a slot loses its data. `memory`
  * may be NULL. */
 int transfer_watch(struct transfer *transfer, struct cluster_memory *memory) TORC_MUST_USE;
 void transfer_stop_watching(struct transfer *transfer);
+/* Asks for the newest view, and gives it to the target. Only while the cluster is not watched. */
+void transfer_refresh_view(struct transfer *transfer);
 
 /* Prints to standard output, replacing the progress line. */
 void transfer_say(struct transfer *transfer, const char *format, ...) TORC_PRINTF(2, 3);
 /* Like transfer_say, for a buffer, which is freed. */
 void transfer_print(struct transfer *transfer, struct buf *text);
+/* The same to standard error. */
+void transfer_warn(struct transfer *transfer, struct buf *text);
 /* Clears the job's failure and pending signals, so that cleaning up can begin. */
 void transfer_forget_failure(struct transfer *transfer);
 /* Prints the job's failure, and clears it. Returns `code`, or EXIT_UNFINISHED after Ctrl-C. */

@@ -237,8 +237,7 @@ static int begin_again(struct transfer *transfer, struct download *download)
     while ((result == TORC_EREPLY || link_is_broken(result)) && clock_now_ms() < deadline_ms) {
         download->job->failure[0] = '\0';
         session_sleep(RETRY_PAUSE_MS);
-        (void)session_refresh(transfer->session);
-        target_note_view(transfer->target, session_view(transfer->session));
+        transfer_refresh_view(transfer);
         result = job_check(download->job);
         result = result == TORC_OK ? connect_and_begin(transfer, download) : result;
     }

@@ -1,6 +1,7 @@
 /* The verb import: reads and checks the source, shows the plan, copies the keys, and then
  * optionally follows the source's writes and switches over. */
 #include "client/engine/clock.h"
+#include "client/import/backup.h"
 #include "client/import/expiry_release.h"
 #include "client/import/load.h"
 #include "client/import/scan_copy.h"
@@ -8,6 +9,7 @@
 #include "client/ring/verb.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -18,10 +20,10 @@
 struct import {
     struct transfer transfer;
     const struct import_request *request;
-    struct inputs inputs; /* files, or the snapshots of the shards */
+    struct inputs inputs; /* files, the snapshots of the shards, or their scan */
     struct load_facts facts;
     struct tally plan;
-    bool exceeds_memory; /* the plan would not fit even into the empty cluster */
+    struct cluster_memory memory; /* when the plan was made */
     struct group_hints hints;
     struct pass pass; /* the pass that copies */
     bool scans;       /* the source forbids PSYNC */
@@ -29,9 +31,12 @@ struct import {
     bool switched;
 };
 
-static enum share share_of(const struct import *import, size_t input)
+static int load(struct import *import, struct pass *pass, size_t index, struct load_facts *facts)
 {
-    return import->request->is_url ? source_share(&import->transfer.source, input) : SHARE_ALL;
+    struct input *input = &import->inputs.items[index];
+    const enum share share =
+        import->request->is_url ? source_share(&import->transfer.source, index) : SHARE_ALL;
+    return import->scans ? scan_copy_load(pass, input) : load_input(pass, input, share, facts);
 }
 
 /* ---- before anything is written ---- */
@@ -81,6 +86,9 @@ static enum exit_code fetch(struct import *import)
         follower_deinit(&transfer->follower);
         inputs_deinit(&import->inputs);
         import->scans = true;
+        if (scan_copy_fetch(source, &import->inputs) != TORC_OK) {
+            return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
+        }
     } else if (result != TORC_OK) {
         const bool refused = result == TORC_EUNSUPPORTED || result == TORC_ESTALE;
         return transfer_fail(transfer, refused ? EXIT_REFUSED : EXIT_BAD_SOURCE);
@@ -99,10 +107,10 @@ static int make_plan(struct import *import)
                         .holds_expiry = import->request->follow};
     int result = TORC_OK;
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
-        result = load_input(&pass, &import->inputs.items[i], share_of(import, i), &import->facts);
+        result = load(import, &pass, i, &import->facts);
     }
     import->replays = import->request->follow || import->plan.commands > 0;
-    return result == TORC_OK && import->scans ? scan_copy(&pass, &transfer->source) : result;
+    return result;
 }
 
 static int show_plan(struct import *import)
@@ -113,9 +121,9 @@ static int show_plan(struct import *import)
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];
-    struct cluster_memory memory = {UINT64_MAX, UINT64_MAX};
-    const int result = transfer_watch(transfer, &memory);
-    import->exceeds_memory = needed > (double)memory.limit_bytes;
+    const int result = transfer_watch(transfer, &import->memory);
+    const double free_bytes = import->memory.free_bytes * (double)copies;
+    transfer_stop_watching(transfer); /* evictions are not the import's fault until it writes */
     for (size_t i = 0; i < import->inputs.count; i++) {
         cells_number(number, (double)import->inputs.items[i].size, 1024);
         buf_append_format(&text, "%s: %s bytes\n", import->inputs.items[i].name, number);
@@ -129,14 +137,18 @@ static int show_plan(struct import *import)
     buf_append_format(&text, "memory: about %s bytes with %zu %s%s", number, copies,
                       copies == 1 ? "copy" : "copies",
                       import->plan.commands > 0 ? ", besides what the commands write" : "");
-    if (memory.free_bytes != UINT64_MAX) {
-        cells_number(number, (double)memory.free_bytes, 1024);
+    if (isfinite(free_bytes)) {
+        cells_number(number, free_bytes, 1024);
         buf_append_format(&text, "; the nodes have %s free%s", number,
-                          needed > (double)memory.free_bytes ? ", which is too little" : "");
+                          needed > free_bytes ? ", which is too little" : "");
     }
     buf_append_text(&text, "\n");
     group_hints_write(&import->hints, &text);
     transfer_print(transfer, &text);
+    if (!import->request->is_url) {
+        backup_write_warnings(&import->inputs.items[0], &import->facts, &text);
+        transfer_warn(transfer, &text);
+    }
     return result;
 }
 
@@ -145,42 +157,100 @@ static bool plan_has_keys(const struct import *import)
     return tally_keys(&import->plan) > 0 || import->plan.commands > 0;
 }
 
+static enum exit_code ask_operator(struct import *import, const char *question)
+{
+    job_hold_signals(false);
+    const enum exit_code code = confirm(import->transfer.session, question);
+    job_hold_signals(true);
+    return code;
+}
+
 /* Refuses to delete the cluster's keys for an import that cannot replace them. Otherwise asks the
  * operator. */
 static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
+    const bool fits = (double)import->plan.memory_bytes <= import->memory.empty_bytes;
     char question[128];
-    if (!plan_has_keys(import) || import->exceeds_memory) {
-        return session_refuse(EXIT_BAD_SOURCE,
-                              "the source %s, so --flush keeps the cluster's %" PRIu64
-                              " keys and nothing is changed; to import anyway, send FLUSHALL first",
-                              import->exceeds_memory ? "needs more memory than the cluster has"
-                                                     : "has no keys to copy",
-                              keys);
+    if (!plan_has_keys(import) || !fits) {
+        return session_refuse(
+            EXIT_BAD_SOURCE,
+            "the source %s, so --flush keeps the cluster's %" PRIu64
+            " keys and nothing is changed; to import anyway, send FLUSHALL first",
+            fits ? "has no keys to copy" : "needs more memory than the cluster has", keys);
+    }
+    if (target_check_writes(transfer->target) != TORC_OK) {
+        return session_refuse(transfer_fail(transfer, EXIT_REFUSED),
+                              "nothing is changed; to import anyway, send FLUSHALL first");
     }
     (void)snprintf(question, sizeof(question),
                    "Delete all %" PRIu64 " keys and all functions of the cluster?", keys);
-    job_hold_signals(false);
-    const enum exit_code code = confirm(transfer->session, question);
-    job_hold_signals(true);
-    return code;
+    return ask_operator(import, question);
 }
 
-static enum exit_code empty_cluster(struct import *import)
+/* An import stops at the first eviction that it notices, but the evicted keys are gone by then. The
+ * memory is only an estimate, so the operator may go ahead. */
+static enum exit_code confirm_evictions(struct import *import, uint64_t keys)
+{
+    const struct session *session = import->transfer.session;
+    const double room_bytes =
+        import->request->replace ? import->memory.empty_bytes : import->memory.free_bytes;
+    if (keys == 0 || (double)import->plan.memory_bytes <= room_bytes) {
+        return EXIT_WELL;
+    }
+    if (!session->options->yes && isatty(STDIN_FILENO) != 1) {
+        return session_refuse(EXIT_REFUSED,
+                              "the source does not fit beside the cluster's %" PRIu64
+                              " keys, which might be evicted, so nothing is changed; add a node, "
+                              "raise --memory, or give --yes to try anyway",
+                              keys);
+    }
+    return ask_operator(import, "The cluster may evict keys that it has now. Import anyway?");
+}
+
+/* Everything that can refuse the import once the plan is known. *keys is the cluster's number. */
+static enum exit_code confirm_plan(struct import *import, uint64_t *keys)
 {
     struct transfer *transfer = &import->transfer;
-    const bool copies_something = plan_has_keys(import) || import->request->follow ||
-                                  import->plan.rows[RDB_KIND_LIBRARY].taken > 0;
-    uint64_t keys = 0;
-    enum exit_code code = refuse_if_in_use(import, &keys);
-    code = code == EXIT_WELL && keys > 0 ? confirm_flush(import, keys) : code;
-    if (code != EXIT_WELL || !import->request->flush || !copies_something) {
-        return code;
+    if (import->request->switches && import->plan.keys_left_out > 0) {
+        return session_refuse(EXIT_REFUSED,
+                              "no switch, because keys would be left out, and nothing is changed; "
+                              "delete those keys at the source, or use --follow");
     }
-    /* Unlike a file or a snapshot, a scanned source can be lost while the operator decides. */
-    if (import->scans && source_check_usable(&transfer->source) != TORC_OK) {
-        return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
+    if (import->replays || import->request->flush) {
+        const enum exit_code code = refuse_if_in_use(import, keys);
+        return code == EXIT_WELL && *keys > 0 ? confirm_flush(import, *keys) : code;
+    }
+    if ((double)import->plan.memory_bytes > import->memory.free_bytes &&
+        target_count_keys(transfer->target, keys) != TORC_OK) {
+        return transfer_fail(transfer, EXIT_UNREACHABLE);
+    }
+    return confirm_evictions(import, *keys);
+}
+
+/* Fetching, checking and asking may have taken hours. Meanwhile a file may have been overwritten,
+ * and the nodes may have changed or closed the idle connections. */
+static enum exit_code check_again(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    enum exit_code code = EXIT_WELL;
+    for (size_t i = 0; !import->request->is_url && i < import->inputs.count; i++) {
+        code = input_check_unchanged(&import->inputs.items[i]) == TORC_OK ? code : EXIT_BAD_SOURCE;
+    }
+    transfer_refresh_view(transfer);
+    if (code == EXIT_WELL && target_reopen(transfer->target) != TORC_OK) {
+        code = EXIT_UNREACHABLE;
+    }
+    return code == EXIT_WELL ? code
+                             : session_refuse(transfer_fail(transfer, code), "nothing is changed");
+}
+
+static enum exit_code empty_cluster(struct import *import, uint64_t keys)
+{
+    struct transfer *transfer = &import->transfer;
+    if (!plan_has_keys(import) && !import->request->follow &&
+        import->plan.rows[RDB_KIND_LIBRARY].taken == 0) {
+        return EXIT_WELL; /* nothing would replace the functions */
     }
     transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
     return target_empty(transfer->target) == TORC_OK ? EXIT_WELL
@@ -198,8 +268,7 @@ static int copy_input(struct import *import, size_t index, struct load_facts *fa
     const bool may_repeat = (request->replace || request->follow) && import->plan.commands == 0;
     const struct tally before = transfer->tally;
     for (unsigned attempt = 1;; attempt++) {
-        int result =
-            load_input(&import->pass, &import->inputs.items[index], share_of(import, index), facts);
+        int result = load(import, &import->pass, index, facts);
         if (!may_repeat || attempt == COPY_ATTEMPTS || result == JOB_INTERRUPTED ||
             !target_is_in_doubt(transfer->target) ||
             (result = target_reconnect(transfer->target)) != TORC_OK) {
@@ -225,7 +294,7 @@ static int copy(struct import *import)
             (void)!ftruncate(import->inputs.items[i].fd, 0); /* frees disk space for the stream */
         }
     }
-    return import->scans ? scan_copy(&import->pass, &transfer->source) : result;
+    return result;
 }
 
 static int release_expiries(struct import *import)
@@ -345,7 +414,8 @@ static enum exit_code write_all(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
     const struct import_request *request = import->request;
-    int result = copy(import);
+    int result = transfer_watch(transfer, NULL);
+    result = result == TORC_OK ? copy(import) : result;
     bool finished = false;
     if (result == TORC_OK && request->follow) {
         result = follow(import);
@@ -392,7 +462,10 @@ static enum exit_code run(struct import *import)
         transfer_say(transfer, "dry run: nothing is changed\n");
         return import->plan.reason_count > 0 ? EXIT_PROBLEM : EXIT_WELL;
     }
-    code = import->replays || request->flush ? empty_cluster(import) : EXIT_WELL;
+    uint64_t keys = 0;
+    code = confirm_plan(import, &keys);
+    code = code == EXIT_WELL ? check_again(import) : code;
+    code = code == EXIT_WELL && request->flush ? empty_cluster(import, keys) : code;
     return code == EXIT_WELL ? write_all(import) : code;
 }
 

@@ -106,9 +106,9 @@ static const char *read_member(struct url_list *list, struct bytes member)
     while (text.size > 0 && text.data[text.size - 1] == ' ') {
         text.size--;
     }
-    const enum url_scheme scheme = skip(&text, "rediss://")  ? URL_TLS
-                                   : skip(&text, "redis://") ? URL_PLAIN
-                                                             : URL_NONE;
+    const enum url_scheme scheme = skip(&text, "rediss://") || skip(&text, "valkeys://") ? URL_TLS
+                                   : skip(&text, "redis://") || skip(&text, "valkey://") ? URL_PLAIN
+                                                                                         : URL_NONE;
     const char *at = memrchr(text.data, '@', text.size);
     if (scheme == URL_NONE) {
         buf_append(&list->hosts, member.data, member.size);

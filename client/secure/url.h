@@ -3,7 +3,8 @@
  *
  *      redis[s]://[[USER][:PASSWORD]@]HOST[:PORT][/[0]]
  *
- * All members name one cluster, so the scheme and the login of one hold for all. Pure.
+ * As for valkey-cli, `valkey` means the same as `redis`. All members name one cluster, so the
+ * scheme and the login of one hold for all. Pure.
  */
 #ifndef TORC_CLIENT_SECURE_URL_H
 #define TORC_CLIENT_SECURE_URL_H

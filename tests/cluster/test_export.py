@@ -130,7 +130,8 @@ def test_a_file_has_the_lowest_version_that_holds_the_data(cluster, tmp_path):
         assert found == version and words in out
 
     with cluster[0].raw() as raw:
-        ask(raw, "FUNCTION FLUSH", "SET text 1", "HSET hash f 1", "RPUSH list 1", "ZADD zset 1 a", "SADD set a")
+        ask(raw, "FUNCTION FLUSH", "SET text 1", "HSET hash f 1", "RPUSH list 1", "ZADD zset 1 a")
+        ask(raw, "SADD set a")
         ask(raw, *(f"SET {{stream}}{i} 1" for i in range(5000)))  # this slot's survey takes several steps
         expect("REDIS0008", "for Redis 4.0 or later, and Valkey")
         expect("REDIS0008", "", "--for", "valkey")

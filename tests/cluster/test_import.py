@@ -191,6 +191,28 @@ def test_hashes_that_share_a_template(target, tmp_path):
     assert "byte 9, key '0': the file is damaged" in run(target, "import", tmp_path / "file")[2]
 
 
+def test_an_expiry_outlives_other_records_before_its_key(control_program, target, tmp_path):
+    """KeyDB writes a property between the two, and the expiries of members as properties after the key."""
+    def prop(name, value):
+        return b"\xfa%c%s%c%s" % (len(name), name, len(value), value)
+
+    expiry, stamp = b"\xfc" + struct.pack("<Q", LATER_MS), prop(b"mvcc-tstamp", b"1" * 60)
+    keys = b"".join(expiry + b"\xf8\x3c" + stamp + b"\0\5%05d\1x" % i for i in range(5000))  # several reads
+    rest = stamp + b"\0\5plain\1x" + expiry + b"\xfe\3\xfb\1\1" + stamp + b"\0\5three\1x"
+    path = tmp_path / "dump.rdb"
+    path.write_bytes(b"REDIS0009" + keys + rest + b"\xff" + bytes(8))
+    well(target, "import", path)
+    with serving(control_program, "--dir", tmp_path) as server:
+        wait_until(lambda: server.command("PING") == b"PONG")
+        assert "5002 of the cluster: they are equal" in well(target, "compare", server.url)
+    assert [target[0].ask("PEXPIRETIME", key) for key in ("04999", "plain")] == [LATER_MS, -1]
+
+    member = prop(b"keydb-subexpire-key", b"a") + prop(b"keydb-subexpire-when", b"%d" % LATER_MS)
+    path.write_bytes(b"REDIS0009\2\3set\1\1a" + member + b"\xff" + bytes(8))
+    code, out, _ = run(target, "import", path)
+    assert code == PROBLEM and "left out: 1: an expiry that EXPIREMEMBER of KeyDB has set" in out
+
+
 def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path):
     good = (KEPT / "redis-8.8.rdb").read_bytes()
     key = b"REDIS0011\0\1a\1b"
@@ -288,7 +310,7 @@ def test_a_deleted_entry_that_was_claimed_in_redis_6_stays_pending(target, tmp_p
     snapshot = b"REDIS%04d\xff" % version + bytes(8) if version else b""
     path = tmp_path / name
     path.write_bytes(snapshot + b"".join(encode(*words.split()) for words in commands))
-    well(target, "import", path)
+    assert run(target, "import", path)[0] == WELL  # a part of a backup gets a warning
     assert [entry[1] for entry in target[0].ask("XPENDING", "s", "g", "-", "+", 9)] == pending
 
 

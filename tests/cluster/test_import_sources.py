@@ -3,6 +3,8 @@
 import contextlib
 import os
 import pty
+import select
+import shutil
 import socket
 import socketserver
 import subprocess
@@ -10,8 +12,8 @@ import threading
 
 import pytest
 
-from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHABLE, USAGE, address, end, run,
-                       well)
+from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHABLE, USAGE, WELL, address,
+                       begin, end, run, well)
 from seeds import random_bytes
 from test_import import LIBRARY, ask, assert_same, await_line, fill, saved, serving
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, wait_until
@@ -22,6 +24,13 @@ FLUSH = ("--flush", "--yes")
 @pytest.fixture
 def source(control_program):
     with serving(control_program) as raw:
+        yield raw
+
+
+@pytest.fixture
+def unchecked_source(control_program):
+    """Its snapshots have no checksum, and are sent in one piece."""
+    with serving(control_program, "--rdbchecksum", "no", "--repl-diskless-sync", "no") as raw:
         yield raw
 
 
@@ -85,8 +94,8 @@ def cluster_node(program):
 
 
 @contextlib.contextmanager
-def without_keyspace(server):
-    """The URL of a proxy in front of the server that blanks out the databases in replies to INFO."""
+def rewriting(server, *replacements):
+    """The URL of a proxy in front of the server that replaces bytes in its replies."""
     class Relay(socketserver.BaseRequestHandler):
         def handle(self):
             def send_requests():
@@ -99,7 +108,9 @@ def without_keyspace(server):
                     contextlib.suppress(OSError):
                 threading.Thread(target=send_requests, daemon=True).start()
                 while data := upstream.recv(65536):
-                    self.request.sendall(data.replace(b"# Keyspace", b"#" * 10).replace(b"\r\ndb", b"\r\n##"))
+                    for old, new in replacements:
+                        data = data.replace(old, new)
+                    self.request.sendall(data)
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as proxy:
         threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
@@ -107,6 +118,10 @@ def without_keyspace(server):
             yield f"redis://127.0.0.1:{proxy.server_address[1]}"
         finally:
             proxy.shutdown()
+
+
+def without_keyspace(server):
+    return rewriting(server, (b"# Keyspace", b"#" * 10), (b"\r\ndb", b"\r\n##"))
 
 
 def assert_keeps_keys(target, source, code, message, *options):
@@ -239,14 +254,149 @@ def test_flush_keeps_the_keys_if_the_source_cannot_fit(source, new_cluster):
     assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
 
 
-def test_flush_keeps_the_keys_if_a_scanned_source_is_lost_during_the_question(source, target):
+def test_the_memory_of_a_node_without_slots_does_not_count(source, new_cluster):
+    target = new_cluster(1, ["--memory", "40mb"], room=2)
+    target.add("--weight", 0, "--memory", "1gb")
+    target.wait_formed()
+    target[0].ask("SET", "mine", 1)
+    ask(source, *(("SET", i, random_bytes(1 << 20, i)) for i in range(38)))  # the process needs the rest
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
+    for options in ((), ("--replace",)):
+        code, _, err = run(target, "import", source.url, *options)
+        assert code == REFUSED and "might be evicted" in err and target[0].ask("DBSIZE") == 1
+    assert run(target, "import", source.url, "--yes")[0] == UNFINISHED
+
+
+@pytest.mark.parametrize("rules, refused", [("~* -restore", "RESTORE"), ("~text", "RESTORE of any key"),
+                                            ("~* -function|flush", "FUNCTION FLUSH"),
+                                            ("~* -function|load", "FUNCTION LOAD")])
+def test_flush_keeps_the_keys_if_the_user_may_not_write(source, target, rules, refused):
+    fill(source)
+    target[0].ask("ACL", "SETUSER", "mover", "on", ">secret", "+@all", *rules.split())
+    try:
+        assert_keeps_keys(target, source.url, REFUSED, f"refuses {refused}", "--user", "mover",
+                          "--password", "secret")
+    finally:
+        target[0].ask("ACL", "DELUSER", "mover")
+
+
+def test_a_scanned_source_is_not_needed_after_the_question(source, target):
     ask(source, "ACL SETUSER default -psync", "SET a 1")
     with at_terminal(target, source.url, "--flush") as (process, answer):
         await_line(process, "memory: about")
-        ask(source, "CONFIG SET requirepass changed")
+        ask(source, "CONFIG SET requirepass changed", "CLIENT KILL TYPE normal")
         answer(b"yes")
-        code, _, err = end(process)
-    assert code == BAD_SOURCE and "nothing is changed" in err and target[0].ask("GET", "mine") == b"1"
+        assert end(process)[0] == WELL
+    assert target[0].ask("KEYS", "*") == [b"a"]
+
+
+def test_a_proxy_that_hides_the_cluster_itself_costs_no_key(target):
+    with rewriting(target[1], (b"cluster_id:", b"##########:"), (b"torc_version:", b"############:")) as url:
+        assert "copied 1 keys" in well(target, "import", url, *FLUSH)
+    assert target[0].ask("GET", "mine") == b"1"
+
+
+def test_flush_keeps_the_keys_if_the_file_is_overwritten_during_the_question(source, target):
+    fill(source)
+    path = saved(source)
+    whole = path.read_bytes()
+    for content in (whole[:-20], whole.replace(b"three", b"thre!")):
+        path.write_bytes(whole)
+        os.utime(path, (1, 1))
+        with at_terminal(target, path, "--flush") as (process, answer):
+            await_line(process, "memory: about")
+            path.write_bytes(content)
+            answer(b"yes")
+            code, _, err = end(process)
+        assert code == BAD_SOURCE and "has changed since" in err and target[0].ask("GET", "mine") == b"1"
+
+
+def test_closed_connections_and_evictions_during_the_question_stop_no_import(source, new_cluster):
+    target = new_cluster(1, ["--memory", "48mb"])
+    fill(source)
+    with target[0].raw() as raw:
+        ask(raw, "SET mine 1")
+        with at_terminal(target, source.url, "--flush") as (process, answer):
+            await_line(process, "memory: about")
+            wait_until(lambda: select.select([process.stderr], [], [], 0)[0], what="the question")
+            for i in range(200):
+                raw.command("SETRANGE", i, 250_000, "x")
+            wait_until(lambda: b"evicted_keys:0" not in ask(raw, "INFO stats"))
+            ask(raw, "CLIENT KILL TYPE normal")
+            answer(b"yes")
+            code, _, err = end(process)
+    assert code == WELL, err
+    assert_same(source, [None, target[0]])
+
+
+def test_ctrl_c_ends_the_wait_for_a_decompressor(target, tmp_path):
+    (tmp_path / "gzip").write_text(f"#!/bin/sh\n: > {tmp_path}/started\nexec /bin/sleep 600\n")
+    (tmp_path / "gzip").chmod(0o755)
+    (tmp_path / "dump.gz").write_bytes(b"\x1f\x8b")
+    process = begin(target, "import", tmp_path / "dump.gz", *FLUSH, env={**os.environ, "PATH": str(tmp_path)})
+    wait_until((tmp_path / "started").exists)
+    process.terminate()
+    code, _, err = end(process)
+    assert code == UNFINISHED and "interrupted" in err and target[0].ask("GET", "mine") == b"1"
+
+
+def test_compare_does_not_call_nothing_equal(source, cluster):
+    assert "both are empty" in well(cluster, "compare", source.url)
+
+
+def test_a_replica_that_has_lost_its_primary(control_program, source, target):
+    ask(source, "SET a 1")
+    with replica_of(control_program, source) as replica:
+        source.send(b"SHUTDOWN NOSAVE NOW\r\n")
+        wait_until(lambda: b"master_link_status:down" in ask(replica, "INFO replication"))
+        assert_keeps_keys(target, replica.url, BAD_SOURCE, "send REPLICAOF NO ONE")
+        assert "its keys may be old" in run(target, "compare", replica.url)[2]
+
+
+def test_a_url_of_valkey_and_a_password_file_with_a_blank(source, target, tmp_path):
+    url = source.url.replace("redis", "valkey")
+    ask(source, "SET a 1", "CONFIG SET requirepass secret")
+    (tmp_path / "password").write_text("secret \n")
+    assert_unusable(target, url, UNREACHABLE, "the password in the file ends with a blank",
+                    "--source-password-file", tmp_path / "password")
+    assert "copied 1 keys" in well(target, "import", url.replace("//", "//default:secret@") + "/0")
+    code, _, err = run(target, "compare", f"valkeys://{address(target[0])}")
+    assert code == UNREACHABLE and "TLS" in err
+
+
+def test_a_part_of_a_backup_gets_a_warning(control_program, target, tmp_path):
+    def warning(path):
+        code, _, err = run(target, "import", path, "--dry-run")
+        assert code == WELL
+        return err
+
+    with serving(control_program, "--dir", tmp_path, "--appendonly", "yes") as server:
+        ask(server, "SET a 1", "SAVE", "SET b 2")
+    parts = list((tmp_path / "appendonlydir").glob("*.[bi]*"))
+    shutil.copy(next(part for part in parts if part.suffix == ".rdb"), tmp_path / "renamed")
+    assert len(parts) == 2
+    for path in (*parts, tmp_path / "renamed"):
+        assert "is only one part of an append-only backup" in warning(path)
+    assert warning(tmp_path / "appendonlydir") == ""
+    os.utime(tmp_path / "dump.rdb", (1, 1))
+    assert "appendonlydir has later writes" in warning(tmp_path / "dump.rdb")
+    os.utime(tmp_path / "dump.rdb")
+    assert warning(tmp_path / "dump.rdb") == ""
+    with cluster_node(control_program) as shard:
+        ask(shard, "CLUSTER ADDSLOTSRANGE 0 16383")
+        wait_until(lambda: shard.command("SET", "a", 1) == b"OK", 30)
+        assert "has the keys of one primary" in warning(saved(shard))
+
+
+def test_a_switch_that_cannot_succeed_neither_deletes_nor_pauses(unchecked_source, target):
+    source = unchecked_source
+    ask(source, "ACL SETUSER default -scan", "SET a 1")
+    assert_no_switch(target, source, "refuses SCAN")
+    # The proxy makes the key's type that of a module's value, which Torc lacks.
+    ask(source, "ACL SETUSER default +scan", "SET foreign 123456abc")
+    module = b"\7\7foreign\x81" + bytes(8) + b"\0"
+    with rewriting(source, (b"\0\7foreign\t123456abc", module)) as url:
+        assert_keeps_keys(target, url, REFUSED, "keys would be left out", "--switch")
 
 
 # ---- a switch from a source that can fail over
