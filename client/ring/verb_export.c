@@ -1,7 +1,7 @@
 /* The verb export: asks one node for the whole cluster as redis-cli --rdb does. Writes to a
  * temporary file, and renames it when it is complete. */
 #include "base/codec.h"
-#include "base/whole_file.h"
+#include "base/new_file.h"
 #include "client/engine/clock.h"
 #include "client/ring/transfer.h"
 #include "client/ring/verb.h"
@@ -13,13 +13,10 @@
 #include "rdb/rdb_write.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end mark, or an error */
@@ -34,81 +31,36 @@ struct download {
     struct link link;
     struct buf in; /* received, and not yet written */
     char mark[RDB_SYNC_MARK_SIZE];
-    char temporary[PATH_MAX]; /* "" = there is no such file */
-    int fd;
+    struct new_file file;
     uint64_t crc; /* of the bytes written so far */
 };
 
 /* ---- the file ---- */
 
-static int fail_file(const struct download *download, const char *verb)
-{
-    return job_fail(download->job, TORC_EIO, "cannot %s %s: %s", verb, download->request->path,
-                    strerrordesc_np(errno));
-}
-
-static int fail_exists(const struct download *download)
-{
-    return job_fail(download->job, TORC_EIO, "%s exists; --replace overwrites it",
-                    download->request->path);
-}
-
-static int create_file(struct download *download)
+/* Describes an error of new_file.h. */
+static int check_file(const struct download *download, int result, const char *verb)
 {
     const char *path = download->request->path;
-    struct stat status;
-    if (lstat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
-        return job_fail(download->job, TORC_EIO, "%s exists, and is not a regular file", path);
-    }
-    if (lstat(path, &status) == 0 && !download->request->replace) {
-        return fail_exists(download);
-    }
-    const int size = snprintf(download->temporary, PATH_MAX, "%s.part-XXXXXX", path);
-    errno = ENAMETOOLONG;
-    download->fd = size < PATH_MAX ? mkostemp(download->temporary, O_CLOEXEC) : -1;
-    if (download->fd < 0) {
-        download->temporary[0] = '\0';
-        return fail_file(download, "create");
-    }
-    return TORC_OK;
+    return result == TORC_OK ? result
+           : result == TORC_EEXIST
+               ? job_fail(download->job, TORC_EIO, "%s exists; --replace overwrites it", path)
+           : result == TORC_EINVAL
+               ? job_fail(download->job, TORC_EIO, "%s exists, and is not a regular file", path)
+               : job_fail(download->job, TORC_EIO, "cannot %s %s: %s", verb, path,
+                          strerrordesc_np(errno));
 }
 
 /* Moves `size` bytes from download->in to the file. */
 static int write_some(struct download *download, size_t size)
 {
-    download->crc = rdb_crc_continue(download->crc, (struct bytes){buf_head(&download->in), size});
-    while (size > 0) {
-        const ssize_t written = write(download->fd, buf_head(&download->in), size);
-        if (written < 0 && errno != EINTR) {
-            return fail_file(download, "write");
-        }
-        if (written > 0) {
-            buf_consume(&download->in, (size_t)written);
-            size -= (size_t)written;
-            download->job->done += (uint64_t)written;
-        }
+    const struct bytes bytes = {buf_head(&download->in), size};
+    download->crc = rdb_crc_continue(download->crc, bytes);
+    const int result = check_file(download, new_file_append(&download->file, bytes), "write");
+    if (result == TORC_OK) {
+        buf_consume(&download->in, size);
+        download->job->done += size;
     }
-    return TORC_OK;
-}
-
-static int name_file(struct download *download)
-{
-    const char *path = download->request->path;
-    if (fsync(download->fd) != 0) {
-        return fail_file(download, "write");
-    }
-    const unsigned flags = download->request->replace ? 0 : RENAME_NOREPLACE;
-    int result = renameat2(AT_FDCWD, download->temporary, AT_FDCWD, path, flags);
-    if (result == 0) {
-        download->temporary[0] = '\0';
-    } else if (errno == EINVAL && flags != 0) {
-        result = link(download->temporary, path); /* NFS lacks the flag */
-    }
-    if (result != 0) {
-        return errno == EEXIST ? fail_exists(download) : fail_file(download, "create");
-    }
-    (void)whole_file_sync_folder(path); /* not every file system supports it */
-    return TORC_OK;
+    return result;
 }
 
 /* ---- the connection ---- */
@@ -231,8 +183,8 @@ static int begin_again(struct transfer *transfer, struct download *download)
     job_recover(download->job, "beginning again");
     link_close(&download->link);
     download->crc = 0;
-    if (ftruncate(download->fd, 0) != 0 || lseek(download->fd, 0, SEEK_SET) != 0) {
-        return fail_file(download, "write");
+    if (check_file(download, new_file_empty(&download->file), "write") != TORC_OK) {
+        return TORC_EIO;
     }
     while ((result == TORC_EREPLY || link_is_broken(result)) && clock_now_ms() < deadline_ms) {
         download->job->failure[0] = '\0';
@@ -250,7 +202,7 @@ static void show_result(struct transfer *transfer, const struct download *downlo
     char header[RDB_HEADER_SIZE] = "";
     char size[CELL_SIZE];
     struct rdb_file file = {0};
-    (void)!pread(download->fd, header, sizeof(header), 0);
+    (void)!pread(download->file.fd, header, sizeof(header), 0);
     (void)!rdb_file_next(&file, (struct bytes){header, sizeof(header)}, &(struct rdb_record){0});
     cells_number(size, (double)download->job->done, 1024);
     transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
@@ -267,7 +219,9 @@ static void show_result(struct transfer *transfer, const struct download *downlo
 
 static enum exit_code run(struct transfer *transfer, struct download *download)
 {
-    if (create_file(download) != TORC_OK) {
+    const struct export_request *request = download->request;
+    if (check_file(download, new_file_open(&download->file, request->path, request->replace),
+                   "create") != TORC_OK) {
         return transfer_fail(transfer, EXIT_REFUSED);
     }
     int result = connect_and_begin(transfer, download);
@@ -287,7 +241,8 @@ static enum exit_code run(struct transfer *transfer, struct download *download)
         }
         result = begin_again(transfer, download);
     }
-    if (result != TORC_OK || name_file(download) != TORC_OK) {
+    if (result != TORC_OK ||
+        check_file(download, new_file_commit(&download->file), "write") != TORC_OK) {
         return transfer_fail(transfer, EXIT_UNFINISHED);
     }
     show_result(transfer, download);
@@ -297,19 +252,13 @@ static enum exit_code run(struct transfer *transfer, struct download *download)
 enum exit_code verb_export(struct session *session)
 {
     struct transfer transfer;
-    struct download download = {
-        .request = &session->options->export, .job = &transfer.job, .fd = -1};
+    struct download download = {.request = &session->options->export, .job = &transfer.job};
     (void)signal(SIGXFSZ, SIG_IGN); /* write then reports the file size limit as an error */
     enum exit_code code = transfer_init(&transfer, session);
     code = code == EXIT_WELL ? run(&transfer, &download) : code;
     link_close(&download.link);
     buf_deinit(&download.in);
-    if (download.fd >= 0) {
-        (void)close(download.fd);
-    }
-    if (download.temporary[0] != '\0') {
-        (void)unlink(download.temporary);
-    }
+    new_file_close(&download.file);
     transfer_deinit(&transfer);
     return code;
 }
