@@ -3,6 +3,8 @@
 #include "client/ring/audit.h"
 #include "client/ring/cells.h"
 
+#include "ring/lone.h"
+
 #include <stdlib.h>
 
 #define LINE_WIDTH (RENDER_WIDTH - 9) /* behind "problem: " */
@@ -145,7 +147,7 @@ static int judge_owners(struct audit *audit)
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(audit->view, (uint16_t)slot, owners);
         waiting[slot] = count == 0;
-        lacking[slot] = count > 0 && count < audit->view->copies;
+        lacking[slot] = count > 0 && count < view_healthy_copies(audit->view);
     }
     add_slots_problem(audit, waiting, "slot has no owner that is up",
                       "slots have no owner that is up");

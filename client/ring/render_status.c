@@ -2,6 +2,8 @@
 #include "client/ring/render.h"
 #include "client/ring/render_groups.h"
 
+#include "ring/lone.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -228,6 +230,9 @@ static void render_head(struct buf *out, const struct summary *summary, struct l
         out, "cluster %s\nepoch %llu, copies %u, nodes %zu (%zu up), voters %zu (%zu up)\n",
         view->cluster_name, (unsigned long long)view->epoch, view->copies, view->node_count, up,
         view->voter_count, voters_up);
+    if (view_is_lone(view)) {
+        buf_append_text(out, "this node is alone: it has no replica\n");
+    }
     if (persistence_is_on(&view->persistence)) {
         render_persistence(out, summary);
     }

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/ring/due.h"
 #include "client/ring/warnings.h"
+#include "ring/lone.h"
 
 #include <stdlib.h>
 
@@ -61,7 +62,7 @@ int summary_init(struct summary *out, const struct view *view)
         uint16_t owners[COPIES_MAX];
         size_t count = view_owners(view, (uint16_t)slot, owners);
         out->slots_without_owner += count == 0;
-        out->slots_short += count > 0 && count < view->copies;
+        out->slots_short += count > 0 && count < view_healthy_copies(view);
         for (size_t rank = 0; rank < count; rank++) {
             struct node_summary *node = &out->nodes[owners[rank]];
             node->primaries += rank == 0;

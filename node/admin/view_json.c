@@ -1,5 +1,7 @@
 #include "node/admin/view_json.h"
 
+#include "ring/lone.h"
+
 #include <jansson.h>
 #include <stdlib.h>
 
@@ -45,8 +47,9 @@ static json_t *view_json(const struct view *view)
         json_array_append_new(nodes, node_json(view, i, primaries[i]));
     }
     free(primaries);
-    return json_pack("{s:s, s:I, s:i, s:o}", "cluster", view->cluster_name, "epoch",
-                     (json_int_t)view->epoch, "copies", view->copies, "nodes", nodes);
+    return json_pack("{s:s, s:I, s:i, s:b, s:o}", "cluster", view->cluster_name, "epoch",
+                     (json_int_t)view->epoch, "copies", view->copies, "lone", view_is_lone(view),
+                     "nodes", nodes);
 }
 
 static int append(const char *text, size_t size, void *out)

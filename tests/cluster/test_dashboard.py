@@ -69,6 +69,12 @@ def test_a_key_of_a_group_is_found_in_the_slot_of_the_group(new_cluster, browser
     browser.wait_for("#owners p", f"leads slot {slot_of('jobs')}")
 
 
+def test_a_lone_node_is_healthy_and_says_that_it_has_no_replica(new_cluster, browser):
+    browser.show(new_cluster(1)[0])
+    browser.wait_for("#warnings", "it has no replica")
+    browser.wait_for("#health", "Healthy")
+
+
 def test_the_keyboard_reaches_every_control(cluster, browser):
     def press(*keys):
         ActionChains(browser).send_keys(*keys).perform()

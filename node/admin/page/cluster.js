@@ -32,13 +32,15 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [] }, previou
     name: view.cluster,
     epoch: view.epoch,
     copies: view.copies,
+    lone: view.lone,
     nodes,
     colorsUsed,
     runs,
     prefixes,
     moving: runs.filter((run) => run.targets.length > 0),
     unowned: countSlots(runs.filter((run) => run.owners.length === 0)),
-    belowCopies: countSlots(runs.filter((run) => run.owners.length > 0 && run.owners.length < view.copies)),
+    belowCopies: view.lone ? 0
+      : countSlots(runs.filter((run) => run.owners.length > 0 && run.owners.length < view.copies)),
   };
 }
 

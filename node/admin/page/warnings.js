@@ -66,7 +66,7 @@ function* nodeWarnings(nodes) {
   }
 }
 
-function* clusterWarnings({ nodes, unowned, belowCopies, copies }) {
+function* clusterWarnings({ nodes, unowned, belowCopies, copies, lone }) {
   if (unowned > 0) {
     yield ['critical', `No node serves ${format.plural(unowned, 'slot')}.`,
       'Requests for their keys fail. Bring back the nodes that are down.'];
@@ -75,6 +75,7 @@ function* clusterWarnings({ nodes, unowned, belowCopies, copies }) {
     yield ['warning', `Fewer than ${copies} copies of ${format.plural(belowCopies, 'slot')}.`,
       nodes.length < copies ? 'Add a node.' : 'Stop no other node until they are restored.'];
   }
+  if (lone) yield ['notice', 'This node is alone: it has no replica.', 'To get one, add a node.'];
   if (nodes.some(({ figures }) => figures.value('torc_feature_level') === 0)) {
     yield ['notice', 'Some nodes run an older release.',
       'Until all are upgraded, only the node that serves this page reports times, keys and commands.'];

@@ -1,6 +1,7 @@
 #include "node/control/commands/cluster_text.h"
 
 #include "base/error.h"
+#include "ring/lone.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -102,7 +103,7 @@ static void find_ranges(struct cluster_text *text, const struct view *view)
             continue;
         }
         text->nodes[owners[0]].led++;
-        text->slots_below_copies += count < view->copies;
+        text->slots_below_copies += count < view_healthy_copies(view);
         if (last != NULL && last->end + 1u == slot && last->primary == owners[0]) {
             last->end = (uint16_t)slot;
             continue;

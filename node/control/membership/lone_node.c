@@ -16,6 +16,7 @@
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
 #include "node/persistence/persistence.h"
+#include "ring/lone.h"
 #include "ring/quorum.h"
 
 #include <assert.h>
@@ -78,8 +79,8 @@ void lone_node_examine(struct lone_node *lone, const struct node_state *remember
     assert(lone->state == LONE_NO);
     const struct node *node = lone->thread->node;
     const struct view *view = remembered->view;
-    if (node->config.join[0] == '\0' || view == NULL || view->outline || view->node_count != 1 ||
-        view->removed_count != 0 || view_find(view, &node->id) < 0 ||
+    if (node->config.join[0] == '\0' || view == NULL || view->outline || !view_is_lone(view) ||
+        view_find(view, &node->id) < 0 ||
         quorum_has_voted_for_others(buf_bytes(&remembered->quorum))) {
         return;
     }

@@ -135,8 +135,17 @@ END_TEST
 
 START_TEST(warns_of_too_few_nodes_for_the_copies)
 {
+    begin(made_view(2, 2, 3, 0));
+    shown_expect(render(false), "16384 slots have fewer than 3 copies\n");
+    end();
+}
+END_TEST
+
+START_TEST(a_lone_node_is_healthy_without_a_replica)
+{
     begin(made_view(1, 1, 2, 0));
-    shown_expect(render(false), "16384 slots have fewer than 2 copies\n");
+    shown_expect(render(false), "this node is alone: it has no replica\n");
+    ck_assert_uint_eq(summary.warning_count, 0);
     end();
 }
 END_TEST
@@ -515,6 +524,7 @@ int main(void)
     tcase_add_test(tests, joins_the_advice_of_the_nodes);
     tcase_add_test(tests, warns_of_slots_without_owner);
     tcase_add_test(tests, warns_of_too_few_nodes_for_the_copies);
+    tcase_add_test(tests, a_lone_node_is_healthy_without_a_replica);
     tcase_add_test(tests, warns_of_imbalance);
     tcase_add_test(tests, warns_of_a_node_that_does_not_answer);
     tcase_add_test(tests, long_names_are_cut);
