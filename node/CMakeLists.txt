@@ -46,6 +46,7 @@ add_room(groups torc_requests)
 add_room(export torc_scripts)
 add_room(persistence torc_requests PkgConfig::XXHASH)
 add_room(control torc_tracking torc_persistence torc_watcher PkgConfig::JANSSON)
+add_room(rescue torc_control torc_scripts)
 add_room(sentinel torc_control PkgConfig::XXHASH)
 add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
@@ -78,7 +79,7 @@ file(GLOB rows CONFIGURE_DEPENDS table/*.c)
 add_library(torc_table OBJECT ${rows})
 add_library(torc_node STATIC loop.c process.c $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(torc_node PUBLIC torc_admin torc_scripts torc_transactions torc_pubsub torc_observe
-                      torc_export torc_groups)
+                      torc_export torc_groups torc_rescue)
 
 add_executable(torc-node main.c)
 target_link_libraries(torc-node PRIVATE torc_node)

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/access/access_filter.h"
+#include "node/config/config_ports.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
@@ -173,7 +174,8 @@ int worker_listen(struct worker *worker)
             result = net_listen(config->bind, ports[kind], true, &listener->fd);
         }
         if (result != TORC_OK) {
-            log_error(&worker->node->log, "cannot listen on %s port %u (%s): %s", config->bind,
+            log_error(&worker->node->log,
+                      "cannot listen on %s port %u (%s): %s. " CONFIG_PORT_REMEDY, config->bind,
                       ports[kind], names[kind],
                       result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
             return TORC_EIO;

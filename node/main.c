@@ -1,11 +1,13 @@
 /* torc-node. */
 #include "node/core/node.h"
 #include "node/os/thread.h"
-#include "node/persistence/files/check_data.h"
 #include "node/process.h"
+#include "node/rescue/check_data.h"
+#include "node/rescue/export_data.h"
 #include "node/watcher/watcher_process.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -24,9 +26,30 @@ struct program {
     int exit_code;
 };
 
+static struct node node;
+
+static void on_interrupt(int number)
+{
+    (void)number;
+    atomic_store(&node.stopping, true);
+}
+
+/* An export that is interrupted, or whose file grows too large, must still remove its file. */
+static int export_data(char **arguments)
+{
+    (void)signal(SIGINT, on_interrupt);
+    (void)signal(SIGTERM, on_interrupt);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    return process_export_data(&node, arguments);
+}
+
+static bool begins_with(int argc, char **argv, const char *option)
+{
+    return argc > 1 && strncmp(argv[1], option, strlen(option)) == 0;
+}
+
 static void *run(void *context)
 {
-    static struct node node;
     struct program *program = context;
     program->exit_code = process_run(&node, program->watcher, program->argc, program->argv);
     return NULL;
@@ -35,8 +58,11 @@ static void *run(void *context)
 int main(int argc, char **argv)
 {
     struct program program = {.argc = argc, .argv = argv};
-    if (argc > 1 && strncmp(argv[1], CHECK_DATA_OPTION, strlen(CHECK_DATA_OPTION)) == 0) {
+    if (begins_with(argc, argv, CHECK_DATA_OPTION)) {
         return (int)check_data_main(argv + 1);
+    }
+    if (begins_with(argc, argv, EXPORT_DATA_OPTION)) {
+        return export_data(argv + 1);
     }
     program.watcher = watcher_start(argc, argv);
     if (program.watcher == NULL) {

@@ -28,6 +28,7 @@
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/client/accepted_socket.h"
+#include "node/rescue/export_data.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/script_flags.h"
 #include "node/security/credentials.h"
@@ -398,7 +399,7 @@ static void fit_machine(struct node *node)
     buf_deinit(&text);
 }
 
-static int run_once(struct node *node, struct watcher *watcher, int argc, char **argv, bool *again)
+static void init_node(struct node *node)
 {
     node->listeners = node_listeners;
     node->filters = node_filters;
@@ -406,6 +407,16 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
     node->script_needs_memory = script_needs_memory;
+    pthread_mutex_init(&node->view_lock, NULL);
+    pthread_mutex_init(&node->gossip_lock, NULL);
+    pthread_mutex_init(&node->totals_base.lock, NULL);
+    session_registry_init(&node->sessions);
+    node->started_ms = clock_wall_ms();
+    ledger_init(&node->ledger);
+}
+
+static int run_once(struct node *node, struct watcher *watcher, int argc, char **argv, bool *again)
+{
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);
     if (outcome != CONFIG_RUN) {
@@ -415,12 +426,7 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
     snprintf(name, sizeof(name), "torc-node %u", config_main_port(&node->config));
     log_init(&node->log, STDERR_FILENO, (enum log_level)node->config.log_level, name);
     signals_block();
-    pthread_mutex_init(&node->view_lock, NULL);
-    pthread_mutex_init(&node->gossip_lock, NULL);
-    pthread_mutex_init(&node->totals_base.lock, NULL);
-    session_registry_init(&node->sessions);
-    node->started_ms = clock_wall_ms();
-    ledger_init(&node->ledger);
+    init_node(node);
     fit_machine(node);
     raise_file_limit(node);
     int result = create_parts(node);
@@ -450,4 +456,21 @@ int process_run(struct node *node, struct watcher *watcher, int argc, char **arg
         }
         memset(node, 0, sizeof(*node));
     }
+}
+
+int process_export_data(struct node *node, char **arguments)
+{
+    config_defaults(&node->config);
+    node->config.threads = 1;
+    log_init(&node->log, STDERR_FILENO, LOG_WARNING, "torc-node");
+    init_node(node);
+    enum export_outcome outcome = EXPORT_FAILED;
+    if (create_parts(node) == TORC_OK) {
+        outcome = export_data_main(node->workers[node->worker_count], arguments);
+    } else {
+        log_error(&node->log, "out of memory");
+    }
+    destroy_parts(node);
+    session_registry_deinit(&node->sessions);
+    return (int)outcome;
 }

@@ -11,5 +11,7 @@ struct watcher;
 /* Runs a node with this command line until it ends, and returns its exit code. `node` is zeroed.
  * `watcher` is borrowed; NULL = none. The calling thread becomes the control thread. */
 int process_run(struct node *node, struct watcher *watcher, int argc, char **argv);
+/* Runs --export-data in a node that has its parts, but no threads, ports or files of its own. */
+int process_export_data(struct node *node, char **arguments);
 
 #endif

@@ -14,7 +14,7 @@ NODE = ("node/os node/resp node/store node/config node/security node/watcher "
         "node/commands node/core node/bus node/replicas "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
-        "+node/observe+node/groups node/export node/persistence node/control "
+        "+node/observe+node/groups node/export node/persistence node/control node/rescue "
         "node/sentinel node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those

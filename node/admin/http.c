@@ -5,6 +5,7 @@
 #include "node/admin/http_peers.h"
 #include "node/admin/http_routes.h"
 #include "node/admin/https.h"
+#include "node/config/config_ports.h"
 #include "node/core/node.h"
 #include "node/os/net.h"
 
@@ -185,8 +186,8 @@ struct http *http_start(struct node *node)
         http->daemon = config->tls_port == 0 ? start_daemon(http, fd) : start_with_tls(http, fd);
     }
     if (http->daemon == NULL) {
-        log_error(&node->log, "cannot listen on %s port %u (--http-port): %s", config->bind,
-                  config->http_port,
+        log_error(&node->log, "cannot listen on %s port %u (--http-port): %s. " CONFIG_PORT_REMEDY,
+                  config->bind, config->http_port,
                   result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
         if (fd >= 0) {
             close(fd);

@@ -381,6 +381,7 @@
     X(bgsave)                                                                                      \
     X(bgrewriteaof)                                                                                \
     X(torc_disk)                                                                                   \
+    X(torc_rescue)                                                                                 \
     X(torc_recover)                                                                                \
     X(latency_doctor)                                                                              \
     X(latency_graph)                                                                               \

@@ -75,7 +75,11 @@ void config_help(struct buf *out)
     describe(out, "config", "FILE",
              "read options from FILE first: one \"name value\" a line, # starts a comment");
     describe(out, "check-data", "DIR",
-             "as the first option: verify the data files in DIR, say what they hold, and exit");
+             "as the first option: verify the state and data files in DIR, say what they hold, and "
+             "exit");
+    describe(out, "export-data", "FILE DIR...",
+             "as the first option: write the keys in the data files of stopped nodes to an RDB "
+             "file, and exit");
     describe(out, "help", "", "print this and exit");
     describe(out, "version", "", "print the version and exit");
     buf_append_text(out, "\nExamples:\n"

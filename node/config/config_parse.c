@@ -476,8 +476,10 @@ static bool apply_argument(struct config *config, const struct argument *argumen
 {
     bool names_file = bytes_equal(argument->name, BYTES_LITERAL("config"));
     const struct config_option *option = names_file ? NULL : config_option_find(argument->name);
-    if (bytes_equal(argument->name, BYTES_LITERAL("check-data"))) {
-        buf_append_text(out, PROGRAM ": --check-data must be the first option\n");
+    if (bytes_equal(argument->name, BYTES_LITERAL("check-data")) ||
+        bytes_equal(argument->name, BYTES_LITERAL("export-data"))) {
+        buf_append_format(out, PROGRAM ": --%.*s must be the first option\n",
+                          (int)argument->name.size, argument->name.data);
         return false;
     }
     if (option == NULL && !names_file) {

@@ -8,4 +8,7 @@
 /* Ports that are not set are 0. False after appending a line to `error`. */
 bool config_derive_ports(struct config *config, struct buf *error) TORC_MUST_USE;
 
+/* For the log of a node that cannot open a port. */
+#define CONFIG_PORT_REMEDY "Free that port, or change the option or --bind"
+
 #endif

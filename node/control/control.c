@@ -1,6 +1,7 @@
 #include "node/control/control.h"
 
 #include "base/error.h"
+#include "node/config/config_ports.h"
 #include "node/control/membership/join.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
@@ -394,7 +395,8 @@ int control_listen(struct control *control)
     const struct config *config = &control->thread.node->config;
     int result = net_udp(config->bind, config->bus_port, &control->gossip.udp_fd);
     if (result != TORC_OK) {
-        log_error(&control->thread.node->log, "cannot use UDP on %s port %u (--bus-port): %s",
+        log_error(&control->thread.node->log,
+                  "cannot use UDP on %s port %u (--bus-port): %s. " CONFIG_PORT_REMEDY,
                   config->bind, config->bus_port,
                   result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
         return TORC_EIO;

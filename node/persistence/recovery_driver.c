@@ -44,7 +44,6 @@ static bool has_files(const struct persistence_driver *driver)
 static bool find_own(struct persistence_driver *driver)
 {
     const struct persistence *persistence = &driver->view->persistence;
-    const uint64_t whole = driver->recovery.loader.manifest.whole;
     struct holdings *own = &driver->recovery.own;
     *own = driver->recovery.stage == RECOVERY_READING ? (struct holdings){0}
                                                       : driver->recovery.loader.files;
@@ -53,9 +52,8 @@ static bool find_own(struct persistence_driver *driver)
     }
     own->accepts_loss = driver->recovery.accepts_loss;
     own->running_claim = driver->serves ? driver->cuts.synced.cut : 0;
-    own->is_whole = has_files(driver) &&
-                    (whole == WHOLE_BY_STOP ||
-                     (persistence->mode == PERSIST_ALWAYS && whole == persistence->mode_epoch));
+    own->is_whole =
+        has_files(driver) && manifest_is_whole(&driver->recovery.loader.manifest, persistence);
     for (uint32_t index = 0; index < SLOT_COUNT; index++) {
         struct slot *slot = &driver->node->slots[index];
         bool is_restored = driver->recovery.stage == RECOVERY_LOADING &&

@@ -12,7 +12,7 @@
 
 /* ---- holdings ---- */
 
-static const struct held_cut *find_cut(const struct holdings *holdings, uint64_t cut)
+const struct held_cut *holdings_find_cut(const struct holdings *holdings, uint64_t cut)
 {
     for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
         if (holdings->cuts[i].cut == cut) {
@@ -20,6 +20,22 @@ static const struct held_cut *find_cut(const struct holdings *holdings, uint64_t
         }
     }
     return NULL;
+}
+
+bool holdings_claim(const struct holdings *holdings, uint64_t cut, uint16_t slot)
+{
+    const struct held_cut *held = holdings_find_cut(holdings, cut);
+    return held != NULL && slot_set_has(&held->slots, slot);
+}
+
+uint64_t holdings_last_claim(const struct holdings *holdings, uint16_t slot)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+        const struct held_cut *held = &holdings->cuts[i];
+        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
+    }
+    return last;
 }
 
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index)
@@ -33,7 +49,7 @@ void holdings_read_index(struct holdings *holdings, const struct disk_index *ind
     holdings->cut_count = 0;
     for (size_t i = 0; i < index->claim_count; i++) {
         const struct disk_claim *claim = &index->claims[i].claim;
-        if (find_cut(holdings, claim->cut) != NULL) {
+        if (holdings_find_cut(holdings, claim->cut) != NULL) {
             continue;
         }
         struct held_cut *held = &holdings->cuts[holdings->cut_count++];
@@ -59,7 +75,7 @@ void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots
 
 void holdings_withdraw_files(struct holdings *holdings, uint64_t cut)
 {
-    const struct held_cut *found = find_cut(holdings, cut);
+    const struct held_cut *found = holdings_find_cut(holdings, cut);
     const struct slot_set left_out = found != NULL ? found->left_out : (struct slot_set){0};
     *holdings = (struct holdings){.cut_count = found != NULL};
     holdings->cuts[0].cut = cut;
@@ -160,17 +176,6 @@ static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
     return holdings->is_whole && slot_set_has(&holdings->on_file, slot);
 }
 
-/* The highest cut that the node has claimed for the slot; 0 = none. */
-static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
-{
-    uint64_t last = 0;
-    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
-        const struct held_cut *held = &holdings->cuts[i];
-        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
-    }
-    return last;
-}
-
 /* An owner that went down before the holders may have been the only one to claim the last cut.
  * Returns such a node that is down, or with `damaged` one whose files are damaged; -1 = none. */
 static int find_silent_owner(const struct survey *survey, const struct slot_facts *facts,
@@ -211,7 +216,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
                             (holder->cut_count > 0 &&
                              slot_set_has(&holder->cuts[holder->cut_count - 1].slots, slot));
         facts.was_whole = facts.was_whole || (holder->is_whole && holder->is_damaged);
-        const uint64_t claimed = last_claim(holder, slot);
+        const uint64_t claimed = holdings_last_claim(holder, slot);
         facts.last_claim = claimed > facts.last_claim ? claimed : facts.last_claim;
         facts.has_newcomer = facts.has_newcomer || claimed == 0;
     }
@@ -260,8 +265,8 @@ static enum load_kind do_without(const struct survey *survey, const struct slot_
     return LOAD_NOTHING;
 }
 
-/* As last_claim. A node that runs on does not read its files, but its memory has all that they
- * have. */
+/* As holdings_last_claim. A node that runs on does not read its files, but its memory has all that
+ * they have. */
 static uint64_t best_claim(const struct survey *survey, const struct slot_facts *facts, int node)
 {
     const struct holdings *holdings = survey->all[node];
@@ -271,7 +276,7 @@ static uint64_t best_claim(const struct survey *survey, const struct slot_facts 
         survey->view->nodes[node].status == NODE_SYNCING) {
         return holdings->running_claim;
     }
-    return last_claim(holdings, facts->slot);
+    return holdings_last_claim(holdings, facts->slot);
 }
 
 /* The holders' files may have fallen behind while another owner made cuts durable, and then left.
@@ -313,12 +318,6 @@ static enum load_kind plan_undecided(const struct survey *survey, const struct s
     return do_without(survey, facts, facts->damaged, plan);
 }
 
-static bool claims(const struct holdings *holdings, uint64_t cut, uint16_t slot)
-{
-    const struct held_cut *held = find_cut(holdings, cut);
-    return held != NULL && slot_set_has(&held->slots, slot);
-}
-
 /* The first claim above the count `above` with which the slot has returned; 0 = none. */
 static uint64_t find_return(const struct survey *survey, uint16_t slot, uint64_t above)
 {
@@ -342,7 +341,7 @@ static struct held_cut join_claims(const struct survey *survey, uint64_t cut)
 {
     struct held_cut all = {.cut = cut};
     for (size_t i = 0; i < survey->view->node_count; i++) {
-        const struct held_cut *held = find_cut(survey->all[i], cut);
+        const struct held_cut *held = holdings_find_cut(survey->all[i], cut);
         if (held != NULL) {
             slot_set_join(&all.slots, &held->slots);
             slot_set_join(&all.left_out, &held->left_out);
@@ -391,13 +390,13 @@ static enum load_kind find_supply(const struct survey *survey, const struct slot
         return LOAD_NOTHING;
     }
     const bool holds = is_holder(facts, node) && slot_set_has(&holdings->on_file, slot);
-    if (claims(holdings, recovery->result, slot) && (holds || !holdings->assumes_cut)) {
+    if (holdings_claim(holdings, recovery->result, slot) && (holds || !holdings->assumes_cut)) {
         return LOAD_RESULT;
     }
-    if (demand->kind != DEMAND_WHOLE && claims(holdings, recovery->cut, slot)) {
+    if (demand->kind != DEMAND_WHOLE && holdings_claim(holdings, recovery->cut, slot)) {
         return LOAD_CUT;
     }
-    if (demand->returned != 0 && claims(holdings, demand->returned, slot)) {
+    if (demand->returned != 0 && holdings_claim(holdings, demand->returned, slot)) {
         return demand->kind == DEMAND_WHOLE ? LOAD_WHOLE_RETURN : LOAD_RETURN;
     }
     if (demand->kind == DEMAND_WHOLE) {

@@ -46,6 +46,14 @@ struct holdings {
     struct held_cut cuts[DISK_CLAIMS_KEPT];
 };
 
+/* In these three, `holdings` may be NULL. The first returns NULL if the node does not name the cut.
+ */
+const struct held_cut *holdings_find_cut(const struct holdings *holdings, uint64_t cut);
+/* True if the files can give the slot as it was at the cut. */
+bool holdings_claim(const struct holdings *holdings, uint64_t cut, uint16_t slot);
+/* The highest cut that the node has claimed for the slot; 0 = none. */
+uint64_t holdings_last_claim(const struct holdings *holdings, uint16_t slot);
+
 /* Sets the fields that describe the files, except is_whole. */
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index);
 /* Stops offering these slots, which could not be loaded after all. */

@@ -23,6 +23,7 @@ from torc_cluster import BUILD, PATIENCE, ROOT, SENTINEL_PORT, free_port_base, w
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
+PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/test_runbook.py runs it
 MODULES = ROOT / "tests" / "clients" / "node_modules"
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)
@@ -210,14 +211,6 @@ class Reader:
         if "dump.rdb" in code:
             kept = ROOT / "tests" / "fuzz" / "corpus" / "file" / "redis-8.8.rdb"
             (self.folder / "dump.rdb").write_bytes(kept.read_bytes())
-        if "<id>" in code:
-            self.port(1, 7001)
-            gone = self.cluster[2]
-            name = gone.ask("CLUSTER", "MYID").decode()
-            gone.kill()
-            wait_until(lambda: re.search(f"\n{name} .*[ ,]fail[ ,]",
-                                         "\n" + self.cluster[0].ask("CLUSTER", "NODES").decode()), 30)
-            code = code.replace("<id>", name)
         if "weight 1f3a" in code:
             self.port(1, 7001)
             code = code.replace("1f3a", self.cluster[1].ask("CLUSTER", "MYID").decode()[:8])

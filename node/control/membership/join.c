@@ -138,14 +138,14 @@ static bool fits(const struct joining *joining, const struct view *view,
     if (strcmp(view->cluster_name, node->config.cluster_name) != 0) {
         log_error(&node->log,
                   "the cluster to join is named '%s', this node wants '%s' "
-                  "(--cluster-name)",
+                  "(--cluster-name): correct that option, or --join",
                   view->cluster_name, node->config.cluster_name);
         return false;
     }
     if (remembered != NULL && !node_id_equal(&view->cluster_id, &remembered->cluster_id)) {
         log_error(&node->log,
                   "the state directory %s belongs to another cluster than the one to "
-                  "join; use another --state-dir",
+                  "join: correct --join, or use another --state-dir",
                   node->config.state_dir);
         return false;
     }
@@ -301,10 +301,13 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         return; /* this node can go on alone, whatever the seeds answer */
     }
     if (outcome == SEED_NEWER) {
-        log_error(log, "this release is too old for the cluster to join");
+        log_error(
+            log,
+            "this release is too old for the cluster to join: install the release of its nodes");
         end(joining, NULL);
     } else if (all_are_foreign(&joining->calls)) {
-        log_error(log, "none of the addresses in --join belongs to a Torc node");
+        log_error(log, "none of the addresses in --join belongs to a Torc node: name the client "
+                       "port of a running node");
         end(joining, NULL);
     }
 }

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/persistence/files/checked_file.h"
+#include "node/persistence/files/folder.h"
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 
@@ -15,6 +16,8 @@
 #include <unistd.h>
 
 #define STATE_SIZE_MAX (4u * 1024 * 1024)
+#define FOLDER_REMEDY "Let this user write there, or name another directory"
+#define LOCK_NAME "lock"
 
 static const struct checked_format state_format = {
     .magic = 0x54534354u, /* "TCST" */
@@ -69,50 +72,74 @@ static int decode_state(struct bytes input, struct node_state *state)
     return result;
 }
 
-static int read_state(const struct state_file *file, const struct log *log,
-                      struct node_state *state)
+int state_file_read(const char *folder, struct node_state *state)
 {
+    char path[STATE_PATH_SIZE];
     struct buf content = {0};
-    int result = checked_file_read(file->path, &state_format, &content);
+    snprintf(path, sizeof(path), "%s/" STATE_FILE_NAME, folder);
+    int result = checked_file_read(path, &state_format, &content);
     if (result == TORC_OK) {
         result = decode_state(buf_bytes(&content), state);
     }
     buf_deinit(&content);
-    if (result == TORC_EIO || result == TORC_ENOMEM) {
-        log_error(log, "cannot read %s: %s", file->path,
-                  result == TORC_EIO ? strerror(errno) : torc_strerror(result));
-    } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
-        log_error(log,
-                  "%s is damaged or of another version (%s); remove it to have the node start "
-                  "with a new identity. Do not restore a backup: it may lack votes",
-                  file->path, torc_strerror(result));
-    }
     return result;
+}
+
+static void say_unreadable(const struct state_file *file, const char *folder, const struct log *log,
+                           int error)
+{
+    if (error == TORC_EIO || error == TORC_ENOMEM) {
+        log_error(log, "cannot read %s: %s. Repair its permissions or the disk. " STATE_LOST_REMEDY,
+                  file->path, error == TORC_EIO ? strerror(errno) : torc_strerror(error), folder);
+    } else if (error == TORC_EVERSION) {
+        log_error(log, "%s was written by another version of Torc: install that version",
+                  file->path);
+    } else {
+        log_error(log,
+                  "%s is damaged. Do not restore a backup: it may lack votes. " STATE_LOST_REMEDY,
+                  file->path, folder);
+    }
+}
+
+int state_file_keep_out(const char *folder, int *fd)
+{
+    char path[STATE_PATH_SIZE];
+    snprintf(path, sizeof(path), "%s/" LOCK_NAME, folder);
+    *fd = open(path, O_RDONLY | O_CLOEXEC);
+    return *fd >= 0 && flock(*fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK ? TORC_EEXIST
+                                                                                  : TORC_OK;
 }
 
 int state_file_open(struct state_file *file, const char *folder, const struct log *log,
                     struct node_state *state)
 {
-    char lock_path[1200];
-    snprintf(file->path, sizeof(file->path), "%s/node.state", folder);
-    snprintf(lock_path, sizeof(lock_path), "%s/lock", folder);
+    char lock_path[STATE_PATH_SIZE];
+    snprintf(file->path, sizeof(file->path), "%s/" STATE_FILE_NAME, folder);
+    snprintf(lock_path, sizeof(lock_path), "%s/" LOCK_NAME, folder);
     file->lock_fd = -1;
     if (make_folder(folder) != TORC_OK) {
-        log_error(log, "cannot make the state directory %s (--state-dir): %s", folder,
-                  strerror(errno));
+        log_error(log, "cannot make the state directory %s (--state-dir): %s. " FOLDER_REMEDY,
+                  folder, strerror(errno));
         return TORC_EIO;
     }
     file->lock_fd = open(lock_path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (file->lock_fd < 0) {
-        log_error(log, "cannot write to the state directory %s (--state-dir): %s", folder,
-                  strerror(errno));
+        log_error(log, "cannot write to the state directory %s (--state-dir): %s. " FOLDER_REMEDY,
+                  folder, strerror(errno));
         return TORC_EIO;
     }
     if (flock(file->lock_fd, LOCK_EX | LOCK_NB) != 0) {
-        log_error(log, "another process uses the state directory %s (--state-dir)", folder);
+        log_error(log,
+                  "another process uses the state directory %s (--state-dir): stop that process, "
+                  "or give this node a directory of its own",
+                  folder);
         return TORC_EEXIST;
     }
-    return read_state(file, log, state);
+    const int result = state_file_read(folder, state);
+    if (result != TORC_OK && result != TORC_ENOTFOUND) {
+        say_unreadable(file, folder, log, result);
+    }
+    return result;
 }
 
 int state_file_write(struct state_file *file, const struct log *log, const struct node_state *state)
@@ -130,8 +157,10 @@ int state_file_write(struct state_file *file, const struct log *log, const struc
                      ? TORC_ENOMEM
                      : checked_file_write(file->path, &state_format, buf_bytes(&out));
     if (result != TORC_OK && !file->failing) {
-        log_error(log, "cannot write %s: %s; this node does not vote until it can", file->path,
-                  result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
+        log_error(log,
+                  "cannot write %s: %s; this node does not vote until it can. Make room, or repair "
+                  "the disk",
+                  file->path, result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
     } else if (result == TORC_OK && file->failing) {
         log_info(log, "%s can be written again", file->path);
     }

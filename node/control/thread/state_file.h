@@ -15,8 +15,11 @@
 
 #include <stdint.h>
 
+#define STATE_FILE_NAME "node.state"
+#define STATE_PATH_SIZE 1200
+
 struct state_file {
-    char path[1200];
+    char path[STATE_PATH_SIZE];
     int lock_fd;  /* locked, to keep a second process out of the folder */
     bool failing; /* the last write failed, and that was logged */
 };
@@ -33,6 +36,11 @@ struct node_state {
  * the path. */
 int state_file_open(struct state_file *file, const char *folder, const struct log *log,
                     struct node_state *state) TORC_MUST_USE;
+/* Only reads the file. The errors are those of checked_file_read, and are not logged. */
+int state_file_read(const char *folder, struct node_state *state) TORC_MUST_USE;
+/* Keeps nodes from starting in the folder until the caller closes *fd, and writes nothing. *fd is
+ * -1 if the folder has no lock file. TORC_EEXIST: a node runs there. */
+int state_file_keep_out(const char *folder, int *fd) TORC_MUST_USE;
 /* When this returns 0, the state is on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged. Only
  * the first failure in a row is logged. */
 int state_file_write(struct state_file *file, const struct log *log,

@@ -14,12 +14,13 @@ static const struct checked_format settings_format = {
     .size_max = SETTINGS_BYTES_MAX + 64, /* with room for the cluster id and the framing */
 };
 
-static int read_file(const struct settings_file *file, struct node_id *cluster_id,
-                     struct settings **settings)
+int settings_file_read(const char *folder, struct node_id *cluster_id, struct settings **settings)
 {
+    char path[SETTINGS_PATH_SIZE];
     struct buf content = {0};
     struct reader reader;
-    int result = checked_file_read(file->path, &settings_format, &content);
+    snprintf(path, sizeof(path), "%s/" SETTINGS_FILE_NAME, folder);
+    int result = checked_file_read(path, &settings_format, &content);
     if (result == TORC_OK) {
         reader_init(&reader, buf_bytes(&content));
         read_raw(&reader, cluster_id->bytes, NODE_ID_SIZE);
@@ -36,16 +37,16 @@ int settings_file_open(struct settings_file *file, const char *folder, const str
     *settings = NULL;
     *cluster_id = (struct node_id){0};
     file->failing = false;
-    snprintf(file->path, sizeof(file->path), "%s/settings.state", folder);
-    int result = read_file(file, cluster_id, settings);
+    snprintf(file->path, sizeof(file->path), "%s/" SETTINGS_FILE_NAME, folder);
+    const int result = settings_file_read(folder, cluster_id, settings);
     if (result == TORC_EIO || result == TORC_ENOMEM) {
-        log_error(log, "cannot read %s: %s", file->path,
+        log_error(log, "cannot read %s: %s. Repair its permissions or the disk", file->path,
                   result == TORC_EIO ? strerror(errno) : torc_strerror(result));
+    } else if (result == TORC_EVERSION) {
+        log_error(log, "%s was written by another version of Torc: install that version",
+                  file->path);
     } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
-        log_error(log,
-                  "%s is damaged or of another version (%s); remove it to have the node take "
-                  "the settings from the other nodes",
-                  file->path, torc_strerror(result));
+        log_error(log, "%s is damaged. " SETTINGS_LOST_REMEDY, file->path);
     }
     return result == TORC_ENOTFOUND ? TORC_OK : result;
 }

@@ -12,8 +12,15 @@
 
 #include <stdbool.h>
 
+#define SETTINGS_FILE_NAME "settings.state"
+#define SETTINGS_PATH_SIZE 1200
+#define SETTINGS_LOST_REMEDY                                                                       \
+    "Remove it: the node keeps its keys, and takes the settings from the other nodes. A lone "     \
+    "node "                                                                                        \
+    "loses its functions, and the users, passwords and options that commands have set"
+
 struct settings_file {
-    char path[1200];
+    char path[SETTINGS_PATH_SIZE];
     bool failing; /* the last write failed, and that was logged */
 };
 
@@ -22,6 +29,9 @@ struct settings_file {
  * with the path. */
 int settings_file_open(struct settings_file *file, const char *folder, const struct log *log,
                        struct node_id *cluster_id, struct settings **settings) TORC_MUST_USE;
+/* Only reads the file. The errors are those of checked_file_read, and are not logged. */
+int settings_file_read(const char *folder, struct node_id *cluster_id,
+                       struct settings **settings) TORC_MUST_USE;
 /* When this returns 0, the settings are on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged.
  * Only the first failure in a row is logged. */
 int settings_file_write(struct settings_file *file, const struct log *log,

@@ -161,6 +161,13 @@ int manifest_read(const char *state_dir, struct manifest *manifest)
     return result;
 }
 
+const char *manifest_remedy(int error)
+{
+    return error == TORC_EVERSION ? "Install that version"
+           : error == TORC_EIO    ? "Repair its permissions or the disk"
+                                  : "Remove it: the node then takes the files as after a crash";
+}
+
 /* ---- at the start ---- */
 
 /* Ignores damage, which the loader reports if the files are needed. Sets *on_epoch if the header
@@ -186,8 +193,8 @@ static int check_owner(const struct config *config, const struct node_id *node,
         node_id_format(&reader.header.node_id, owner);
         log_error(log,
                   "%s belongs to another node, %s: start with that node's --state-dir, or with "
-                  "another --data-dir",
-                  path, owner);
+                  "another --data-dir. Has this node lost its node.state? " STATE_LOST_REMEDY,
+                  path, owner, config->data_dir);
         return TORC_EEXIST;
     }
     *on_epoch = result == TORC_OK ? reader.header.on_epoch : *on_epoch;
@@ -201,14 +208,13 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
     uint32_t last;
     const int listed = manifest_read(config->state_dir, manifest);
     if (listed != TORC_OK && listed != TORC_ENOTFOUND) {
-        log_error(log,
-                  "%s/manifest, the list of the data files, %s. Without it the node takes the "
-                  "files as it finds them, as after a crash",
-                  config->state_dir, segment_error_text(listed));
+        log_error(log, "%s/manifest, the list of the data files, %s. %s", config->state_dir,
+                  segment_error_text(listed), manifest_remedy(listed));
         return listed;
     }
     if (folder_list(config->data_dir, &first, &last) != TORC_OK) {
-        log_error(log, "cannot read %s (--data-dir): %s", config->data_dir, strerror(errno));
+        log_error(log, "cannot read %s (--data-dir): %s. Repair its permissions or the disk",
+                  config->data_dir, strerror(errno));
         return TORC_EIO;
     }
     if (last > 0 && (last - first > FOLDER_SEGMENTS_MAX ||

@@ -16,6 +16,11 @@
 #define SEGMENT_PATH_SIZE (CONFIG_PATH_SIZE_MAX + 32)
 #define FOLDER_SEGMENTS_MAX 4096 /* a node has a few */
 #define WHOLE_BY_STOP UINT64_MAX
+/* The way out for a node that has lost its identity. A format that takes the state directory. */
+#define STATE_LOST_REMEDY                                                                          \
+    "If the other nodes serve all slots, empty this node's directories and start it with --join. " \
+    "Otherwise first save its keys: torc-node --export-data FILE.rdb %s. See \"A state file is "   \
+    "lost\" in docs/runbook.md"
 
 struct manifest {
     uint64_t on_epoch;    /* see struct persistence; 0 = there are no files */
@@ -38,6 +43,14 @@ static inline uint64_t manifest_cut(const struct manifest *manifest)
                : 0;
 }
 
+/* True if the files have every write that their node has acknowledged. */
+static inline bool manifest_is_whole(const struct manifest *manifest,
+                                     const struct persistence *persistence)
+{
+    return manifest->whole == WHOLE_BY_STOP ||
+           (persistence->mode == PERSIST_ALWAYS && manifest->whole == persistence->mode_epoch);
+}
+
 void segment_path(const char *folder, uint32_t segment, char path[SEGMENT_PATH_SIZE]);
 /* The lowest and highest segment in the folder; first > last if it has none. TORC_EIO, with errno.
  */
@@ -54,6 +67,8 @@ const char *segment_error_text(int error);
 int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
 /* Errors are those of checked_file_read. */
 int manifest_read(const char *state_dir, struct manifest *manifest) TORC_MUST_USE;
+/* What an operator can do about an error of manifest_read. */
+const char *manifest_remedy(int error);
 /* At the start: finds the node's files. *oldest is the lowest segment that may be there; segments
  * before manifest->first are left over. Refuses files of another node or a later version, and
  * logs why. */

@@ -304,8 +304,13 @@ static int run_pass(struct load *load, double room)
 
 /* ---- the survey ---- */
 
-/* Counts and empties the slots that the pass has loaded. */
-static void count_active(struct load *load)
+static void count_slot(void *context, struct slot *slot)
+{
+    load_eviction_count(context, slot);
+}
+
+/* Visits and empties the slots that the pass has loaded. */
+static void visit_active(struct load *load, loaded_slot_visitor *visit, void *context)
 {
     for (size_t i = 0; i < load->slot_count; i++) {
         struct slot_load *item = &load->slots[i];
@@ -314,7 +319,7 @@ static void count_active(struct load *load)
         }
         struct slot *slot = lock_loading(load, item->index);
         if (slot != NULL) {
-            load_eviction_count(&load->eviction, slot);
+            visit(context, slot);
             slot_unlock_long(slot);
         }
         empty_slot(load, item, SLOT_COUNTED);
@@ -348,7 +353,7 @@ static int survey(struct load *load)
     while (result == TORC_OK) {
         compact(load);
         resident += measure_at_rest(load);
-        count_active(load);
+        visit_active(load, count_slot, &load->eviction);
         free_deleted(load);
         load->overhead = measure_at_rest(load);
         resident -= load->overhead;
@@ -481,17 +486,22 @@ static void load_init(struct load *load, struct loader *loader, struct worker *h
     folder_source_init(&load->files, node->config.data_dir);
     load->files.goes_on = before_read;
     load->files.context = load;
-    /* Older nodes would misread the standing of a thinned copy. */
-    const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
-    load->may_exceed = policy != EVICTION_NONE && !node_may_use(node, FEATURE_THINNING);
-    load->eviction.policy = load->may_exceed ? EVICTION_NONE : policy;
-    load->eviction.groups = worker_view(helper)->groups;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         if (targets[slot].place != 0) {
             load->places[slot] = (uint16_t)load->slot_count;
             load->slots[load->slot_count++].index = (uint16_t)slot;
         }
     }
+}
+
+static void choose_eviction(struct load *load)
+{
+    /* Older nodes would misread the standing of a thinned copy. */
+    const enum eviction_policy policy =
+        (enum eviction_policy)atomic_load(&load->node->config.eviction);
+    load->may_exceed = policy != EVICTION_NONE && !node_may_use(load->node, FEATURE_THINNING);
+    load->eviction.policy = load->may_exceed ? EVICTION_NONE : policy;
+    load->eviction.groups = worker_view(load->helper)->groups;
 }
 
 int load_targets(struct loader *loader, struct worker *helper,
@@ -503,6 +513,7 @@ int load_targets(struct loader *loader, struct worker *helper,
     }
     const int64_t own_bytes = (int64_t)(sizeof(*load) + DISK_READ_SIZE);
     load_init(load, loader, helper, targets);
+    choose_eviction(load);
     ledger_enter(load->node, ACCOUNT_LOADING, own_bytes);
     load->outside = measure_outside(measure(load));
     int result = run_pass(load, INFINITY);
@@ -515,6 +526,29 @@ int load_targets(struct loader *loader, struct worker *helper,
     }
     loader->evicted_keys = load->eviction.evicted_keys;
     ledger_enter(load->node, ACCOUNT_LOADING, -own_bytes);
+    folder_source_deinit(&load->files);
+    free(load);
+    return result;
+}
+
+int load_each(struct loader *loader, struct worker *helper,
+              const struct disk_target targets[SLOT_COUNT], loaded_slot_visitor *visit,
+              void *context)
+{
+    struct load *load = calloc(1, sizeof(*load));
+    if (load == NULL) {
+        return TORC_ENOMEM;
+    }
+    load_init(load, loader, helper, targets);
+    load->may_exceed = true;
+    int result = TORC_OK;
+    while (result == TORC_OK && has_pending(load)) {
+        result = run_pass(load, INFINITY);
+        if (result == TORC_OK) {
+            visit_active(load, visit, context);
+            free_deleted(load);
+        }
+    }
     folder_source_deinit(&load->files);
     free(load);
     return result;

@@ -15,6 +15,7 @@
 #ifndef TORC_NODE_PERSISTENCE_FILES_LOAD_H
 #define TORC_NODE_PERSISTENCE_FILES_LOAD_H
 
+#include "node/core/slot.h"
 #include "node/persistence/files/loader.h"
 
 /* Loads targets[slot] into each slot that has a target and whose copy is loading. The copies are
@@ -22,6 +23,13 @@
  * errors of disk_index_visit, or TORC_ETOOBIG. */
 int load_targets(struct loader *loader, struct worker *helper,
                  const struct disk_target targets[SLOT_COUNT]) TORC_MUST_USE;
+
+/* As load_targets, but no slot stays: each is visited under its lock once it is loaded, and then
+ * emptied. So the slots need not fit --memory together. Sets only loader->unfit. */
+typedef void loaded_slot_visitor(void *context, struct slot *slot);
+int load_each(struct loader *loader, struct worker *helper,
+              const struct disk_target targets[SLOT_COUNT], loaded_slot_visitor *visit,
+              void *context) TORC_MUST_USE;
 
 /* Locks the slot. The loader may block for that: it holds no other lock, and no holder of a slot
  * waits for the loader. */

@@ -7,5 +7,7 @@
 
 /* Appends "12 slots (0-9, 40, 77)", with the first few ranges. */
 void slot_text_write(const struct slot_set *slots, struct buf *out);
+/* The same with all ranges, which may be thousands. */
+void slot_text_write_all(const struct slot_set *slots, struct buf *out);
 
 #endif

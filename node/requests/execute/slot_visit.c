@@ -15,7 +15,7 @@
 #define LOCK_SLEEP_NS 20000
 
 /* The only function that blocks on a slot. */
-static void wait_for_slot(struct worker *helper, struct slot *slot)
+void slot_lock_on_helper(struct worker *helper, struct slot *slot)
 {
     assert(helper->is_helper);
     activity_advance(&helper->activity);
@@ -27,7 +27,7 @@ static void wait_for_slot(struct worker *helper, struct slot *slot)
 bool slot_lock_or_defer(struct call *call, struct slot *slot)
 {
     if (call->worker->is_helper) {
-        wait_for_slot(call->worker, slot);
+        slot_lock_on_helper(call->worker, slot);
         return true;
     }
     /* A queued helper task goes first: it may be an earlier request of the same client. */

@@ -33,6 +33,8 @@ struct slot_visit {
     uint64_t now_ms;      /* the time to compare expiries with */
 };
 
+/* Waits for the slot's lock. */
+void slot_lock_on_helper(struct worker *helper, struct slot *slot);
 /* Locks the slot. False: the call is deferred, and the handler must return. */
 bool slot_lock_or_defer(struct call *call, struct slot *slot) TORC_MUST_USE;
 /* As slot_lock_or_defer, but also waits until a transaction has released the slot. False: the call

@@ -1,7 +1,7 @@
-/* torc-node --check-data: checks the data files of a stopped node for damage, and changes
- * nothing. */
-#ifndef TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
-#define TORC_NODE_PERSISTENCE_FILES_CHECK_DATA_H
+/* torc-node --check-data: checks the state directory and the data files of a stopped node for
+ * damage, and changes nothing. */
+#ifndef TORC_NODE_RESCUE_CHECK_DATA_H
+#define TORC_NODE_RESCUE_CHECK_DATA_H
 
 #define CHECK_DATA_OPTION "--check-data"
 

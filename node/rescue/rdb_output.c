@@ -1,0 +1,260 @@
+#include "node/rescue/rdb_output.h"
+
+#include "base/error.h"
+#include "node/config/version.h"
+#include "node/os/clock.h"
+#include "node/os/data_file.h"
+#include "node/replicas/copy_adapter.h"
+#include "node/scripts/library_set.h"
+#include "node/store/keys/databases.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WRITE_SIZE (256u * 1024)
+
+static void note_error(struct rdb_output *output, int error)
+{
+    if (output->error == TORC_OK && error != TORC_OK) {
+        output->error = error;
+        output->error_number = errno;
+    }
+}
+
+/* ---- the file ---- */
+
+static void flush(struct rdb_output *output)
+{
+    const struct bytes bytes = buf_bytes(&output->pending);
+    activity_advance(&output->helper->activity);
+    if (output->error == TORC_OK) {
+        output->counts.bytes += bytes.size;
+        note_error(output,
+                   output->pending.failed ? TORC_ENOMEM : new_file_append(&output->file, bytes));
+    }
+    buf_reset(&output->pending, 2 * WRITE_SIZE);
+}
+
+static void write_key(struct rdb_output *output, struct keyspace *keys, const struct object *object)
+{
+    struct buf *out = &output->pending;
+    struct rdb_record_writer writer;
+    if (keyspace_number(keys) != output->database || output->counts.keys == 0) {
+        output->database = keyspace_number(keys);
+        write_u8(out, RDB_OPCODE_DATABASE);
+        rdb_write_length(out, output->database);
+    }
+    rdb_record_begin(&writer, output->family, object, keyspace_expire_at_ms(keys, object), out);
+    for (bool is_whole = false; !is_whole && output->error == TORC_OK;) {
+        is_whole = rdb_record_continue(&writer, object, WRITE_SIZE, out);
+        if (buf_size(out) >= WRITE_SIZE || out->failed) {
+            flush(output);
+        }
+    }
+    output->header.version =
+        writer.version > output->header.version ? writer.version : output->header.version;
+    output->counts.keys++;
+}
+
+/* The version is known only after the last key. So the header is written again, and the file is
+ * read back for its checksum. */
+static void write_ends(struct rdb_output *output)
+{
+    struct buf *out = &output->pending;
+    uint64_t crc = 0;
+    flush(output);
+    rdb_write_header(out, &output->header);
+    note_error(output,
+               out->failed ? TORC_ENOMEM : data_file_write(output->file.fd, 0, buf_bytes(out)));
+    buf_reset(out, 0);
+    char *piece = malloc(WRITE_SIZE);
+    note_error(output, piece == NULL ? TORC_ENOMEM : TORC_OK);
+    for (uint64_t at = 0; at < output->counts.bytes && output->error == TORC_OK; at += WRITE_SIZE) {
+        const uint64_t left = output->counts.bytes - at;
+        const size_t size = left < WRITE_SIZE ? (size_t)left : WRITE_SIZE;
+        activity_advance(&output->helper->activity);
+        note_error(output, data_file_read(output->file.fd, at, piece, size));
+        crc = output->error == TORC_OK ? rdb_crc_continue(crc, (struct bytes){piece, size}) : 0;
+    }
+    free(piece);
+    rdb_write_end(out, crc);
+    flush(output);
+}
+
+/* ---- key groups ---- */
+
+/* False if the key's copy in another slot counts. */
+static bool counts_here(struct rdb_output *output, uint16_t slot, unsigned database,
+                        struct bytes key)
+{
+    if (output->view != NULL) {
+        return key_groups_slot(output->view->groups, key) == slot;
+    }
+    const uint16_t own = slot_of_key(key);
+    if (own != slot && output->grouped == NULL) {
+        output->grouped = store_create();
+    }
+    struct keyspace *names = output->grouped == NULL
+                                 ? NULL
+                                 : keyspace_in(store_keyspace(output->grouped, own), database);
+    if (own == slot) {
+        return names == NULL || keyspace_find(names, key, key_hash(key)) == NULL;
+    }
+    note_error(output, names == NULL ? TORC_ENOMEM
+                                     : keyspace_set_integer(names, key, key_hash(key), 0, 0, NULL));
+    return true;
+}
+
+struct key_visit {
+    struct rdb_output *output;
+    struct keyspace *keys;
+    uint16_t slot;
+};
+
+static void visit_key(void *context, const struct object *object)
+{
+    const struct key_visit *visit = context;
+    if (counts_here(visit->output, visit->slot, keyspace_number(visit->keys), object_key(object))) {
+        write_key(visit->output, visit->keys, object);
+    } else {
+        visit->output->counts.stale_keys++;
+    }
+}
+
+static void write_keys(struct rdb_output *output, struct slot *slot)
+{
+    for (struct keyspace *keys = slot_keys(slot); keys != NULL; keys = keyspace_next(keys)) {
+        struct key_visit visit = {output, keys, slot->copy.index};
+        uint64_t cursor = 0;
+        for (bool goes_on = keyspace_count(keys) > 0; goes_on;
+             goes_on = cursor != 0 && output->error == TORC_OK) {
+            cursor = keyspace_scan_bytes(keys, cursor, WRITE_SIZE, visit_key, &visit);
+        }
+    }
+}
+
+/* ---- transactions ---- */
+
+static void note_decided(void *context, const struct decided *decided)
+{
+    struct rdb_output *output = context;
+    buf_append(&output->decided, &decided->name, sizeof(decided->name));
+    note_error(output, output->decided.failed ? TORC_ENOMEM : TORC_OK);
+}
+
+static bool is_decided(const struct rdb_output *output, const struct transaction_name *name)
+{
+    const struct transaction_name *names = (const void *)buf_head(&output->decided);
+    bool is = false;
+    for (size_t i = 0; i < buf_size(&output->decided) / sizeof(*names) && !is; i++) {
+        is = transaction_name_equal(&names[i], name);
+    }
+    return is;
+}
+
+/* Writes the slot as the commit would leave it, and takes the commit back. */
+static void write_committed(struct rdb_output *output, struct slot *slot, struct bytes effects)
+{
+    const struct copy_host *host = &output->helper->adapter->copies;
+    struct buf text = {0}; /* applying consumes the effects */
+    buf_append(&text, effects.data, effects.size);
+    if (text.failed || !host->data_journal_begin(host->context, slot->copy.index)) {
+        note_error(output, TORC_ENOMEM);
+    } else {
+        const enum apply_result result =
+            host->data_apply(host->context, slot->copy.index, buf_bytes(&text));
+        note_error(output, result == APPLY_DONE ? TORC_OK : TORC_ECORRUPT);
+        write_keys(output, slot);
+        host->data_journal_end(host->context, slot->copy.index, true);
+    }
+    buf_deinit(&text);
+}
+
+/* ---- rounds ---- */
+
+int rdb_output_open(struct rdb_output *output, const char *path, bool replaces)
+{
+    note_error(output, new_file_open(&output->file, path, replaces));
+    return output->error;
+}
+
+static void drop_notes(struct rdb_output *output)
+{
+    buf_deinit(&output->decided);
+    store_destroy(output->grouped);
+    output->grouped = NULL;
+    output->slots = (struct slot_set){0};
+    output->round = 0;
+}
+
+void rdb_output_begin(struct rdb_output *output, bool is_first)
+{
+    if (is_first) {
+        drop_notes(output);
+    }
+    output->round++;
+    output->counts = (struct rdb_output_counts){0};
+    buf_reset(&output->pending, 0);
+    note_error(output, new_file_empty(&output->file));
+    output->header = (struct rdb_header){
+        .version = library_totals_of(output->settings).libraries > 0 ? RDB_VERSION_OF_REDIS_7_0
+                                                                     : RDB_VERSION_OF_REDIS_4_0,
+        .torc_version = TORC_VERSION,
+        .created_s = clock_wall_ms() / 1000};
+    rdb_write_header(&output->pending, &output->header);
+    libraries_write_rdb(output->settings, &output->pending);
+}
+
+void rdb_output_add(struct rdb_output *output, struct slot *slot)
+{
+    struct prepared_effects prepared;
+    assert(slot->copy.hold == NULL);
+    if (output->round == 1) {
+        slot_set_put(&output->slots, slot->copy.index, true);
+        transactions_each_decided(slot->copy.transactions, note_decided, output);
+    }
+    const bool is_prepared = transactions_prepared(slot->copy.transactions, &prepared);
+    output->counts.prepared += is_prepared;
+    output->counts.undecided += is_prepared && !slot_set_has(&output->slots, prepared.name.home);
+    if (is_prepared && prepared.effects.size > 0 && is_decided(output, &prepared.name)) {
+        write_committed(output, slot, prepared.effects);
+    } else {
+        write_keys(output, slot);
+    }
+}
+
+bool rdb_output_needs_round(const struct rdb_output *output)
+{
+    return output->error == TORC_OK && output->round == 1 &&
+           (output->counts.prepared > 0 || output->grouped != NULL);
+}
+
+int rdb_output_commit(struct rdb_output *output)
+{
+    assert(!rdb_output_needs_round(output));
+    write_ends(output);
+    if (output->error == TORC_OK) {
+        note_error(output, new_file_commit(&output->file));
+    }
+    return output->error;
+}
+
+void rdb_output_close(struct rdb_output *output)
+{
+    drop_notes(output);
+    buf_deinit(&output->pending);
+    new_file_close(&output->file);
+}
+
+const char *rdb_output_error_text(const struct rdb_output *output, int error)
+{
+    return error == TORC_EEXIST     ? "the file exists"
+           : error == TORC_EINVAL   ? "it is not a regular file"
+           : error == TORC_ECORRUPT ? "a committed transaction cannot be applied"
+           : error == TORC_EIO      ? strerrordesc_np(output->error_number)
+                                    : torc_strerror(error);
+}

@@ -1,0 +1,278 @@
+"""Each disaster of docs/runbook.md is brought about. The test sees the section's log lines, and runs its
+commands from the page, in their order. It does by itself only what the page says in prose."""
+
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from data_samples import LIBRARY
+from persisted import (arguments, contents, data_files, fill, kill_all, ok, persisting, start, start_all,
+                       stop_all, wait_ready)
+from released import COMMITS, released
+from ring_tool import address, run
+from torc_cluster import BUILD, PATIENCE, ROOT, slot_of, wait_until
+
+pytestmark = pytest.mark.failover
+
+PAGE = (ROOT / "docs" / "runbook.md").read_text()
+FENCED = re.compile(r"^```text\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+COMMANDS = re.compile(r"(?<=\n\n)(?: {4,}\S.*\n)+")
+ENVIRONMENT = dict(os.environ, PATH=f"{BUILD}/node:{BUILD}/client:{os.environ['PATH']}")
+
+
+class Section:
+    """An operator with one section of the page. The first of the `machines` is the default."""
+
+    def __init__(self, title, folder, machines):
+        text = re.search(rf"^#+ {title}\n(.*?)(?=^#|\Z)", PAGE, re.MULTILINE | re.DOTALL)[1]
+        self.lines = [line for block in FENCED.findall(text) for line in block.splitlines()]
+        self.steps = COMMANDS.findall(text)
+        self.folder = folder
+        self.machines = machines
+        self.names = {}
+
+    def sees(self, node, line=0):
+        pattern = ".*".join(map(re.escape, self.lines[line].split("…")))
+        wait_until(lambda: re.search(pattern, node.log()), 30, self.lines[line])
+
+    def translate(self, line):
+        line, _, machine = line.partition("# on ")
+        node = self.machines[machine] if machine else next(iter(self.machines.values()))
+        line = re.sub(r"(10\.0\.\d\.\d)( -p |:)7001",
+                      lambda match: f"127.0.0.1{match[2]}{self.machines[match[1]].port}", line)
+        for name, value in {"/var/lib/torc": node.state_dir, **self.names}.items():
+            line = line.replace(name, str(value))
+        assert not re.search(r"10\.0\.|/var/|/mnt/|<", line), line
+        return line.replace("redis-cli", "redis-cli -e")
+
+    def step(self, *codes):
+        """Runs the next block of commands, which must end with these codes, or 0. Returns their output."""
+        lines = self.steps.pop(0).splitlines()
+        said = ""
+        for line, code in zip(lines, codes or [0] * len(lines), strict=True):
+            stopping = re.search(r"-h (\S+) .* shutdown", line)
+            if stopping:
+                self.machines[stopping[1]].expected_to_end = True
+            done = subprocess.run(self.translate(line), shell=True, cwd=self.folder, text=True, check=False,
+                                  env=ENVIRONMENT,
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  timeout=60 * PATIENCE)
+            assert done.returncode == code, f"{line}\n{done.stdout[-2000:]}"
+            if stopping:
+                assert self.machines[stopping[1]].process.wait(30 * PATIENCE) == 0
+            said += done.stdout
+        return said
+
+    def skip(self):
+        """For a step that the page asks for only in another case."""
+        self.steps.pop(0)
+
+
+@pytest.fixture
+def section(tmp_path):
+    opened = []
+
+    def open_section(title, cluster):
+        machines = {f"10.0.0.{index + 1}": node for index, node in enumerate(cluster.nodes)}
+        opened.append(Section(title, tmp_path, machines))
+        return opened[-1]
+
+    yield open_section
+    assert [each.steps for each in opened if each.steps] == [], "commands of the page were not run"
+
+
+def filled(new_cluster, count, mode, *more, **options):
+    """A cluster, and its keys."""
+    cluster = (persisting(new_cluster, count, mode, *more, **options) if mode
+               else new_cluster(count, arguments(None, *more), **options))
+    wait_until(lambda: cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept")
+    fill(cluster[0], large=False)
+    return cluster, contents(cluster[0])
+
+
+def flip(path, at=10):
+    data = bytearray(path.read_bytes())
+    data[at] ^= 1
+    path.write_bytes(data)
+
+
+def refuses_to_start(node):
+    assert node.start().process.wait(30 * PATIENCE) == 1
+    node.expected_to_end = True
+
+
+def test_every_section_with_commands_has_a_test():
+    parts = re.split(r"^#+ (.*)\n", PAGE, flags=re.MULTILINE)
+    tested = set(re.findall(r'section\("(.*?)"', pathlib.Path(__file__).read_text()))
+    assert {title for title, text in zip(parts[1::2], parts[2::2]) if COMMANDS.search(text)} <= tested
+
+
+@pytest.mark.parametrize("all_crash", [False, True])
+def test_a_machine_never_returns(new_cluster, section, all_crash):
+    cluster, written = filled(new_cluster, 3, "everysec")
+    page = section("A machine never returns", cluster)
+    name = page.names["<id>"] = ok(cluster[2], "CLUSTER", "MYID").decode()
+    ok(cluster[0], "SAVE")
+    if all_crash:
+        kill_all(cluster)
+        start(cluster.nodes[:2])
+    else:
+        cluster[2].kill()
+    page.sees(cluster[0], int(all_crash))
+    assert re.search(f"^{name} .*fail", page.step(), re.MULTILINE)
+    cluster.wait_formed(60)
+    assert contents(cluster[0]) == written
+    page.step()
+    cluster[2].start().wait_answers()
+    cluster.wait_formed(60)
+    assert contents(cluster[2]) == written
+
+
+@pytest.mark.parametrize("mode", [None, "snapshot", "everysec", "always"])
+def test_the_majority_is_lost_for_good(new_cluster, section, mode):
+    cluster, written = filled(new_cluster, 3, mode)
+    page = section("The majority is lost for good", cluster)
+    survivor = cluster[2]
+    with survivor.raw(direct=True) as raw:
+        held = {(database, key): value for (database, key), value in written.items()
+                if raw.command("SELECT", database)
+                and raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))}
+    if mode:
+        ok(survivor, "SAVE")
+    for node in cluster.nodes[:2]:
+        node.pause()
+    for node in cluster.nodes[:2]:
+        node.kill()
+    page.sees(survivor)
+    assert "The majority is lost for good" in survivor.log()
+    assert f"has {len(held)} keys" in page.step() and 0 < len(held) < len(written)
+    page.step()
+    page.names["/mnt/disk"] = cluster[0].state_dir
+    page.step() if mode else page.skip()
+    new = page.machines["10.0.1.1"] = new_cluster(1)[0]
+    page.step() if mode else page.skip()
+    page.skip() if mode else page.step()
+    assert contents(new) == (written if mode else held) and ok(new, "FCALL", "answer", 0) == 42
+    page.step()
+    assert [path for node in cluster.nodes for path in node.state_dir.iterdir()] == []
+
+
+def test_a_member_loses_its_state_file(new_cluster, section):
+    cluster, written = filled(new_cluster, 3, "everysec")
+    node = cluster[2]
+    assert node.terminate() == 0
+    flip(node.state_dir / "node.state")
+    refuses_to_start(node)
+    section("A state file is lost", cluster).sees(node)
+    assert "cluster_slots_assigned:16384" in section("If the other nodes serve all slots", cluster).step()
+    node.start().wait_answers()
+    cluster.wait_formed(60)
+    assert contents(node) == written
+
+
+@pytest.mark.parametrize("is_removed", [False, True])
+def test_a_lone_node_loses_its_state_file(new_cluster, section, is_removed):
+    cluster, written = filled(new_cluster, 1, "everysec")
+    node = cluster[0]
+    stop_all(cluster)
+    (os.remove if is_removed else flip)(node.state_dir / "node.state")
+    refuses_to_start(node)
+    section("A state file is lost", cluster).sees(node, int(is_removed))
+    assert f"torc-node --export-data FILE.rdb {node.state_dir}" in node.log()
+    page = section("If the node was alone", cluster)
+    assert "The node will not start" in page.step(1, 0, 0)
+    start_all(cluster)
+    page.step()
+    assert contents(node) == written and ok(node, "FCALL", "answer", 0) == 42
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_damaged_settings_file(new_cluster, section, count):
+    cluster, written = filled(new_cluster, count, "everysec")
+    page = section("The settings file is damaged", cluster)
+    stop_all(cluster)
+    flip(cluster[0].state_dir / "settings.state")
+    refuses_to_start(cluster[0])
+    page.sees(cluster[0])
+    page.step()
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+    wait_until(lambda: (cluster[0].ask("FCALL", "answer", 0) == 42) == (count > 1))
+
+
+def test_a_damaged_manifest(new_cluster, section):
+    cluster, written = filled(new_cluster, 1, "everysec")
+    page = section("The manifest is damaged", cluster)
+    ok(cluster[0], "SAVE")
+    stop_all(cluster)
+    flip(cluster[0].state_dir / "manifest")
+    refuses_to_start(cluster[0])
+    page.sees(cluster[0])
+    assert "Remove it" in cluster[0].log()
+    page.step()
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+
+
+def test_data_files_are_damaged_everywhere(new_cluster, section):
+    cluster, written = filled(new_cluster, 2, "everysec")
+    page = section("Data files are damaged everywhere", cluster)
+    ok(cluster[0], "SAVE")
+    ok(cluster[0], "SET", "late", "x" * 1000)
+    stop_all(cluster)
+    for node in cluster.nodes:
+        path = data_files(node)[-1]
+        flip(path, path.read_bytes().index(b"x" * 1000))
+    start(cluster.nodes)
+    page.sees(cluster[0])
+    assert "is damaged" in page.step(1)
+    page.step()
+    wait_ready(cluster)
+    assert contents(cluster[0]) == written
+
+
+def test_a_backup_is_restored(new_cluster, section, tmp_path):
+    cluster, written = filled(new_cluster, 3, "snapshot")
+    page = section("Restore a backup", cluster)
+    wait_until(lambda: run(cluster, "export", tmp_path / "backup.rdb")[0] == 0, 30)
+    ok(cluster[0], "FLUSHDB")
+    ok(cluster[0], "SET", "wrong", 1)
+    before = contents(cluster[0])
+    page.step()
+    assert contents(cluster[0]) == before
+    page.step()
+    page.step()
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[0]) == written and ok(cluster[0], "FCALL", "answer", 0) == 42
+
+
+@pytest.mark.parametrize("goes_back", [False, True])
+def test_more_copies_or_an_older_release(new_cluster, section, goes_back):
+    cluster, written = filled(new_cluster, 1, None, room=2)
+    page = section("Change what the founder has set", cluster)
+    page.sees(cluster.add("--copies", 3))
+    cluster.wait_formed()
+    new = new_cluster(3, ["--copies", 3], **({"program": released(COMMITS[-1]).node} if goes_back else {}))
+    page.machines["10.0.1.1"] = new[0]
+    page.step()
+    assert contents(new[0]) == written and len(new.copies(slot_of("text"))) == 3
+
+
+def test_two_clusters_become_one(new_cluster, section):
+    stray, written = filled(new_cluster, 1, "everysec")
+    cluster = new_cluster(1, arguments(None))
+    page = section("Two clusters should be one", cluster)
+    node = page.machines["10.0.1.1"] = stray[0]
+    stop_all(stray)
+    node.arguments += ["--join", address(cluster[0])]
+    start_all(stray)
+    page.sees(node)
+    page.step()
+    page.step()
+    node.start().wait_answers()
+    wait_until(lambda: cluster.formed([cluster[0], node]), 60)
+    assert contents(node) == written
