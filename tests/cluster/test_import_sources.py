@@ -16,7 +16,7 @@ from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHAB
                        begin, end, run, well)
 from seeds import random_bytes
 from test_import import LIBRARY, ask, assert_same, await_line, fill, saved, serving
-from torc_cluster import SENTINEL_PORT, Raw, listening_socket, wait_until
+from torc_cluster import REPLICA_PORT, SENTINEL_PORT, Raw, listening_socket, wait_until
 
 FLUSH = ("--flush", "--yes")
 
@@ -168,11 +168,12 @@ def test_one_of_several_masters_must_be_chosen(control_program, source, target, 
 
 
 def test_the_cluster_is_not_its_own_source_but_another_cluster_is_one(new_cluster):
-    target, other = (new_cluster(count, ["--sentinel-port", SENTINEL_PORT]) for count in (2, 1))
+    ports = ["--sentinel-port", SENTINEL_PORT, "--replica-port", REPLICA_PORT]
+    target, other = (new_cluster(count, ports) for count in (2, 1))
     target[0].ask("SET", "mine", 1)
     node = target[1]
     for host in ("127.0.0.1", "localhost"):
-        for port in (target[0].port, node.port, node.direct_port, node.sentinel_port):
+        for port in (target[0].port, node.port, node.direct_port, node.sentinel_port, node.replica_port):
             assert_unusable(target, f"redis://{host}:{port}", REFUSED, "is a node of this cluster")
     for port in (node.http_port, node.bus_port):
         assert_unusable(target, f"redis://127.0.0.1:{port}", UNREACHABLE, f"127.0.0.1:{port}")

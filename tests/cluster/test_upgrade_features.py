@@ -166,6 +166,23 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
             assert timeouts(cluster) == [value] * 3
 
 
+@each_of(from_level(2))
+def test_either_version_exports_at_every_step(new_cluster, old, tmp_path):
+    cluster = new_cluster(2, fast_arguments(lease_ms=2000), program=old.node)
+    ok(cluster[0], "MSET", *(word for i in range(20) for word in (f"key:{i}", i)))
+    path = tmp_path / "all.rdb"
+    for node in cluster.nodes:
+        upgrade(cluster, node)
+        is_last = node is cluster.nodes[-1]
+        for programs in (old, NEW):
+            programs.run_ring(node, "export", path, "--replace")
+            assert path.read_bytes().startswith(b"REDIS0008" if is_last else b"REDIS0012")
+            assert path.read_bytes().count(b"key:") == 20
+        with cluster[0].raw() as raw:
+            raw.command("REPLCONF", "capa", "eof", "rdb-only", 1, "rdb-for", "redis-7.0")
+            assert is_last or "needs all nodes to run this release" in str(raw.command("SYNC"))
+
+
 @each_of(LATER)
 @pytest.mark.parametrize("back", [False, True], ids=["forward", "back"])
 def test_either_version_reads_the_files_of_the_other(new_cluster, old, back):

@@ -7,6 +7,7 @@
 #include "rdb/rdb_file.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_sync.h"
+#include "rdb/rdb_type.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/scenario.h"
 
@@ -113,6 +114,21 @@ static void note_key(struct contents *contents, const struct rdb_record *record)
     }
 }
 
+/* Other workloads make such records at any time, also just before the cut. */
+static void check_version(const struct rdb_file *file, const struct rdb_record *record)
+{
+    const bool is_key = record->kind == RDB_RECORD_KEY;
+    const unsigned needed = record->kind == RDB_RECORD_LIBRARY ? RDB_VERSION_OF_REDIS_7_0
+                            : !is_key                          ? 0
+                            : record->type == RDB_HASH_TIMED   ? RDB_VERSION_OF_REDIS_7_4
+                            : record->type == RDB_STREAM_7_2   ? RDB_VERSION_OF_REDIS_7_2
+                            : record->type == RDB_STREAM_7_0   ? RDB_VERSION_OF_REDIS_7_0
+                                                               : 0;
+    if (file->version < needed) {
+        fail("exports", "a file of version %u has a record of version %u", file->version, needed);
+    }
+}
+
 static void read_file(struct bytes input, struct contents *contents)
 {
     struct rdb_file file = {0};
@@ -122,6 +138,7 @@ static void read_file(struct bytes input, struct contents *contents)
         if (result != TORC_OK) {
             fail("exports", "the file cannot be read: %s", torc_strerror(result));
         }
+        check_version(&file, &record);
         if (record.kind == RDB_RECORD_KEY) {
             note_key(contents, &record);
         }
