@@ -15,6 +15,8 @@ void tally_add_planned(struct tally *tally, const struct rdb_record *key)
         [RDB_KIND_HASH] = 24, [RDB_KIND_STREAM] = 48,
     };
     tally->rows[key->value_kind].taken++;
+    tally->largest_bytes =
+        key->expanded > tally->largest_bytes ? key->expanded : tally->largest_bytes;
     tally->memory_bytes += KEY_COST + key->expanded + key->members * member_costs[key->value_kind] +
                            (key->expire_at_ms != 0 ? EXPIRY_COST : 0) +
                            (key->value_kind != RDB_KIND_STRING ? CONTAINER_COST : 0);

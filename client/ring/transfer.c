@@ -116,6 +116,7 @@ static void limit_memory(struct cluster_memory *memory, const struct node_info *
     const double empty = room > 0 ? room / share : 0;
     const double used = (double)info->memory_bytes / share;
     const double left = empty > used ? empty - used : 0;
+    memory->node_bytes = room < memory->node_bytes ? room : memory->node_bytes;
     memory->empty_bytes = empty < memory->empty_bytes ? empty : memory->empty_bytes;
     memory->free_bytes = left < memory->free_bytes ? left : memory->free_bytes;
 }
@@ -202,7 +203,7 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
     bool is_up[NODES_MAX];
     struct answers answers;
     if (memory != NULL) {
-        *memory = (struct cluster_memory){INFINITY, INFINITY};
+        *memory = (struct cluster_memory){INFINITY, INFINITY, INFINITY};
     }
     int result = follow_view(transfer);
     if (result != TORC_OK) {

@@ -16,6 +16,7 @@
 
 #define CAUGHT_UP_MS 1000 /* a lag below this is short enough to pause the source */
 #define COPY_ATTEMPTS 3
+#define RESTORE_COPIES 3 /* of a value at its node: the request, its translation, and the value */
 
 struct import {
     struct transfer transfer;
@@ -113,6 +114,11 @@ static int make_plan(struct import *import)
     return result;
 }
 
+static bool largest_value_fits(const struct import *import)
+{
+    return (double)import->plan.largest_bytes * RESTORE_COPIES <= import->memory.node_bytes;
+}
+
 static int show_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -143,6 +149,13 @@ static int show_plan(struct import *import)
                           needed > free_bytes ? ", which is too little" : "");
     }
     buf_append_text(&text, "\n");
+    if (!largest_value_fits(import)) {
+        cells_number(number, (double)import->plan.largest_bytes, 1024);
+        buf_append_format(
+            &text,
+            "the largest value has %s bytes, and a node lacks the memory for %d times that\n",
+            number, RESTORE_COPIES);
+    }
     group_hints_write(&import->hints, &text);
     transfer_print(transfer, &text);
     if (!import->request->is_url) {
@@ -170,7 +183,8 @@ static enum exit_code ask_operator(struct import *import, const char *question)
 static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
-    const bool fits = (double)import->plan.memory_bytes <= import->memory.empty_bytes;
+    const bool fits = (double)import->plan.memory_bytes <= import->memory.empty_bytes &&
+                      largest_value_fits(import);
     char question[128];
     if (!plan_has_keys(import) || !fits) {
         return session_refuse(

@@ -255,6 +255,15 @@ def test_flush_keeps_the_keys_if_the_source_cannot_fit(source, new_cluster):
     assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
 
 
+def test_flush_keeps_the_keys_if_one_value_cannot_fit(source, new_cluster):
+    target = new_cluster(1, ["--memory", "64mb"])
+    target[0].ask("SET", "mine", 1)
+    ask(source, f"SETRANGE large {24 << 20} x")
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
+    code, out, err = run(target, "import", source.url)
+    assert code == UNFINISHED and "the largest value has 24.0M bytes" in out and "OOM" in err
+
+
 def test_the_memory_of_a_node_without_slots_does_not_count(source, new_cluster):
     target = new_cluster(1, ["--memory", "40mb"], room=2)
     target.add("--weight", 0, "--memory", "1gb")
