@@ -3,10 +3,12 @@
 #include "node/commands/categories.h"
 #include "node/commands/key_access.h"
 
+/* TORC.RESCUE is of use only at a node that is behind. It replies with no data, and only who can
+ * read the node's state directory can read its file. */
 static const char diagnostic[] =
     "acl|whoami client|getname client|id client|info client|setinfo client|setname cluster|info "
     "cluster|myid cluster|nodes cluster|shards cluster|slots command command|docs command|info "
-    "echo info ping readonly readwrite select time torc.view";
+    "echo info ping readonly readwrite select time torc.rescue torc.view";
 
 /* A transaction pays for its commands, and a limit must not prevent its own removal. */
 static const char unlimited[] =

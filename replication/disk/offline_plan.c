@@ -247,6 +247,32 @@ static struct slot_set covered_by(const struct survey *survey, uint64_t cut)
     return covered;
 }
 
+/* The number of slots that speak for the cut. A slot that has moved away since does not, unless the
+ * cut has all slots: a recovery would take that cut too. */
+static unsigned count_useful(const struct survey *survey, uint64_t cut)
+{
+    const struct slot_set covered = covered_by(survey, cut);
+    struct slot_set useful = {0};
+    if (slot_set_count(&covered) == SLOT_COUNT) {
+        return SLOT_COUNT;
+    }
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct offline_node *node = &survey->nodes[i];
+        const struct held_cut *held = holdings_find_cut(&node->files, cut);
+        if (held == NULL || slot_set_count(&held->slots) == 0) {
+            continue;
+        }
+        slot_set_join(&useful, &held->left_out);
+        for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+            if (slot_set_has(&held->slots, slot) && !slot_set_has(&useful, slot) &&
+                !is_stale(survey, node, slot)) {
+                slot_set_put(&useful, slot, true);
+            }
+        }
+    }
+    return slot_set_count(&useful);
+}
+
 static uint64_t find_best_cut(const struct survey *survey)
 {
     uint64_t best = 0;
@@ -255,8 +281,8 @@ static uint64_t find_best_cut(const struct survey *survey)
         const struct holdings *files = &survey->nodes[node].files;
         for (size_t i = 0; i < files->cut_count; i++) {
             const uint64_t cut = files->cuts[i].cut;
-            const struct slot_set covered = covered_by(survey, cut);
-            const unsigned count = cut >= survey->durable ? slot_set_count(&covered) : 0;
+            const unsigned count =
+                cut >= survey->durable && cut != best ? count_useful(survey, cut) : 0;
             if (count > most || (count == most && cut > best)) {
                 best = cut;
                 most = count;

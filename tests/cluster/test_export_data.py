@@ -356,3 +356,23 @@ def test_the_memory_of_a_survivor_has_whole_transactions(new_cluster, target):
     load(target, survivor.state_dir / "rescue.rdb")
     bank.cluster = target
     bank.check()
+
+
+@failover
+def test_a_survivor_goes_by_the_users_that_it_knew_last(new_cluster):
+    cluster = new_cluster(2, ["--lease-ms", int(1000 * PATIENCE), "--proxy-timeout-ms", 500])
+    voter, survivor = cluster.nodes
+    wait_until(lambda: voter.ask("ACL", "SETUSER", "app", "on", ">a", "~*", "+@all", "-@admin") == b"OK")
+    ok(voter, "CONFIG", "SET", "requirepass", "word")
+    voter.kill()
+    wait_until(lambda: "reaches no majority" in survivor.log(), 30)
+
+    def rescue(*login):
+        with survivor.raw() as raw:
+            raw.command("AUTH", *login)
+            return raw.command("TORC.RESCUE")
+
+    assert "NOPERM" in str(rescue("app", "a")) and isinstance(rescue("wrong"), Exception)
+    assert not (survivor.state_dir / "rescue.rdb").exists()
+    assert b"0 slots are missing" in rescue("word")
+    assert (survivor.state_dir / "rescue.rdb").stat().st_mode & 0o077 == 0

@@ -34,6 +34,11 @@ class Section:
         self.machines = machines
         self.names = {}
 
+    def lock(self, node):
+        """Gives the cluster a password: a node that has no lease then refuses most commands."""
+        ok(node, "CONFIG", "SET", "requirepass", "word")
+        self.names["redis-cli"] = "redis-cli -a word"
+
     def sees(self, node, line=0):
         pattern = ".*".join(map(re.escape, self.lines[line].split("…")))
         wait_until(lambda: re.search(pattern, node.log()), 30, self.lines[line])
@@ -142,6 +147,8 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
                 and raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))}
     if mode:
         ok(survivor, "SAVE")
+    ok(survivor, "CONFIG", "SET", "proxy-timeout-ms", 500)
+    page.lock(survivor)
     for node in cluster.nodes[:2]:
         node.pause()
     for node in cluster.nodes[:2]:
@@ -149,8 +156,10 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
     page.sees(survivor)
     assert "The majority is lost for good" in survivor.log()
     assert f"has {len(held)} keys" in page.step() and 0 < len(held) < len(written)
+    page.names.update({"<pid>": survivor.process.pid, "/mnt/disk": cluster[0].state_dir})
+    survivor.expected_to_end = True
     page.step()
-    page.names["/mnt/disk"] = cluster[0].state_dir
+    assert survivor.process.wait(60 * PATIENCE) == 0
     page.step() if mode else page.skip()
     new = page.machines["10.0.1.1"] = new_cluster(1)[0]
     page.step() if mode else page.skip()
@@ -214,6 +223,7 @@ def test_a_damaged_manifest(new_cluster, section):
     assert "Remove it" in cluster[0].log()
     page.step()
     start_all(cluster)
+    page.sees(cluster[0], 1)
     assert contents(cluster[0]) == written
 
 
@@ -222,14 +232,19 @@ def test_data_files_are_damaged_everywhere(new_cluster, section):
     page = section("Data files are damaged everywhere", cluster)
     ok(cluster[0], "SAVE")
     ok(cluster[0], "SET", "late", "x" * 1000)
+    page.lock(cluster[0])
     stop_all(cluster)
     for node in cluster.nodes:
         path = data_files(node)[-1]
         flip(path, path.read_bytes().index(b"x" * 1000))
-    start(cluster.nodes)
+        node.log_start = len(node.log())
+        node.start()
     page.sees(cluster[0])
     assert "is damaged" in page.step(1)
     page.step()
+    with cluster[0].raw() as raw:
+        raw.command("AUTH", "word")
+        wait_until(lambda: raw.command("CONFIG", "SET", "requirepass", "") == b"OK", 30)
     wait_ready(cluster)
     assert contents(cluster[0]) == written
 

@@ -239,6 +239,10 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
         segment_retire(config->data_dir, last, false) == TORC_OK) {
         last--;
     }
+    if (listed == TORC_ENOTFOUND && last >= first) {
+        log_warning(log, "%s/manifest is missing: the node takes its data files as after a crash",
+                    config->state_dir);
+    }
     if (last > manifest->last) {
         *manifest = (struct manifest){.on_epoch = on_epoch,
                                       .first = listed == TORC_OK ? manifest->first : first,
