@@ -23,6 +23,7 @@
 #define REMOVED_MAX 256          /* removed nodes that a view remembers, so that they stay away */
 #define NODE_ID_SIZE 20          /* bytes; 40 hex characters as in Redis Cluster */
 #define HOST_SIZE_MAX 255        /* a DNS name, without the terminating zero */
+#define IP_TEXT_SIZE_MAX 45      /* an IPv6 address, without the terminating zero */
 #define ZONE_SIZE_MAX 31         /* without the terminating zero */
 #define CLUSTER_NAME_SIZE_MAX 63 /* without the terminating zero */
 #define WEIGHT_UNIT 1000         /* a weight of 1.0; weights are stored in thousandths */

@@ -220,7 +220,10 @@ static void find_announce(struct node *node)
 
 static int listen_everywhere(struct node *node)
 {
-    node->credentials = credentials_create(&node->config, &node->log, node->announce);
+    node->credentials = credentials_create(&node->config, &node->log, node_client_host(node));
+    if (node->credentials != NULL && removal_is_idle(&node->control->removal)) {
+        return TORC_OK; /* clients must turn to other nodes, so only the HTTP port opens */
+    }
     int result = node->credentials == NULL ? TORC_EINVAL : accepted_socket_start(node);
     for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
         result = worker_listen(node->workers[i]);
@@ -275,6 +278,8 @@ static void take_signal(struct signal_thread *self, enum signal_event event)
                  "SIGHUP: reloading the cluster secret and the certificate, if there "
                  "are any. Options change with CONFIG SET or a restart, users with ACL LOAD");
         credentials_reload(node->credentials);
+    } else if (event == SIGNAL_REMOVE) {
+        removal_ask(&node->control->removal);
     } else if (event == SIGNAL_UNUSED) {
         log_info(&node->log, "ignoring SIGUSR1 or SIGUSR2");
     }
@@ -310,7 +315,20 @@ static void *watch_signals(void *context)
 
 /* ---- running the node ---- */
 
-static int run_node(struct node *node, bool *again)
+/* When all other threads have ended. `result` is that of the node's run. */
+static int finish(struct node *node, int result, enum sequel *sequel)
+{
+    struct control *control = node->control;
+    if (!persistence_finish(node->persistence) && !control->quorum_driver.was_drained) {
+        return TORC_EIO;
+    }
+    if (control->lone.gave_up) {
+        *sequel = SEQUEL_NEW_NODE;
+    }
+    return result == TORC_OK ? removal_finish(&control->removal, sequel) : result;
+}
+
+static int run_node(struct node *node, enum sequel *sequel)
 {
     struct node_state state = {0};
     struct signal_thread signals = {.node = node};
@@ -349,7 +367,6 @@ static int run_node(struct node *node, bool *again)
         atomic_store(&signals.ends, true);
         signals_wake(signals.thread);
         pthread_join(signals.thread, NULL);
-        *again = node->control->lone.gave_up && !signals.told_to_stop;
     }
     node_stop(node);
     http_stop(http);
@@ -359,7 +376,9 @@ static int run_node(struct node *node, bool *again)
         pthread_join(node->workers[i]->thread, NULL);
     }
     node_state_deinit(&state);
-    return persistence_finish(node->persistence) ? result : TORC_EIO;
+    result = finish(node, result, sequel);
+    *sequel = signals.told_to_stop ? SEQUEL_EXIT : *sequel;
+    return result;
 }
 
 /* Gives the workers an io_uring each, if --io and the kernel allow it. */
@@ -415,8 +434,12 @@ static void init_node(struct node *node)
     ledger_init(&node->ledger);
 }
 
-static int run_once(struct node *node, struct watcher *watcher, int argc, char **argv, bool *again)
+/* *sequel is what the previous run has asked for, and becomes what this run asks for. */
+static int run_once(struct node *node, struct watcher *watcher, int argc, char **argv,
+                    enum sequel *sequel)
 {
+    const bool is_idle = *sequel == SEQUEL_IDLE;
+    *sequel = SEQUEL_EXIT;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);
     if (outcome != CONFIG_RUN) {
@@ -432,10 +455,11 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
     int result = create_parts(node);
     if (result == TORC_OK) {
         node->control->watcher.watcher = watcher;
+        node->control->removal.state = is_idle ? REMOVAL_IDLE : REMOVAL_NONE;
         const struct signal_hooks hooks = crash_notice_hooks(&node->control->crash_notice);
         void *signal_stack = signals_stack_create();
         signals_catch_crashes(&hooks);
-        result = choose_io(node) == TORC_OK ? run_node(node, again) : TORC_EIO;
+        result = choose_io(node) == TORC_OK ? run_node(node, sequel) : TORC_EIO;
         signals_release_crashes();
         signals_stack_destroy(signal_stack);
     } else {
@@ -448,10 +472,10 @@ static int run_once(struct node *node, struct watcher *watcher, int argc, char *
 
 int process_run(struct node *node, struct watcher *watcher, int argc, char **argv)
 {
-    for (;;) {
-        bool again = false; /* as a new node: see control/membership/lone_node.h */
-        const int code = run_once(node, watcher, argc, argv, &again);
-        if (!again) {
+    /* See lone_node.h and removal.h in control/membership/ for why a node starts again. */
+    for (enum sequel sequel = SEQUEL_NEW_NODE;;) {
+        const int code = run_once(node, watcher, argc, argv, &sequel);
+        if (sequel == SEQUEL_EXIT) {
             return code;
         }
         memset(node, 0, sizeof(*node));

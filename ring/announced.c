@@ -12,8 +12,8 @@ void announced_copy_tls_ports(struct view_node *entry, const struct view_node *a
     entry->tls_direct_port = has_tls ? announced->tls_direct_port : 0;
 }
 
-bool announced_add_replica_ports(struct view_node *entry, const struct view_node *announced,
-                                 uint16_t level)
+static bool add_replica_ports(struct view_node *entry, const struct view_node *announced,
+                              uint16_t level)
 {
     if (!level_has(level, FEATURE_REPLICA_PORTS) || view_node_has_replica_port(entry)) {
         return false;
@@ -21,6 +21,22 @@ bool announced_add_replica_ports(struct view_node *entry, const struct view_node
     entry->replica_port = announced->replica_port;
     entry->tls_replica_port = announced->tls_replica_port;
     return view_node_has_replica_port(entry);
+}
+
+static bool add_client_ip(struct view_node *entry, const struct view_node *announced,
+                          uint16_t level)
+{
+    if (!level_has(level, FEATURE_CLIENT_IP) || entry->client_ip[0] != '\0') {
+        return false;
+    }
+    memcpy(entry->client_ip, announced->client_ip, sizeof(entry->client_ip));
+    return entry->client_ip[0] != '\0';
+}
+
+bool announced_add_late(struct view_node *entry, const struct view_node *announced, uint16_t level)
+{
+    const bool gains_ports = add_replica_ports(entry, announced, level);
+    return add_client_ip(entry, announced, level) || gains_ports;
 }
 
 void announced_copy(struct view_node *entry, const struct view_node *announced, uint16_t level)
@@ -34,5 +50,6 @@ void announced_copy(struct view_node *entry, const struct view_node *announced, 
     entry->bus_port = announced->bus_port;
     announced_copy_tls_ports(entry, announced, level);
     entry->replica_port = entry->tls_replica_port = 0; /* those of an earlier run */
-    (void)announced_add_replica_ports(entry, announced, level);
+    entry->client_ip[0] = '\0';
+    (void)announced_add_late(entry, announced, level);
 }

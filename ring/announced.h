@@ -12,10 +12,9 @@ void announced_copy(struct view_node *entry, const struct view_node *announced, 
 /* For a view whose level rises. */
 void announced_copy_tls_ports(struct view_node *entry, const struct view_node *announced,
                               uint16_t level);
-/* A node announces its replica ports only once it knows that the cluster's level allows them, so
- * they may arrive in the middle of its run. They never change afterwards: an announcement without
- * them is outdated. True if the entry has gained the ports. */
-bool announced_add_replica_ports(struct view_node *entry, const struct view_node *announced,
-                                 uint16_t level);
+/* A node announces its replica ports and its address for clients only once it knows that the
+ * cluster's level allows them, so they may arrive in the middle of its run. They never change
+ * afterwards: an announcement without them is outdated. True if the entry has gained any. */
+bool announced_add_late(struct view_node *entry, const struct view_node *announced, uint16_t level);
 
 #endif

@@ -249,7 +249,7 @@ static bool update_nodes(const struct membership_input *input, struct view *next
         changed = restart(input, node, state) || update_status(input, node, state) || changed;
         changed = update_proposals(input, next, i) || changed;
         const struct member_fact *fact = fact_of_run(input, node);
-        if (fact != NULL && announced_add_replica_ports(node, &fact->node, input->view->level)) {
+        if (fact != NULL && announced_add_late(node, &fact->node, input->view->level)) {
             changed = true;
         }
     }

@@ -318,6 +318,7 @@ static bool text_is_clean(const char *text, size_t array_size, char lowest)
 bool view_node_is_well_formed(const struct view_node *node)
 {
     return node->host[0] != '\0' && text_is_clean(node->host, sizeof(node->host), '!') &&
+           text_is_clean(node->client_ip, sizeof(node->client_ip), '!') &&
            text_is_clean(node->zone, sizeof(node->zone), '!') &&
            (node->status == NODE_UP || node->status == NODE_SYNCING || node->status == NODE_DOWN) &&
            node->weight_asked <= WEIGHT_MAX && node->weight_current <= WEIGHT_MAX &&
@@ -333,6 +334,7 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
            (node->tls_port == 0) == (node->tls_direct_port == 0) &&
            (node->tls_port == 0 || level_has(view->level, FEATURE_TLS_PORTS)) &&
            (!view_node_has_replica_port(node) || level_has(view->level, FEATURE_REPLICA_PORTS)) &&
+           (node->client_ip[0] == '\0' || level_has(view->level, FEATURE_CLIENT_IP)) &&
            node->last_up < view->epoch &&
            (view->changing || node->weight_target == node->weight_current);
 }

@@ -46,6 +46,8 @@ struct view_node {
     uint16_t tls_direct_port;
     uint16_t replica_port;     /* without TLS; 0 = none, or a view below level 3 */
     uint16_t tls_replica_port; /* likewise, with TLS */
+    /* Clients are sent here in place of `host`; "" = none, or a view below level 3. */
+    char client_ip[IP_TEXT_SIZE_MAX + 1];
     char zone[ZONE_SIZE_MAX + 1];
     enum node_status status;
     bool leaving;   /* leads only slots that no other node that is up owns */
@@ -143,6 +145,11 @@ void view_release(const struct view *view); /* NULL is allowed */
 /* True if a view may have such a node: its texts can be printed, its status is known, and its
  * weights are within the limit. */
 bool view_node_is_well_formed(const struct view_node *node);
+/* The host to which clients are sent. Operators and other nodes know the node by `host`. */
+static inline const char *view_node_client_host(const struct view_node *node)
+{
+    return node->client_ip[0] != '\0' ? node->client_ip : node->host;
+}
 /* The ports for a client that uses TLS, or does not. If the node has no port of that kind, the
  * result is its other one, where the client gets an error. */
 static inline uint16_t view_node_client_port(const struct view_node *node, bool tls)

@@ -23,6 +23,7 @@
 #define NODE_FLAG_LEFT_OUT 16      /* from level 1 on */
 #define NODE_FLAG_TLS 32           /* from level 1 on */
 #define NODE_FLAG_REPLICA_PORTS 64 /* from level 3 on */
+#define NODE_FLAG_CLIENT_IP 128    /* from level 3 on */
 #define NODE_FLAGS 15              /* of level 0 */
 
 /* Readers of level 0 know nothing of levels. What they get of a view of a higher one has this id
@@ -56,6 +57,7 @@ static void write_node(const struct view_node *node, uint16_t level, bool changi
     const bool is_full = level_has(level, FEATURE_FULL_VIEW);
     const bool has_replica_ports =
         level_has(level, FEATURE_REPLICA_PORTS) && view_node_has_replica_port(node);
+    const bool has_client_ip = level_has(level, FEATURE_CLIENT_IP) && node->client_ip[0] != '\0';
     bool has_tls = is_full && node->tls_port != 0;
     buf_append(out, node->id.bytes, NODE_ID_SIZE);
     write_u64(out, node->incarnation);
@@ -72,7 +74,8 @@ static void write_node(const struct view_node *node, uint16_t level, bool changi
                             (node->lost ? NODE_FLAG_LOST : 0) |
                             (is_full && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
                             (has_tls ? NODE_FLAG_TLS : 0) |
-                            (has_replica_ports ? NODE_FLAG_REPLICA_PORTS : 0)));
+                            (has_replica_ports ? NODE_FLAG_REPLICA_PORTS : 0) |
+                            (has_client_ip ? NODE_FLAG_CLIENT_IP : 0)));
     if (has_tls) {
         write_u16(out, node->tls_port);
         write_u16(out, node->tls_direct_port);
@@ -80,6 +83,9 @@ static void write_node(const struct view_node *node, uint16_t level, bool changi
     if (has_replica_ports) {
         write_u16(out, node->replica_port);
         write_u16(out, node->tls_replica_port);
+    }
+    if (has_client_ip) {
+        write_bytes16(out, bytes_of(node->client_ip));
     }
     write_u64(out, node->last_up);
     write_u32(out, node->weight_asked);
@@ -167,9 +173,9 @@ static void read_node(struct reader *reader, uint16_t version, bool changing,
     node->removing = (flags & NODE_FLAG_REMOVING) != 0;
     node->lost = (flags & NODE_FLAG_LOST) != 0;
     node->left_out = (flags & NODE_FLAG_LEFT_OUT) != 0;
-    int known = version == VERSION_OF_LEVEL_0
-                    ? NODE_FLAGS
-                    : NODE_FLAGS | NODE_FLAG_LEFT_OUT | NODE_FLAG_TLS | NODE_FLAG_REPLICA_PORTS;
+    int known = version == VERSION_OF_LEVEL_0 ? NODE_FLAGS
+                                              : NODE_FLAGS | NODE_FLAG_LEFT_OUT | NODE_FLAG_TLS |
+                                                    NODE_FLAG_REPLICA_PORTS | NODE_FLAG_CLIENT_IP;
     reader->failed = reader->failed || (flags & ~known) != 0;
     if ((flags & NODE_FLAG_TLS) != 0) {
         node->tls_port = read_u16(reader);
@@ -180,6 +186,10 @@ static void read_node(struct reader *reader, uint16_t version, bool changing,
         node->replica_port = read_u16(reader);
         node->tls_replica_port = read_u16(reader);
         reader->failed = reader->failed || !view_node_has_replica_port(node);
+    }
+    if ((flags & NODE_FLAG_CLIENT_IP) != 0) {
+        read_text16(reader, node->client_ip, IP_TEXT_SIZE_MAX);
+        reader->failed = reader->failed || node->client_ip[0] == '\0';
     }
     node->last_up = read_u64(reader);
     node->weight_asked = read_u32(reader);

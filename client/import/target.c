@@ -94,7 +94,8 @@ static int open_link(struct target *target, const struct view_node *node, struct
 {
     const struct credentials *credentials = target->options.credentials;
     struct endpoint endpoint;
-    endpoint_set(&endpoint, node->host, view_node_client_port(node, credentials->tls != NULL));
+    endpoint_set(&endpoint, view_node_client_host(node),
+                 view_node_client_port(node, credentials->tls != NULL));
     return link_open(out, target->options.job, &endpoint, credentials);
 }
 

@@ -18,7 +18,8 @@ static int find_address(const struct view *view, const char *name, size_t *index
     bool found = false;
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
-        bool listens = strcasecmp(node->host, endpoint.host) == 0 &&
+        bool listens = (strcasecmp(node->host, endpoint.host) == 0 ||
+                        strcasecmp(view_node_client_host(node), endpoint.host) == 0) &&
                        (endpoint.port == node->client_port || endpoint.port == node->direct_port ||
                         endpoint.port == node->tls_port || endpoint.port == node->tls_direct_port ||
                         endpoint.port == node->http_port || endpoint.port == node->bus_port);

@@ -126,7 +126,7 @@ static bool asked_init(struct asked *asked, const struct question *question, boo
     }
     for (size_t i = 0; i < view->node_count; i++) {
         if (question->wanted == NULL || question->wanted[i]) {
-            endpoint_set(&asked->endpoints[asked->count], view->nodes[i].host,
+            endpoint_set(&asked->endpoints[asked->count], view_node_client_host(&view->nodes[i]),
                          view_node_direct_port(&view->nodes[i], tls));
             asked->nodes[asked->count++] = i;
         }
@@ -280,7 +280,7 @@ int session_tell(struct session *session, const struct bytes *argv, size_t argc,
         if (node->status == NODE_DOWN) {
             continue;
         }
-        endpoint_set(&endpoint, node->host,
+        endpoint_set(&endpoint, view_node_client_host(node),
                      view_node_client_port(node, session->handle->tls != NULL));
         result = query_node(session->handle, &endpoint, argv, argc, timeout_ms, &reply);
         if (result == TORC_OK) {

@@ -63,8 +63,8 @@ int topology_of_view(struct topology **out, const struct view *view, bool tls)
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *from = &view->nodes[i];
         struct topology_node *node = &topology->nodes[i];
-        endpoint_set(&node->direct, from->host, view_node_direct_port(from, tls));
-        endpoint_set(&node->any, from->host, view_node_client_port(from, tls));
+        endpoint_set(&node->direct, view_node_client_host(from), view_node_direct_port(from, tls));
+        endpoint_set(&node->any, view_node_client_host(from), view_node_client_port(from, tls));
         memcpy(node->zone, from->zone, sizeof(node->zone));
         node->serves_any = from->status == NODE_UP;
     }

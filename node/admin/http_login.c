@@ -100,7 +100,7 @@ struct http_refusal http_login_check(struct node *node, struct MHD_Connection *c
                           net_from_sockaddr((const void *)info->client_addr, &from) &&
                           net_is_loopback(&from);
     if (strcmp(path, "/healthz") == 0 || strcmp(path, "/readyz") == 0 ||
-        (is_local && strcmp(path, "/safe-to-stop") == 0)) {
+        strcmp(path, "/cluster-health") == 0 || (is_local && strcmp(path, "/safe-to-stop") == 0)) {
         return (struct http_refusal){0};
     }
     /* https_refusal has checked it. */

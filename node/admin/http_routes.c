@@ -40,14 +40,29 @@ static void answer_ready(struct http_routes *routes, struct http_reply *reply)
     } else {
         unavailable(reply, "not ready\n");
         readiness_explain(routes->node, &reply->body);
+        removal_explain(&routes->node->control->removal, &reply->body);
     }
 }
 
 static void answer_safe_to_stop(struct http_routes *routes, struct http_reply *reply)
 {
-    readiness_of_stop(routes->node, &reply->body);
+    const struct removal *removal = &routes->node->control->removal;
+    if (!removal_is_idle(removal)) {
+        readiness_of_stop(routes->node, &reply->body);
+    }
     if (buf_size(&reply->body) == 0) {
         buf_append_text(&reply->body, "safe\n");
+    } else {
+        reply->status = MHD_HTTP_SERVICE_UNAVAILABLE;
+    }
+    removal_explain(removal, &reply->body);
+}
+
+static void answer_cluster_health(struct http_routes *routes, struct http_reply *reply)
+{
+    cluster_probe_explain(&routes->node->control->cluster_probe, &reply->body);
+    if (buf_size(&reply->body) == 0) {
+        buf_append_text(&reply->body, "all slots are served\n");
     } else {
         reply->status = MHD_HTTP_SERVICE_UNAVAILABLE;
     }
@@ -131,6 +146,7 @@ static const struct {
     {"/healthz", answer_health},
     {"/readyz", answer_ready},
     {"/safe-to-stop", answer_safe_to_stop},
+    {"/cluster-health", answer_cluster_health},
     {"/view", answer_view},
     {"/metrics", answer_metrics},
     {DASHBOARD "ring", answer_ring},
@@ -153,8 +169,7 @@ struct http_reply http_routes_answer(struct http_routes *routes, const char *pat
         return reply;
     }
     reply.status = MHD_HTTP_NOT_FOUND;
-    buf_append_text(
-        &reply.body,
-        "torc-node answers /, /metrics, /healthz, /readyz, /safe-to-stop and /view here\n");
+    buf_append_text(&reply.body, "torc-node answers /, /metrics, /healthz, /readyz, /safe-to-stop, "
+                                 "/cluster-health and /view here\n");
     return reply;
 }

@@ -161,6 +161,7 @@ static bool is_probe(struct MHD_Connection *connection, const char *path)
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
     struct gossip_address from;
     return strcmp(path, "/healthz") == 0 || strcmp(path, "/readyz") == 0 ||
+           strcmp(path, "/cluster-health") == 0 ||
            (strcmp(path, "/safe-to-stop") == 0 && net_from_sockaddr(address, &from) &&
             net_is_loopback(&from));
 }

@@ -63,10 +63,11 @@ struct config {
     uint16_t bus_port;                /* default port + 10000 */
     char bind[HOST_SIZE_MAX + 1];     /* an address; default 127.0.0.1 */
     char announce[HOST_SIZE_MAX + 1]; /* "" = use `bind`, or the address that others see */
-    uint16_t announce_port;           /* where others reach `port`; default the same */
-    uint16_t announce_direct_port;    /* likewise for `direct_port` */
-    uint16_t announce_bus_port;       /* likewise for `bus_port`, TCP and UDP */
-    uint16_t sentinel_port;           /* 0 = none */
+    char announce_client_ip[IP_TEXT_SIZE_MAX + 1]; /* "" = clients are sent to `announce` */
+    uint16_t announce_port;                        /* where others reach `port`; default the same */
+    uint16_t announce_direct_port;                 /* likewise for `direct_port` */
+    uint16_t announce_bus_port;                    /* likewise for `bus_port`, TCP and UDP */
+    uint16_t sentinel_port;                        /* 0 = none */
     uint16_t announce_sentinel_port;
     uint16_t replica_port; /* 0 = none */
     uint16_t announce_replica_port;
@@ -89,6 +90,7 @@ struct config {
     uint32_t leave_timeout_s; /* default 30 */
     enum config_acks acks;
     bool bootstrap;         /* the first node of `join` founds the cluster if there is none */
+    bool rejoin;            /* after its removal, the node starts again as a new node; default no */
     bool auto_rebalance;    /* gets its share of the slots when it joins; default yes */
     bool threads_given;     /* the operator has set --threads */
     bool memory_given;      /* the operator has set --memory: see config_machine.h */

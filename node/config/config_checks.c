@@ -44,6 +44,11 @@ bool config_check_announce(struct bytes text)
     return text.size == 0 || check_host(text);
 }
 
+bool config_check_optional_address(struct bytes text)
+{
+    return text.size == 0 || config_check_address(text);
+}
+
 bool config_check_word(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {

@@ -11,6 +11,8 @@
 
 /* An IPv4 or IPv6 address. */
 bool config_check_address(struct bytes text);
+/* The same, or an empty text. */
+bool config_check_optional_address(struct bytes text);
 /* A host name or an address. An empty text is allowed: the node then finds its address itself. */
 bool config_check_announce(struct bytes text);
 /* Printable ASCII without spaces. */

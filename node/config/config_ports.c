@@ -32,6 +32,9 @@ static const char *find_conflict(const struct config *config)
     if (config->tls_replica_port == 0 && config->announce_tls_replica_port != 0) {
         return "--announce-tls-replica-port has no effect without --tls-replica-port";
     }
+    if (config->rejoin && config->join[0] == '\0') {
+        return "--rejoin needs --join, to find the cluster again";
+    }
     if (config->tls_clients != TLS_CLIENTS_NO && config->tls_ca[0] == '\0') {
         return "--tls-clients needs --tls-ca, to verify the certificates of clients";
     }

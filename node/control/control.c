@@ -235,6 +235,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     view_install_late(control->thread.node, &control->thread.adapter,
                       control->thread.peers_of_view);
     takeover_driver_tick(control->takeover, now_ms);
+    removal_tick(&control->removal, now_ms);
     leave_tick(&control->leave, now_ms);
     watcher_driver_tick(&control->watcher, now_ms);
     if (now_ms >= control->catch_up_at_ms) {
@@ -245,6 +246,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         control->housekeeping_at_ms = now_ms + HOUSEKEEPING_PERIOD_MS;
         housekeeping(control);
         wait_log_tick(&control->wait_log, now_ms);
+        cluster_probe_tick(&control->cluster_probe, now_ms);
         clock_watch_tick(&control->clock_watch, now_ms);
     }
     if (find_members_refresh(&control->search, now_ms)) {
@@ -328,6 +330,7 @@ static void connect_modules(struct control *control)
     control->watchdog = (struct watchdog){.thread = thread, .crash_notice = &control->crash_notice};
     control->readiness = (struct readiness){.thread = thread, .watchdog = &control->watchdog};
     control->wait_log = (struct wait_log){.thread = thread, .takeover = control->takeover};
+    control->cluster_probe = (struct cluster_probe){.thread = thread};
     control->clock_watch = (struct clock_watch){.thread = thread};
     control->groups = (struct groups_driver){.thread = thread, .readiness = &control->readiness};
     control->report = (struct voter_report){
@@ -343,6 +346,12 @@ static void connect_modules(struct control *control)
         .thread = thread, .quorum_driver = &control->quorum_driver, .udp_fd = -1};
     control->leave = (struct leave){
         .thread = thread, .quorum_driver = &control->quorum_driver, .twins = &control->twins};
+    control->removal = (struct removal){.thread = thread,
+                                        .quorum_driver = &control->quorum_driver,
+                                        .gossip = &control->gossip,
+                                        .leave = &control->leave,
+                                        .wait_log = &control->wait_log,
+                                        .settings = control->settings};
     control->watcher =
         (struct watcher_driver){.thread = thread, .quorum_driver = &control->quorum_driver};
 }
@@ -433,6 +442,15 @@ static void run_loop(struct control *control)
 int control_run(struct control *control, const struct node_state *remembered)
 {
     assert(control_thread_is_current(&control->thread));
+    if (removal_is_idle(&control->removal)) {
+        while (!atomic_load(&control->thread.node->stopping)) {
+            ev_run(control->thread.loop, EVRUN_ONCE);
+        }
+        return TORC_OK;
+    }
+    if (removal_is_remembered(&control->removal, remembered->view)) {
+        return TORC_OK;
+    }
     struct view *view = join_cluster(&control->thread, &control->lone, remembered->view);
     if (view == NULL) {
         return atomic_load(&control->thread.node->stopping) || control->lone.gave_up ? TORC_OK

@@ -17,6 +17,7 @@
 
 #include "base/attributes.h"
 #include "node/control/health/clock_watch.h"
+#include "node/control/health/cluster_probe.h"
 #include "node/control/health/crash_notice.h"
 #include "node/control/health/peer_figures.h"
 #include "node/control/health/readiness.h"
@@ -26,6 +27,7 @@
 #include "node/control/membership/gossip_driver.h"
 #include "node/control/membership/leave.h"
 #include "node/control/membership/lone_node.h"
+#include "node/control/membership/removal.h"
 #include "node/control/membership/twins.h"
 #include "node/control/membership/watcher_driver.h"
 #include "node/control/thread/control_thread.h"
@@ -51,6 +53,7 @@ struct control {
     struct watchdog watchdog;
     struct readiness readiness;
     struct wait_log wait_log;
+    struct cluster_probe cluster_probe;
     struct clock_watch clock_watch;
     struct peer_figures figures;
     struct settings_driver *settings;
@@ -62,6 +65,7 @@ struct control {
     struct member_search search;
     struct gossip_driver gossip;
     struct leave leave;
+    struct removal removal;
     struct watcher_driver watcher;
 
     bool remembers_cluster;     /* the state file had a view; set before other threads start */
@@ -86,7 +90,8 @@ int control_create_persistence(struct control *control) TORC_MUST_USE;
 void control_destroy(struct control *control);
 /* Opens the gossip port. TORC_EIO, logged. */
 int control_listen(struct control *control) TORC_MUST_USE;
-/* Joins or founds a cluster, then runs until the node stops. `remembered` is the content of the
+/* Joins or founds a cluster, then runs until the node stops. An idle node (membership/removal.h)
+ * only waits to be stopped. `remembered` is the content of the
  * state file. Errors are logged. */
 int control_run(struct control *control, const struct node_state *remembered) TORC_MUST_USE;
 

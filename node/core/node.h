@@ -412,6 +412,12 @@ void node_restart_timing(struct node *node);
 void node_follow_trim_step(struct node *node);
 /* Makes the control thread look at what other threads have left for it. Any thread. */
 void node_wake_control(struct node *node);
+/* The host to which clients are sent for this node. Any thread. */
+static inline const char *node_client_host(const struct node *node)
+{
+    const char *ip = node->config.announce_client_ip;
+    return ip[0] != '\0' ? ip : node->announce;
+}
 /* Stops the node at once. Any thread. */
 void node_stop(struct node *node);
 /* Makes the node hand over the slots it leads, then stop (SIGTERM, SHUTDOWN). Any thread. */

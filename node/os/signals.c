@@ -12,6 +12,8 @@
 
 #define SIGNAL_WAKE SIGRTMIN
 #define SIGNAL_BACKTRACE (SIGRTMIN + 1)
+#define SIGNAL_FOR_REMOVAL                                                                         \
+    (SIGRTMIN + 2)                      /* not SIGUSR1 or 2, which tools send for other purposes */
 #define STACK_SIZE ((size_t)128 * 1024) /* for a handler; untouched until one runs */
 #define BACKTRACE_WAIT_MS 200
 #define CRASH_LIMIT_S 10 /* a crashed process may hold any lock, also those of the unwinder */
@@ -35,7 +37,8 @@ static struct {
 
 static sigset_t awaited_signals(void)
 {
-    const int numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGNAL_WAKE};
+    const int numbers[] = {SIGTERM,           SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGNAL_WAKE,
+                           SIGNAL_FOR_REMOVAL};
     sigset_t set;
     sigemptyset(&set);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -56,13 +59,14 @@ enum signal_event signals_wait(uint32_t limit_ms)
 {
     const sigset_t set = awaited_signals();
     const struct timespec limit = {limit_ms / 1000, limit_ms % 1000 * 1000000L};
-    switch (sigtimedwait(&set, NULL, &limit)) {
+    const int number = sigtimedwait(&set, NULL, &limit);
+    switch (number) {
     case SIGTERM:
     case SIGINT: return SIGNAL_STOP;
     case SIGHUP: return SIGNAL_RELOAD;
     case SIGUSR1:
     case SIGUSR2: return SIGNAL_UNUSED;
-    default: return SIGNAL_NONE;
+    default: return number == SIGNAL_FOR_REMOVAL ? SIGNAL_REMOVE : SIGNAL_NONE;
     }
 }
 

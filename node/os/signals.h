@@ -19,6 +19,7 @@ enum signal_event {
     SIGNAL_NONE,   /* the time is over, or signals_wake was called */
     SIGNAL_STOP,   /* SIGTERM, SIGINT */
     SIGNAL_RELOAD, /* SIGHUP */
+    SIGNAL_REMOVE, /* SIGRTMIN+2 */
     SIGNAL_UNUSED, /* SIGUSR1, SIGUSR2 */
 };
 

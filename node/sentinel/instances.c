@@ -32,7 +32,7 @@ static uint16_t sentinel_port_of(struct node *node, const struct view_node *memb
 bool instance_describe(struct instance *out, struct node *node, const struct view_node *member,
                        enum instance_role role, bool tls)
 {
-    out->host = member->host;
+    out->host = view_node_client_host(member);
     switch (role) {
     case INSTANCE_SENTINEL:
         out->role = "sentinel";
@@ -42,7 +42,7 @@ bool instance_describe(struct instance *out, struct node *node, const struct vie
         break;
     case INSTANCE_REPLICA: {
         const struct node_id id = cluster_text_replica_id(&member->id);
-        const bool is_ipv6 = strchr(member->host, ':') != NULL;
+        const bool is_ipv6 = strchr(out->host, ':') != NULL;
         out->role = "slave";
         out->port = view_node_replica_port(member, tls);
         node_id_format(&id, out->id);

@@ -60,7 +60,8 @@ static bool reaches_nodes(const struct worker *worker, const struct view_node *s
                           const struct session *session)
 {
     char announced[HOST_SIZE_MAX + sizeof(":65535")];
-    snprintf(announced, sizeof(announced), "%s:%u", self->host, port_like(self, session));
+    snprintf(announced, sizeof(announced), "%s:%u", view_node_client_host(self),
+             port_like(self, session));
     return worker->node->config.clients_reach_nodes ||
            (!session->tls && strncmp(announced, "127.", 4) == 0 &&
             strcmp(announced, session->local_address) == 0);
@@ -76,7 +77,7 @@ static const struct view_node *find_target(struct worker *worker, const struct v
     }
     const struct view_node *target = sentinel_master_of(worker, session);
     return target == NULL || target->leaving || port_like(target, session) == 0 ||
-                   strchr(target->host, ':') != NULL
+                   strchr(view_node_client_host(target), ':') != NULL
                ? NULL
                : target;
 }
@@ -120,7 +121,8 @@ static void notify(struct connection *connection, const struct view_node *self, 
     if (target == NULL) {
         reply_null(&writer);
     } else {
-        reply_bulk_format(&writer, "%s:%u", target->host, port_like(target, session));
+        reply_bulk_format(&writer, "%s:%u", view_node_client_host(target),
+                          port_like(target, session));
     }
     if (!push.failed) {
         session->moving = MOVING_NOTIFIED;

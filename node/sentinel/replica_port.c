@@ -27,11 +27,12 @@ static struct master_link link_of(const struct call *call, const struct view *vi
     const struct node *node = worker_node(call->worker);
     const struct view_node *master = sentinel_master_in(view, call->session);
     if (master == NULL) {
-        return (struct master_link){node->announce, node->config.announce_port, false};
+        return (struct master_link){node_client_host(node), node->config.announce_port, false};
     }
     /* A node that is being refilled has no lease, but forwards reads. */
     const bool answers = node_has_lease(node) || atomic_load(&node->forwarding) == FORWARD_ALWAYS;
-    return (struct master_link){master->host, master_port(master, call->session->tls), answers};
+    return (struct master_link){view_node_client_host(master),
+                                master_port(master, call->session->tls), answers};
 }
 
 /* Only the client port lists replicas. Cluster clients have CLUSTER SLOTS for that purpose. */

@@ -65,7 +65,7 @@ static bool describe_master(const struct call *call, struct bytes name, struct i
     const struct node *node = call->worker->node;
     const struct view_node *master = find_master(call);
     out->role = "master";
-    out->host = master != NULL ? master->host : node->announce;
+    out->host = master != NULL ? view_node_client_host(master) : node_client_host(node);
     out->port =
         master != NULL ? master_port(master, call->session->tls) : node->config.announce_port;
     node_id_format(master != NULL ? &master->id : &node->id, out->id);
@@ -196,7 +196,7 @@ void sentinel_get_master_addr_command(struct call *call)
         return;
     }
     reply_array(call->reply, 2);
-    reply_bulk_text(call->reply, master->host);
+    reply_bulk_text(call->reply, view_node_client_host(master));
     reply_bulk_integer(call->reply, master_port(master, call->session->tls));
 }
 
@@ -237,7 +237,7 @@ void sentinel_is_master_down_command(struct call *call)
     const struct view *view = worker_view(call->worker);
     bool is_down = false;
     for (const struct view_node *at = view->nodes; at < view->nodes + view->node_count; at++) {
-        if (bytes_equal(call->argv[2], bytes_of(at->host)) &&
+        if (bytes_equal(call->argv[2], bytes_of(view_node_client_host(at))) &&
             port == view_node_client_port(at, call->session->tls)) {
             is_down = at->status != NODE_UP;
         }
@@ -332,11 +332,13 @@ void sentinel_config_command(struct call *call)
     snprintf(port, sizeof(port), "%u", node->config.announce_sentinel_port);
     char log_level[LOG_LEVEL_SIZE] = "";
     config_get(&node->config, bytes_of("loglevel"), copy_log_level, log_level);
-    const char *const parameters[][2] = {
-        {"resolve-hostnames", "yes"},    {"announce-hostnames", "yes"},
-        {"announce-ip", node->announce}, {"announce-port", port},
-        {"sentinel-user", ""},           {"sentinel-pass", ""},
-        {"loglevel", log_level}};
+    const char *const parameters[][2] = {{"resolve-hostnames", "yes"},
+                                         {"announce-hostnames", "yes"},
+                                         {"announce-ip", node_client_host(node)},
+                                         {"announce-port", port},
+                                         {"sentinel-user", ""},
+                                         {"sentinel-pass", ""},
+                                         {"loglevel", log_level}};
     const size_t total = sizeof(parameters) / sizeof(parameters[0]);
     size_t count = 0;
     for (size_t i = 0; i < total; i++) {

@@ -149,7 +149,8 @@ char *subscribers_master(struct session *session)
 void subscribers_format_master(char out[SUBSCRIBER_MASTER_SIZE], const struct view_node *master,
                                bool tls)
 {
-    snprintf(out, SUBSCRIBER_MASTER_SIZE, "%s %u", master == NULL ? "0.0.0.0" : master->host,
+    snprintf(out, SUBSCRIBER_MASTER_SIZE, "%s %u",
+             master == NULL ? "0.0.0.0" : view_node_client_host(master),
              master == NULL ? 0 : master_port(master, tls));
 }
 

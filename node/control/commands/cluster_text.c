@@ -274,7 +274,7 @@ static void write_slots(struct cluster_text *text, const struct view *view, bool
             char id[NODE_ID_TEXT_SIZE];
             node_id_format(&shown.id, id);
             reply_array(reply, 4);
-            reply_bulk_text(reply, node->host);
+            reply_bulk_text(reply, view_node_client_host(node));
             reply_integer(reply, shown.port);
             reply_bulk_text(reply, id);
             reply_map(reply, 0); /* no further names of the node */
@@ -308,8 +308,11 @@ static enum cluster_health health_of(const struct cluster_member *members, size_
     return members == NULL ? CLUSTER_ALIVE : members[index].health;
 }
 
-static bool is_host_name(const char *host)
+/* Some clients prefer a node's host name to its address. So they get no name if they are to use
+ * the address. */
+static bool shows_host_name(const struct view_node *node)
 {
+    const char *host = view_node_client_host(node);
     struct in6_addr address;
     return inet_pton(AF_INET, host, &address) != 1 && inet_pton(AF_INET6, host, &address) != 1;
 }
@@ -357,7 +360,7 @@ static void write_shard_node(struct endpoint_shown shown, enum cluster_health he
                              struct reply_writer *reply)
 {
     const struct view_node *node = shown.node;
-    bool named = is_host_name(node->host);
+    bool named = shows_host_name(node);
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&shown.id, id);
     reply_map(reply, 7u + named + (shown.tls_port != 0));
@@ -370,9 +373,9 @@ static void write_shard_node(struct endpoint_shown shown, enum cluster_health he
         reply_integer(reply, shown.tls_port);
     }
     reply_bulk_text(reply, "ip");
-    reply_bulk_text(reply, node->host);
+    reply_bulk_text(reply, view_node_client_host(node));
     reply_bulk_text(reply, "endpoint");
-    reply_bulk_text(reply, node->host);
+    reply_bulk_text(reply, view_node_client_host(node));
     if (named) {
         reply_bulk_text(reply, "hostname");
         reply_bulk_text(reply, node->host);
@@ -434,7 +437,7 @@ static void write_node_line(const struct cluster_text *text, const struct view *
     const size_t index = (size_t)(node - view->nodes);
     const bool myself = node_id_equal(&shown.id, self);
     enum cluster_health health = myself ? CLUSTER_ALIVE : health_of(members, index);
-    bool named = is_host_name(node->host);
+    bool named = shows_host_name(node);
     const char *failure = node->status == NODE_DOWN ? ",fail"
                           : health != CLUSTER_ALIVE ? ",fail?"
                                                     : "";
@@ -446,10 +449,11 @@ static void write_node_line(const struct cluster_text *text, const struct view *
     if (shown.is_replica) {
         node_id_format(&view->nodes[text->nodes[index].follows].id, primary);
     }
-    buf_append_format(out, "%s %s:%u@%u%s%s %s%s%s %s 0 %llu %llu %s", id, node->host, shown.port,
-                      node->bus_port, named ? "," : "", named ? node->host : "",
-                      myself ? "myself," : "", shown.is_replica ? "slave" : "master", failure,
-                      primary, (unsigned long long)heard_ms, (unsigned long long)view->epoch,
+    buf_append_format(out, "%s %s:%u@%u%s%s %s%s%s %s 0 %llu %llu %s", id,
+                      view_node_client_host(node), shown.port, node->bus_port, named ? "," : "",
+                      named ? node->host : "", myself ? "myself," : "",
+                      shown.is_replica ? "slave" : "master", failure, primary,
+                      (unsigned long long)heard_ms, (unsigned long long)view->epoch,
                       connected ? "connected" : "disconnected");
 }
 

@@ -77,7 +77,8 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
     const struct shortage shortage =
         own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16
             ? (struct shortage){.node = log->thread->node->id, .bytes = own}
-            : quorum_shortage(log->thread->quorum);
+        : log->for_removal.bytes > 0 ? log->for_removal
+                                     : quorum_shortage(log->thread->quorum);
     log->shortage = own;
     const uint8_t *id = shortage.node.bytes;
     const uint32_t name =

@@ -5,6 +5,7 @@
 #ifndef TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 #define TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 
+#include "ring/capacity.h"
 #include "ring/node_id.h"
 
 #include <stdatomic.h>
@@ -19,7 +20,8 @@ struct wait_log {
     struct node_id node; /* the node that is waited for; zero = none */
     uint64_t say_at_ms;  /* when to log that node next */
     uint64_t shortage_say_at_ms;
-    uint64_t shortage; /* bytes that this node lacked at the last check */
+    uint64_t shortage;           /* bytes that this node lacked at the last check */
+    struct shortage for_removal; /* keeps this node from removing itself: membership/removal.h */
     /* Any thread; for INFO. The memory that some node lacks to take its slots: see quorum_shortage
      * and memory_shortage. */
     _Atomic uint64_t lacking_bytes;

@@ -41,11 +41,14 @@ static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, str
                                .tls_port = config->announce_tls_port,
                                .tls_direct_port = config->announce_tls_direct_port,
                                .sentinel_port = config->announce_sentinel_port,
-                               .weight = config->weight,
-                               .waits = !config->auto_rebalance};
+                               .weight = driver->wants_no_slots ? 0 : config->weight,
+                               .waits = driver->wants_no_slots || !config->auto_rebalance};
     if (level_has(cluster_level, FEATURE_REPLICA_PORTS)) {
         meta.replica_port = config->announce_replica_port;
         meta.tls_replica_port = config->announce_tls_replica_port;
+    }
+    if (level_has(cluster_level, FEATURE_CLIENT_IP)) {
+        snprintf(meta.client_ip, sizeof(meta.client_ip), "%s", config->announce_client_ip);
     }
     snprintf(meta.host, sizeof(meta.host), "%s", driver->thread->node->announce);
     snprintf(meta.zone, sizeof(meta.zone), "%s", config->zone);
@@ -94,13 +97,20 @@ void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
     }
 }
 
+void gossip_driver_ask_for_no_slots(struct gossip_driver *driver)
+{
+    driver->wants_no_slots = true;
+    driver->meta_is_outdated = true;
+}
+
 /* The meta may say more once the cluster's level has risen. Without memory, the next tick tries
  * again. */
-static void follow_level(struct gossip_driver *driver)
+static void update_meta(struct gossip_driver *driver)
 {
     struct node *node = driver->thread->node;
     const uint16_t level = node_feature_level(node);
-    if (node->gossip == NULL || !level_rises(driver->meta_level, level)) {
+    if (node->gossip == NULL ||
+        !(driver->meta_is_outdated || level_rises(driver->meta_level, level))) {
         return;
     }
     struct buf meta = {0};
@@ -108,6 +118,7 @@ static void follow_level(struct gossip_driver *driver)
         pthread_mutex_lock(&node->gossip_lock);
         if (gossip_set_meta(node->gossip, buf_bytes(&meta)) == TORC_OK) {
             driver->meta_level = level;
+            driver->meta_is_outdated = false;
         }
         pthread_mutex_unlock(&node->gossip_lock);
     }
@@ -240,7 +251,7 @@ void gossip_driver_receive(struct gossip_driver *driver)
 
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms)
 {
-    follow_level(driver);
+    update_meta(driver);
     assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);

@@ -17,8 +17,10 @@ struct quorum_driver;
 struct gossip_driver {
     struct control_thread *thread;
     struct quorum_driver *quorum_driver;
-    int udp_fd;           /* also receives the datagrams of the quorum */
-    uint16_t meta_level;  /* the cluster's level for which this node's meta was written */
+    int udp_fd;          /* also receives the datagrams of the quorum */
+    uint16_t meta_level; /* the cluster's level for which this node's meta was written */
+    bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
+    bool meta_is_outdated;
     bool name_known;      /* this node's announced name has been resolved */
     uint64_t name_say_ms; /* no warning about the name is logged before */
 };
@@ -34,6 +36,8 @@ void gossip_driver_exchange(struct gossip_driver *driver);
 /* Resolves this node's announced name, and gives gossip the address once there is one. Call it from
  * time to time. */
 void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms);
+/* From now on this node asks for weight 0, but leaves the ring change to a proposal. */
+void gossip_driver_ask_for_no_slots(struct gossip_driver *driver);
 void gossip_driver_leave(struct gossip_driver *driver);
 
 #endif

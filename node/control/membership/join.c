@@ -67,6 +67,7 @@ static struct view *found_cluster(struct joining *joining)
                              .weight_current = config->weight,
                              .weight_target = config->weight};
     snprintf(self.host, sizeof(self.host), "%s", node->announce);
+    snprintf(self.client_ip, sizeof(self.client_ip), "%s", config->announce_client_ip);
     snprintf(self.zone, sizeof(self.zone), "%s", config->zone);
     snprintf(view->cluster_name, sizeof(view->cluster_name), "%s", config->cluster_name);
     node_id_generate(&view->cluster_id, &joining->thread->prng);
@@ -176,7 +177,7 @@ static bool fits(const struct joining *joining, const struct view *view,
     if (view_was_removed(view, &node->id)) {
         log_error(&node->log,
                   "this node was removed from the cluster; to have the machine join again, empty "
-                  "its state directory %s",
+                  "its state directory %s, or use --rejoin yes",
                   node->config.state_dir);
         return false;
     }

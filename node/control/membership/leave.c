@@ -180,8 +180,15 @@ static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
              led, (unsigned long long)(left_ms + 999) / 1000);
 }
 
-/* No other node could take the slots. The wait for clients is short, because their requests may
- * need nodes that have stopped. */
+/* The wait for clients is short, because their requests may need nodes that have stopped. */
+static void drain_briefly(struct leave *leave, uint64_t now_ms)
+{
+    leave->state = LEAVE_ALONE;
+    leave->until_ms = now_ms + CLOSE_LIMIT_MS;
+    (void)drain(leave->thread->node);
+}
+
+/* No other node could take the slots. */
 static void leave_alone(struct leave *leave, const struct view *view, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
@@ -192,9 +199,13 @@ static void leave_alone(struct leave *leave, const struct view *view, uint64_t n
                     "this one",
                     keys);
     }
-    leave->state = LEAVE_ALONE;
-    leave->until_ms = now_ms + CLOSE_LIMIT_MS;
-    (void)drain(node);
+    drain_briefly(leave, now_ms);
+}
+
+void leave_after_removal(struct leave *leave, uint64_t now_ms)
+{
+    node_leave(leave->thread->node);
+    drain_briefly(leave, now_ms);
 }
 
 static void begin(struct leave *leave, uint64_t now_ms)
@@ -258,7 +269,7 @@ void leave_tick(struct leave *leave, uint64_t now_ms)
     }
     const struct view *view = quorum_view(leave->thread->quorum);
     const int self = view_find(view, &node->id);
-    if (self < 0 || twins_is_replaced(leave->twins)) {
+    if ((self < 0 && leave->state != LEAVE_ALONE) || twins_is_replaced(leave->twins)) {
         node_stop(node);
     } else if (leave->state == LEAVE_HANDING_OVER) {
         hand_over(leave, view, self, now_ms);

@@ -46,5 +46,7 @@ struct leave {
 /* Once node_leave was called, checks how far the handover has come, and stops the node in the end.
  */
 void leave_tick(struct leave *leave, uint64_t now_ms);
+/* For a node that is no member any more: drains its clients briefly, and stops the node. */
+void leave_after_removal(struct leave *leave, uint64_t now_ms);
 
 #endif

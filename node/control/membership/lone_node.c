@@ -132,17 +132,6 @@ bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redi
     return lone->state == LONE_ASKS_ONCE || atomic_load(&lone->was_asked);
 }
 
-static bool put_aside(const struct node *node, const char *path)
-{
-    char former[PATH_SIZE];
-    snprintf(former, sizeof(former), "%s.former", path);
-    if (rename(path, former) != 0 && errno != ENOENT) {
-        log_error(&node->log, "cannot rename %s: %s", path, strerror(errno));
-        return false;
-    }
-    return true;
-}
-
 /* The rename of the state file is the commit point: after a crash the node has either its old
  * identity or none. */
 void lone_node_give_up(struct lone_node *lone)
@@ -156,6 +145,6 @@ void lone_node_give_up(struct lone_node *lone)
                 "node. Its users, functions and settings no longer count; they are in %s.former",
                 settings_driver_path(lone->settings));
     persistence_discard(lone->thread->node->persistence);
-    lone->gave_up = put_aside(node, lone->thread->state_file.path) &&
-                    put_aside(node, settings_driver_path(lone->settings));
+    lone->gave_up = state_file_put_aside(lone->thread->state_file.path, &node->log) &&
+                    state_file_put_aside(settings_driver_path(lone->settings), &node->log);
 }

@@ -170,6 +170,17 @@ int state_file_write(struct state_file *file, const struct log *log, const struc
     return result;
 }
 
+bool state_file_put_aside(const char *path, const struct log *log)
+{
+    char former[1300];
+    snprintf(former, sizeof(former), "%s.former", path);
+    if (rename(path, former) != 0 && errno != ENOENT) {
+        log_error(log, "cannot rename %s: %s", path, strerror(errno));
+        return false;
+    }
+    return true;
+}
+
 void node_state_deinit(struct node_state *state)
 {
     view_release(state->view);

@@ -45,6 +45,8 @@ int state_file_keep_out(const char *folder, int *fd) TORC_MUST_USE;
  * the first failure in a row is logged. */
 int state_file_write(struct state_file *file, const struct log *log,
                      const struct node_state *state) TORC_MUST_USE;
+/* Renames a file of the state directory to *.former, if the file exists. A failure is logged. */
+bool state_file_put_aside(const char *path, const struct log *log);
 void state_file_close(struct state_file *file);
 void node_state_deinit(struct node_state *state);
 

@@ -11,12 +11,13 @@
 
 #define FLAG_WAITS 1
 #define FLAG_REPLICA_PORTS 2
+#define FLAG_CLIENT_IP 4
 #define TLS_MARK ".tls"
 #define TLS_DIGITS 8 /* two ports in hex */
 #define SENTINEL_MARK ".s"
 #define SENTINEL_DIGITS 4
 
-static_assert(1 + 6 * 2 + 4 + 1 + 3 * 2 + HOST_SIZE_MAX + ZONE_SIZE_MAX +
+static_assert(1 + 6 * 2 + 4 + 1 + 4 * 2 + HOST_SIZE_MAX + IP_TEXT_SIZE_MAX + ZONE_SIZE_MAX +
                       MEMBER_SOFTWARE_SIZE_MAX <=
                   GOSSIP_META_SIZE_MAX,
               "the longest meta fits gossip's datagrams");
@@ -41,7 +42,8 @@ static bool has_end(const char *text, size_t array_size)
 int member_meta_encode(const struct member_meta *meta, struct buf *out)
 {
     if (!has_end(meta->host, sizeof(meta->host)) || !has_end(meta->zone, sizeof(meta->zone)) ||
-        !has_end(meta->software, sizeof(meta->software))) {
+        !has_end(meta->software, sizeof(meta->software)) ||
+        !has_end(meta->client_ip, sizeof(meta->client_ip))) {
         return TORC_ETOOBIG;
     }
     if (!is_valid(meta)) {
@@ -58,6 +60,7 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     if (software_text.size > MEMBER_SOFTWARE_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
+    const bool has_client_ip = meta->client_ip[0] != '\0';
     write_u8(out, MEMBER_META_VERSION);
     write_bytes16(out, bytes_of(meta->host));
     write_u16(out, meta->client_port);
@@ -67,11 +70,15 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     write_bytes16(out, bytes_of(meta->zone));
     write_u32(out, meta->weight);
     write_u8(out, (uint8_t)((meta->waits ? FLAG_WAITS : 0) |
-                            (has_replica_ports(meta) ? FLAG_REPLICA_PORTS : 0)));
+                            (has_replica_ports(meta) ? FLAG_REPLICA_PORTS : 0) |
+                            (has_client_ip ? FLAG_CLIENT_IP : 0)));
     write_bytes16(out, software_text);
     if (has_replica_ports(meta)) {
         write_u16(out, meta->replica_port);
         write_u16(out, meta->tls_replica_port);
+    }
+    if (has_client_ip) {
+        write_bytes16(out, bytes_of(meta->client_ip));
     }
     return out->failed ? TORC_ENOMEM : TORC_OK;
 }
@@ -112,12 +119,17 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
     out->weight = read_u32(&reader);
     uint8_t flags = read_u8(&reader);
     out->waits = (flags & FLAG_WAITS) != 0;
-    reader.failed = reader.failed || (flags & ~(FLAG_WAITS | FLAG_REPLICA_PORTS)) != 0;
+    reader.failed =
+        reader.failed || (flags & ~(FLAG_WAITS | FLAG_REPLICA_PORTS | FLAG_CLIENT_IP)) != 0;
     read_text16(&reader, out->software, MEMBER_SOFTWARE_SIZE_MAX);
     if ((flags & FLAG_REPLICA_PORTS) != 0) {
         out->replica_port = read_u16(&reader);
         out->tls_replica_port = read_u16(&reader);
         reader.failed = reader.failed || !has_replica_ports(out); /* or there were two encodings */
+    }
+    if ((flags & FLAG_CLIENT_IP) != 0) {
+        read_text16(&reader, out->client_ip, IP_TEXT_SIZE_MAX);
+        reader.failed = reader.failed || out->client_ip[0] == '\0';
     }
     const unsigned long tls_ports = take_ports(out->software, TLS_MARK, TLS_DIGITS);
     out->tls_port = (uint16_t)(tls_ports >> 16);

@@ -3,11 +3,13 @@
  * Source: docs/internals/protocol.md, "Member".
  *
  *      u8 version | host | ports: client, direct, http, bus (u16) | zone | u32 weight | u8 flags |
- *      software | if a flag says so, the replica ports: plain, TLS (u16)
+ *      software | if a flag says so, the replica ports: plain, TLS (u16) |
+ *      if a flag says so, the address for clients
  *
- * where host, zone and software are a u16 length and the bytes. Released nodes refuse further
- * fields, so the Sentinel port and the TLS ports travel at the end of the software text. The
- * replica ports must be 0 until the cluster has FEATURE_REPLICA_PORTS.
+ * where host, zone, software and the address are a u16 length and the bytes. Released nodes refuse
+ * further fields, so the Sentinel port and the TLS ports travel at the end of the software text.
+ * The replica ports must be 0 until the cluster has FEATURE_REPLICA_PORTS, and the address empty
+ * until it has FEATURE_CLIENT_IP.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
 #define TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
@@ -24,7 +26,8 @@
 #define MEMBER_SOFTWARE_SIZE_MAX 31
 
 struct member_meta {
-    char host[HOST_SIZE_MAX + 1]; /* announced address or DNS name; never empty */
+    char host[HOST_SIZE_MAX + 1];         /* announced address or DNS name; never empty */
+    char client_ip[IP_TEXT_SIZE_MAX + 1]; /* "" = clients use `host` */
     uint16_t client_port;
     uint16_t direct_port;
     uint16_t http_port;

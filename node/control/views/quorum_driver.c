@@ -141,6 +141,17 @@ static void log_view(struct node *node, const struct view *before, const struct 
     }
 }
 
+/* True if `view` removes this node while it is up. The voters do that only when the node owns no
+ * slot, and no slot needs its data files. */
+static bool removes_drained(const struct node *node, const struct view *before,
+                            const struct view *view)
+{
+    const int self = before == NULL ? -1 : view_find(before, &node->id);
+    return self >= 0 && before->nodes[self].status == NODE_UP &&
+           before->nodes[self].incarnation == node->incarnation &&
+           view->epoch == before->epoch + 1 && view_was_removed(view, &node->id);
+}
+
 /* Installs the view if it is newer than the installed one, and tells the modules that depend on it.
  */
 static void adopt_view(struct quorum_driver *driver, const struct view *view)
@@ -157,6 +168,7 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
         view_install(node, &driver->thread->adapter, view, driver->thread->peers_of_view);
     assert(is_newer);
     log_view(node, before, view);
+    driver->was_drained = driver->was_drained || removes_drained(node, before, view);
     view_release(before);
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL && !driver->has_left) { /* see ring/farewell.h */
@@ -169,13 +181,6 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
     voter_report_view_changed(driver->report);
     takeover_driver_restart(driver->takeover, &installed);
     takeover_driver_tick(driver->takeover, clock_monotonic_ms());
-    if (view_was_removed(view, &node->id)) {
-        log_error(&node->log,
-                  "this node was removed from the cluster: stopping. To have the machine "
-                  "join again, empty its --state-dir");
-        driver->thread->exit_code = TORC_EINVAL;
-        node_stop(node);
-    }
 }
 
 static void settle(struct quorum_driver *driver);
@@ -344,6 +349,7 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
                                  .gone = member->status == GOSSIP_LEFT ||
                                          member->status == GOSSIP_DEAD};
     memcpy(fact->node.host, meta.host, sizeof(fact->node.host));
+    memcpy(fact->node.client_ip, meta.client_ip, sizeof(fact->node.client_ip));
     memcpy(fact->node.zone, meta.zone, sizeof(fact->node.zone));
     return true;
 }

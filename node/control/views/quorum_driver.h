@@ -51,6 +51,7 @@ struct quorum_driver {
     struct old_members old_members;
     int refused_last; /* the last error for which a quorum message was refused */
     bool fetching;    /* a request for a view is in flight */
+    bool was_drained; /* this node was removed after others had all its slots on their disks */
     bool has_left;    /* quorum_driver_leave was called */
 };
 

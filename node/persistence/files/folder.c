@@ -168,6 +168,41 @@ const char *manifest_remedy(int error)
                                   : "Remove it: the node then takes the files as after a crash";
 }
 
+/* ---- for a new identity ---- */
+
+static int take_out(const char *folder, uint32_t segment, const char *former)
+{
+    char path[SEGMENT_PATH_SIZE];
+    char new_path[SEGMENT_PATH_SIZE];
+    segment_path(folder, segment, path);
+    if (former == NULL) {
+        return data_file_remove(path);
+    }
+    segment_path(former, segment, new_path);
+    const int result = data_folder_make(former);
+    return result == TORC_OK ? data_file_rename(path, new_path) : result;
+}
+
+int folder_clear(const struct config *config, const char *former, unsigned *count)
+{
+    char path[SEGMENT_PATH_SIZE];
+    uint32_t first;
+    uint32_t last;
+    int result = folder_list(config->data_dir, &first, &last);
+    *count = last + 1 - first;
+    for (uint32_t segment = first; segment <= last && result == TORC_OK; segment++) {
+        result = take_out(config->data_dir, segment, former);
+    }
+    if (result == TORC_OK && *count > 0 && former != NULL) {
+        result = data_folder_sync(former);
+    }
+    if (result == TORC_OK && *count > 0) {
+        result = data_folder_sync(config->data_dir);
+    }
+    manifest_path(config->state_dir, path);
+    return result == TORC_OK ? data_file_remove(path) : result;
+}
+
 /* ---- at the start ---- */
 
 /* Ignores damage, which the loader reports if the files are needed. Sets *on_epoch if the header

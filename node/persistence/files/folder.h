@@ -75,6 +75,11 @@ const char *manifest_remedy(int error);
 int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
                    struct manifest *manifest, uint32_t *oldest) TORC_MUST_USE;
 
+/* For a node that gives up its identity: removes the manifest, and takes all segments out of the
+ * folder, durably. They are moved to the folder `former`, or deleted if that is NULL. *count is
+ * their number. TORC_EIO, with errno. */
+int folder_clear(const struct config *config, const char *former, unsigned *count) TORC_MUST_USE;
+
 /* Reads the segments of a folder. */
 struct folder_source {
     struct disk_source source;

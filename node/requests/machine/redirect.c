@@ -34,7 +34,8 @@ bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply
     if (node_id_equal(&owner->id, &worker->node->id) || may_lack_view(worker, slot, &owner->id)) {
         return false;
     }
-    reply_error(writer, "MOVED %u %s:%u", slot, owner->host, view_node_direct_port(owner, tls));
+    reply_error(writer, "MOVED %u %s:%u", slot, view_node_client_host(owner),
+                view_node_direct_port(owner, tls));
     stat_add(&worker->stats.moved_replies, 1);
     return true;
 }

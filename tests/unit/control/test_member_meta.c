@@ -30,6 +30,7 @@ static void expect_equal(const struct member_meta *a, const struct member_meta *
     ck_assert_uint_eq(a->sentinel_port, b->sentinel_port);
     ck_assert_uint_eq(a->replica_port, b->replica_port);
     ck_assert_uint_eq(a->tls_replica_port, b->tls_replica_port);
+    ck_assert_str_eq(a->client_ip, b->client_ip);
     ck_assert_str_eq(a->zone, b->zone);
     ck_assert_uint_eq(a->weight, b->weight);
     ck_assert_int_eq(a->waits, b->waits);
@@ -63,6 +64,7 @@ START_TEST(test_longest)
 {
     struct member_meta longest = sample;
     memset(longest.host, 'h', HOST_SIZE_MAX);
+    memset(longest.client_ip, 'f', IP_TEXT_SIZE_MAX);
     memset(longest.zone, 'z', ZONE_SIZE_MAX);
     memset(longest.software, 's', MEMBER_SOFTWARE_SIZE_MAX);
     longest.host[HOST_SIZE_MAX] = longest.zone[ZONE_SIZE_MAX] = '\0';

@@ -291,6 +291,26 @@ START_TEST(only_readers_of_level_3_get_replica_ports)
 }
 END_TEST
 
+START_TEST(only_readers_of_level_3_get_the_address_for_clients)
+{
+    struct view *view = make_view(2);
+    strcpy(view->nodes[0].client_ip, "10.9.8.7");
+    ck_assert_int_eq(view_seal(view), TORC_EINVAL);
+    view->level = 3;
+    ck_assert_int_eq(view_seal(view), 0);
+    for (uint16_t reader = 0; reader <= 3; reader++) {
+        struct buf bytes = encode_for(view, reader);
+        struct view *back = decode(&bytes);
+        ck_assert_str_eq(view_node_client_host(&back->nodes[0]),
+                         reader < 3 ? view->nodes[0].host : "10.9.8.7");
+        expect_stable(&bytes);
+        view_release(back);
+        buf_deinit(&bytes);
+    }
+    view_release(view);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("view_levels");
@@ -303,6 +323,7 @@ int main(void)
     tcase_add_test(tests, only_readers_of_level_1_get_tls_ports);
     tcase_add_test(tests, from_level_2_on_views_remember_the_last_outage);
     tcase_add_test(tests, only_readers_of_level_3_get_replica_ports);
+    tcase_add_test(tests, only_readers_of_level_3_get_the_address_for_clients);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -1,0 +1,96 @@
+#include "node/control/health/cluster_probe.h"
+
+#include "node/control/thread/control_thread.h"
+#include "node/core/node.h"
+#include "ring/quorum.h"
+#include "ring/waits.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define STALLED_AFTER_MS 10000 /* a node that removes itself takes less to begin */
+
+/* True if the node has begun to remove itself (membership/removal.h), and still has its slots. */
+static bool waits_to_be_drained(const struct view_node *node)
+{
+    return node->weight_asked == 0 && node->weight_target > 0;
+}
+
+void cluster_probe_tick(struct cluster_probe *probe, uint64_t now_ms)
+{
+    assert(control_thread_is_current(probe->thread));
+    const struct view *view = quorum_view(probe->thread->quorum);
+    bool waits = false;
+    for (size_t i = 0; i < view->node_count && !view->changing; i++) {
+        waits = waits || waits_to_be_drained(&view->nodes[i]);
+    }
+    if (!waits || probe->moving_ms == 0) {
+        probe->moving_ms = now_ms;
+    }
+    atomic_store(&probe->removal_is_stalled, now_ms >= probe->moving_ms + STALLED_AFTER_MS);
+}
+
+static void name_node(const struct view_node *node, struct buf *out)
+{
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&node->id, id);
+    buf_append_format(out, "node %.8s (%s:%u)", id, node->host, node->client_port);
+}
+
+static void explain_unserved(const struct view *view, struct buf *problems)
+{
+    unsigned unserved = 0;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        unserved += !view_slot_is_served(view, (uint16_t)slot);
+    }
+    if (unserved == 0) {
+        return;
+    }
+    buf_append_format(problems, "%u slots are not served\n", unserved);
+    struct waits *waits = calloc(view->node_count, sizeof(*waits));
+    if (waits == NULL) {
+        return;
+    }
+    waits_count(view, waits);
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (waits[i].slots[WAIT_TO_BE_SERVED] > 0) {
+            buf_append_format(problems, "%u slots wait for ", waits[i].slots[WAIT_TO_BE_SERVED]);
+            name_node(&view->nodes[i], problems);
+            buf_append_text(problems, view->nodes[i].status == NODE_DOWN
+                                          ? ", which is down\n"
+                                          : ", which is being refilled\n");
+        }
+    }
+    free(waits);
+}
+
+static void explain_stalled(const struct view *view, struct buf *problems)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (waits_to_be_drained(&view->nodes[i])) {
+            name_node(&view->nodes[i], problems);
+            buf_append_text(problems,
+                            view->nodes[i].status == NODE_DOWN
+                                ? " has stopped before it could be removed\n"
+                                : " cannot be removed: the other nodes may lack the memory\n");
+        }
+    }
+}
+
+void cluster_probe_explain(const struct cluster_probe *probe, struct buf *problems)
+{
+    struct node *node = probe->thread->node;
+    const struct view *view = node_view(node);
+    if (view == NULL) {
+        buf_append_text(problems, "this node has not joined a cluster yet\n");
+        return;
+    }
+    if (!node_has_lease(node)) {
+        buf_append_text(problems, "this node has no lease, and may not know the others' state\n");
+    }
+    explain_unserved(view, problems);
+    if (atomic_load(&probe->removal_is_stalled)) {
+        explain_stalled(view, problems);
+    }
+    view_release(view);
+}
