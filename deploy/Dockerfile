@@ -22,17 +22,17 @@ FROM scratch AS packages
 COPY --from=build /packages /
 
 FROM debian:${DEBIAN}-slim
-# The user has a fixed number, so that volumes fit every later image.
+# The user has a fixed number, so that volumes fit every later image. curl is for torc-kubernetes.
 RUN --mount=from=build,source=/packages,target=/mnt \
     groupadd --gid 10001 torc \
     && useradd --uid 10001 --gid torc --home-dir /var/lib/torc --shell /usr/sbin/nologin torc \
     && apt-get update \
-    && apt-get install -y --no-install-recommends systemd-standalone-sysusers \
+    && apt-get install -y --no-install-recommends systemd-standalone-sysusers curl \
         /mnt/torc-node_*.deb /mnt/torc-tools_*.deb \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* \
     && install -d -o torc -g torc -m 0700 /var/lib/torc /etc/torc/secrets
-COPY deploy/torc-probe /usr/bin/
+COPY deploy/torc-probe deploy/torc-kubernetes /usr/bin/
 USER 10001:10001
 WORKDIR /var/lib/torc
 VOLUME /var/lib/torc

@@ -1,20 +1,21 @@
-"""Bare Debian systems in folders, and the Dockerfile's steps run in them. Needs root.
+"""Bare Debian systems in folders, and the images that buildah makes of them. Needs root.
 
-The bare systems and the Dockerfile's build stage stay in build-trials/, so a second run is quicker."""
+The bare systems and the layers of the images stay in build-trials/, so a second run is quicker."""
 
-import fnmatch
+import contextlib
 import functools
 import os
 import pathlib
-import shlex
+import platform
 import shutil
-import string
+import tempfile
 
-from deployment import DEPLOY, dockerfile, run
-from torc_cluster import ROOT
+from deployment import DEPLOY, run
+from torc_cluster import BUILD, ROOT
 
 TRIALS = ROOT / "build-trials"
 RELEASES = {"12": "bookworm", "13": "trixie"}
+NATIVE = platform.freedesktop_os_release().get("VERSION_ID")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive"}
 LONG_S = 1800
 
@@ -47,57 +48,50 @@ def run_in(root, script, *bwrap_options, **variables):
                env=ENVIRONMENT | variables, limit=LONG_S)
 
 
-def copy(source, target):
-    """As COPY: a file, or the content of a folder."""
-    ignored = (DEPLOY / "Dockerfile.dockerignore").read_text().split() if source == ROOT else []
-    target.mkdir(parents=True, exist_ok=True)
-    for path in source.iterdir() if source.is_dir() else [source]:
-        if not any(fnmatch.fnmatch(path.name, pattern) for pattern in ignored):
-            shutil.rmtree(target / path.name, ignore_errors=True)
-            run("cp", "-a", path, target)
-
-
-def begin_stage(base, name, release):
-    root = TRIALS / f"{name}-{release}"
-    if base == "scratch":
-        shutil.rmtree(root, ignore_errors=True)
-    elif name == "build" and root.exists():
-        shutil.rmtree(root / "packages", ignore_errors=True)
-    else:
-        assert base == f"debian:{release}-slim"
-        copy_of_bare(release, root)
-    return root
+def buildah(*words):
+    """With a store of its own. The steps of a build run in a chroot, with this machine's network."""
+    return run("buildah", "--root", TRIALS / "images", "--runroot", TRIALS / "images-run", *words,
+               env=dict(os.environ, BUILDAH_ISOLATION="chroot", BUILDAH_FORMAT="docker"),
+               limit=LONG_S).strip()
 
 
 @functools.cache
-def build_stages(release):
-    """Runs the Dockerfile, without optimisation. Returns the folder of each stage; the last is "image"."""
-    variables = {"DEBIAN": release, "CFLAGS": "-O0 -w"}
-    stages = {}
-    for instruction, text in dockerfile():
-        words = shlex.split(text)
-        if instruction == "ARG":
-            variables.setdefault(*words[0].split("="))
-        elif instruction == "FROM":
-            name, folder = words[2] if "AS" in words else "image", "/"
-            root = stages[name] = begin_stage(string.Template(words[0]).substitute(variables), name, release)
-        elif instruction == "WORKDIR":
-            folder = text
-            os.makedirs(f"{root}{folder}", exist_ok=True)
-        elif instruction == "COPY":
-            context = stages[words.pop(0).split("=")[1]] if text.startswith("--from=") else ROOT
-            source, target = words
-            copy(context / source.lstrip("/"), pathlib.Path(f"{root}{os.path.join(folder, target)}"))
-        elif instruction == "RUN":
-            options = ["--chdir", folder]
-            if text.startswith("--mount="):
-                mount = dict(pair.split("=") for pair in words[0].removeprefix("--mount=").split(","))
-                options += ["--ro-bind", f"{stages[mount['from']]}{mount['source']}", mount["target"]]
-                text = text.removeprefix(words[0])
-            run_in(root, text, *options, **variables)
-        else:
-            assert instruction in ("USER", "VOLUME", "EXPOSE", "HEALTHCHECK", "ENTRYPOINT")
-    return stages
+def make_base(release):
+    """A bare system takes the place of Debian's slim image, so that no registry is needed."""
+    root = copy_of_bare(release, TRIALS / f"base-{release}")
+    container = buildah("from", "scratch")
+    buildah("add", container, root, "/")
+    buildah("commit", "--rm", "--omit-timestamp", container, f"debian:{release}-slim")
+    shutil.rmtree(root)
+
+
+def build(release, *options):
+    """Builds deploy/Dockerfile without optimisation. For this machine's own release, the packages of the
+    build folder take the place of the stage that compiles."""
+    make_base(release)
+    with tempfile.TemporaryDirectory() as stage:
+        if release == NATIVE:
+            run(ROOT / "tools/make_packages.sh", BUILD, f"{stage}/packages", limit=LONG_S)
+            options += ("--build-context", f"build={stage}")
+        buildah("build", "--pull-never", "--layers", "--file", DEPLOY / "Dockerfile",
+                "--ignorefile", DEPLOY / "Dockerfile.dockerignore", "--build-arg", f"DEBIAN={release}",
+                "--build-arg", "CFLAGS=-O0 -w", *options, ROOT)
+
+
+@functools.cache
+def image(release):
+    """Returns the name of the node's image."""
+    build(release, "--tag", f"localhost/torc:debian{release}")
+    return f"localhost/torc:debian{release}"
+
+
+@contextlib.contextmanager
+def image_folder(release):
+    container = buildah("from", "--pull-never", image(release))
+    try:
+        yield pathlib.Path(buildah("mount", container))
+    finally:
+        buildah("rm", container)
 
 
 def child_of(process, name):

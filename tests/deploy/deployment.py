@@ -64,7 +64,7 @@ class Chart:
 
     def arguments(self, index, zone):
         """Of one pod, with its variables expanded."""
-        fields = {"metadata.name": self.pod_name(index),
+        fields = {"metadata.name": self.pod_name(index), "status.podIP": f"10.0.0.{index}",
                   "metadata.labels['topology.kubernetes.io/zone']": zone}
         values = {"$$": "$"}
         for variable in self.container["env"]:

@@ -13,7 +13,8 @@ import yaml
 from deployment import DEPLOY, Chart, run
 from torc_cluster import PATIENCE, ROOT
 
-KINDS = {"v1": ["Pod", "Secret", "Service", "ConfigMap"], "apps/v1": ["StatefulSet"],
+KINDS = {"v1": ["Pod", "Secret", "Service", "ConfigMap", "ServiceAccount"],
+         "apps/v1": ["StatefulSet", "Deployment"], "rbac.authorization.k8s.io/v1": ["Role", "RoleBinding"],
          "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["NetworkPolicy"]}
 DISCOVERY = {
     "/version": {"major": "1", "minor": "35", "gitVersion": "v1.35.0"},
@@ -93,10 +94,21 @@ def test_an_upgrade_that_could_stop_a_second_node_is_refused(upgrade, states, na
     ("up up up", "replicas=3"), ("up up up", "replicas=5"), ("up up up down", "replicas=3"),
     ("up up down", "replicas=3"), ("down down down", "replicas=3"),
     ("down up up", "upgrade.whilePodsAreDown=true"),
-    ("up up up", "upgrade=null,networkPolicy=null,ipv6=null")])
+    ("up up up", "upgrade=null,networkPolicy=null,ipv6=null"),
+    ("up up up", "replicas=0")])
 def test_other_upgrades_go_ahead(upgrade, states, values):
     done = upgrade(states, f"--set={values}")
     assert done.returncode == 0, done.stderr
+
+
+def test_the_values_of_the_released_chart_get_the_new_defaults(upgrade):
+    """helm upgrade --reuse-values takes no value from the new chart."""
+    def objects(*arguments):
+        return [each for each in yaml.safe_load_all(upgrade("up up up", *arguments).stdout)
+                if each["kind"] != "Secret"]
+
+    without_new = objects("--set=announce=null,rbac=null,healthPod=null,shutdown.removeSeconds=null")
+    assert without_new == objects() != []
 
 
 def test_the_fields_that_kubernetes_cannot_change_are_those_of_the_released_chart():

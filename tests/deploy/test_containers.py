@@ -1,4 +1,4 @@
-"""The compose file and the Helm chart, by their schemas. trial_containers.py runs their commands."""
+"""The compose file and the Helm chart, by their schemas. The files trial_*.py run them."""
 
 import json
 import os
@@ -53,7 +53,7 @@ def test_services_budget_and_spread_select_the_pods(chart):
     for service in chart.all("Service"):
         selectors.append(service["spec"]["selector"])
         assert all(chart.ports[port["targetPort"]] == port["port"] for port in service["spec"]["ports"])
-    assert selectors == [chart.template["metadata"]["labels"]] * 5
+    assert selectors == [chart.template["metadata"]["labels"]] * 6
     headless = chart.named("Service", chart.stateful_set["spec"]["serviceName"])
     assert headless["spec"]["publishNotReadyAddresses"]
 
@@ -74,7 +74,7 @@ def test_the_network_policy_admits_everyone_or_those_that_are_named():
         return [[list(peer) for peer in rule.get("from", [])] for rule in rules]
 
     assert peers("default") == [[], []]
-    assert peers("full") == [[["podSelector"]], [["namespaceSelector"]]]
+    assert peers("full") == [[["podSelector"]], [["namespaceSelector"], ["podSelector"]]]
 
 
 def test_with_ipv6_a_pod_listens_on_every_address():
@@ -96,19 +96,41 @@ def test_a_pod_finds_the_others_its_files_and_time_to_stop(chart):
     assert options["--join"].split(",") == [f"{host}:{chart.ports['client']}" for host in hosts]
     assert (options["--announce"], options["--zone"]) == (hosts[0], "east")
     assert {value for value in options.values() if value.startswith("/")} == chart.secret_files().keys()
-    wait_s = int(chart.container["lifecycle"]["preStop"]["exec"]["command"][1])
+    wait_s = sum(map(int, chart.container["lifecycle"]["preStop"]["exec"]["command"][-2:]))
     assert chart.pod["terminationGracePeriodSeconds"] > wait_s + int(options["--leave-timeout"])
     assert dict(dockerfile())["USER"] == "{runAsUser}:{runAsGroup}".format(**chart.pod["securityContext"])
 
 
-def test_a_chart_that_persists_keeps_its_volumes_when_it_is_scaled():
+def test_volumes_are_kept_also_if_the_chart_does_not_know_of_persistence():
     def persistence(name):
         chart = Chart(name)
         return (as_options(chart.arguments(0, "")).get("--persist"),
                 chart.stateful_set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"])
 
-    assert persistence("default") == (None, "Delete")
+    assert persistence("default") == (None, "Retain")
     assert persistence("full") == ("everysec", "Retain")
+
+
+def test_clients_get_the_address_of_a_pod_unless_they_use_tls():
+    assert as_options(Chart("default").arguments(2, ""))["--announce-client-ip"] == "10.0.0.2"
+    assert "--announce-client-ip" not in as_options(Chart("full").arguments(2, ""))
+
+
+def test_the_pods_may_only_read_their_number_and_addresses():
+    chart = Chart("default")
+    assert chart.named("Role", chart.pod["serviceAccountName"])["rules"] == [
+        {"apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["cache-torc"],
+         "verbs": ["get"]},
+        {"apiGroups": [""], "resources": ["endpoints"], "resourceNames": ["cache-torc-nodes"],
+         "verbs": ["get"]}]
+    without = Chart("full")
+    assert not without.all("Role") and without.pod["automountServiceAccountToken"] is False
+
+
+def test_no_service_and_no_budget_counts_the_health_pod(chart):
+    (deployment,) = chart.all("Deployment")
+    labels = deployment["spec"]["template"]["metadata"]["labels"]
+    assert not chart.template["metadata"]["labels"].items() <= labels.items()
 
 
 def test_options_reach_the_node_as_they_were_written():
@@ -118,7 +140,7 @@ def test_options_reach_the_node_as_they_were_written():
 
 
 @pytest.mark.parametrize("values", [
-    {"replicas": 0}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
+    {"replicas": -1}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
     {"tls": {"clients": "yes"}}, {"persist": True}, {"options": {"persist": "always"}},
 ], ids=str)
 def test_wrong_values_are_refused(values):

@@ -1,17 +1,16 @@
 """The life of the packages on a bare Debian that runs systemd. `./dev package --trials` runs this."""
 
 import os
-import platform
 import re
 import shutil
 import subprocess
 
 import pytest
 
-from debian_folders import ENVIRONMENT, RELEASES, TRIALS, build_stages, child_of, copy_of_bare, run_in
+from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, build, child_of, copy_of_bare, run_in
 from deployment import run
 from released import COMMITS
-from torc_cluster import BUILD, ROOT, wait_until
+from torc_cluster import ROOT, wait_until
 
 INSTALL = "apt-get install -y --no-install-recommends"
 KEYS = 5000
@@ -19,15 +18,11 @@ KEYS = 5000
 
 def make_packages(release, root):
     """Into /new, and an older torc-node into /old: on this machine's release, the released program."""
-    native = platform.freedesktop_os_release().get("VERSION_CODENAME") == RELEASES[release]
-    if native:
-        run(ROOT / "tools/make_packages.sh", BUILD, root / "new")
-    else:
-        shutil.copytree(build_stages(release)["packages"], root / "new")
+    build(release, "--target", "packages", "--output", root / "new")
     run_in(root, "mkdir /old && dpkg-deb --raw-extract /new/torc-node_*.deb /old/tree")
     tree = root / "old/tree"
     run("sed", "-i", "s/^Version: .*/Version: 0.0.1/", tree / "DEBIAN/control")
-    if native:
+    if release == NATIVE:
         run(ROOT / "tools/build_released.sh", limit=1800)
         shutil.copy(ROOT / "build-released" / COMMITS[-1] / "node/torc-node", tree / "usr/bin")
     run("dpkg-deb", "-Znone", "--build", tree, root / "old")

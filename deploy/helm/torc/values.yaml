@@ -7,11 +7,15 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Three pods survive the loss of one. Before you lower this, read "Scale" in docs/install.md.
+# Three pods survive the loss of one. To change the number, see "Scale" in docs/install.md.
 replicas: 3
 
 # Keep the keys in the pods' volumes: snapshot, everysec or always. "off" switches that off again.
 persist: ""
+
+# Where cluster-aware and Sentinel clients are sent: to a pod's "ip", or to its "name", which DNS may cache
+# for 30 s after a restart. The default is "ip", but "name" with TLS, because certificates have names.
+announce: ""
 
 # Open port 11001, for clients that are set up to read from replicas. See also options.replica-reads.
 replicaPort: false
@@ -38,12 +42,23 @@ tls:
   clients: "no"
 
 shutdown:
-  # How long a pod that is deleted waits for /safe-to-stop.
+  # How long a pod that is scaled away may take to move its slots, and to remove its node from the cluster.
+  removeSeconds: 600
+  # How long any other pod that is deleted waits for /safe-to-stop.
   waitSeconds: 60
   # How long it may then spend on handing its slots over.
   handOverSeconds: 30
   # How long it may take after that, for a last snapshot.
   saveSeconds: 270
+
+rbac:
+  # A ServiceAccount whose Role lets the pods read their StatefulSet's number of replicas, and their own
+  # addresses. Without it a pod that is scaled away cannot remove its node, and a start of all pods is slower.
+  create: true
+
+healthPod:
+  # One small pod that is ready only while every slot is served. Its events say what is wrong.
+  enabled: true
 
 upgrade:
   # helm upgrade refuses to begin while a pod is not ready and one with a higher number is. This lets it.

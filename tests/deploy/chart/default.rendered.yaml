@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 4b10f59569ecd24d6c9855ed34697598. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest a63542bb25f5f50054bf4fc6345e9899. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -43,6 +43,17 @@ spec:
       app.kubernetes.io/instance: "cache"
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+---
+apiVersion: v1
 kind: Secret
 metadata:
   name: cache-torc
@@ -72,6 +83,40 @@ metadata:
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001"
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [cache-torc]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [endpoints]
+    resourceNames: [cache-torc-nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: cache-torc}
+subjects:
+  - {kind: ServiceAccount, name: cache-torc, namespace: "shop"}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -96,6 +141,23 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
+  name: cache-torc-admin
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  selector:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+  ports:
+    - {name: admin, port: 9001, targetPort: admin}
+---
+apiVersion: v1
+kind: Service
+metadata:
   name: cache-torc-nodes
   namespace: "shop"
   labels:
@@ -114,6 +176,61 @@ spec:
     - {name: admin, port: 9001, targetPort: admin}
 ---
 apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: cache-torc-health
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: torc-health
+      app.kubernetes.io/instance: "cache"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: torc-health
+        app.kubernetes.io/instance: "cache"
+      annotations: {}
+    spec:
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: {type: RuntimeDefault}
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: health
+          image: "registry.example/torc:0.3.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [sleep, infinity]
+          readinessProbe:
+            exec:
+              command:
+                - torc-kubernetes
+                - health
+                - "shop"
+                - cache-torc
+                - cache-torc-admin.shop.svc.cluster.local:9001
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {cpu: 500m, memory: 32Mi}
+---
+apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: cache-torc
@@ -129,9 +246,7 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
-    whenDeleted: Retain
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels:
       app.kubernetes.io/name: torc
@@ -141,17 +256,17 @@ spec:
       labels:
         app.kubernetes.io/name: torc
         app.kubernetes.io/instance: "cache"
-      annotations: {}
+      annotations: {"kubectl.kubernetes.io/default-container":"torc"}
     spec:
-      automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 360
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
         seccompProfile: {type: RuntimeDefault}
+      serviceAccountName: cache-torc
+      terminationGracePeriodSeconds: 960
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -167,14 +282,31 @@ spec:
             matchLabels:
               app.kubernetes.io/name: torc
               app.kubernetes.io/instance: "cache"
+      initContainers:
+        - name: wait-for-dns
+          image: "registry.example/torc:0.3.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [torc-kubernetes, pre-start, "shop", cache-torc, "cache-torc-admin.shop.svc.cluster.local:9001"]
+          resources: {"limits":{"memory":"1Gi"},"requests":{"cpu":"500m","memory":"1Gi"}}
       containers:
         - name: torc
           image: "registry.example/torc:0.3.0"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             - name: ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
@@ -183,8 +315,10 @@ spec:
                 configMapKeyRef: {name: cache-torc, key: join}
           args:
             - --announce=$(POD_NAME).cache-torc-nodes.shop.svc.cluster.local
+            - --announce-client-ip=$(POD_IP)
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --rejoin=yes
             - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout=30
@@ -210,16 +344,13 @@ spec:
             preStop:
               exec:
                 command:
-                  - timeout
-                  - "63"
-                  - sh
-                  - -c
-                  - sleep 2; until torc-probe /safe-to-stop; do sleep 1; done
+                  - torc-kubernetes
+                  - pre-stop
+                  - "shop"
+                  - cache-torc
+                  - "60"
+                  - "600"
           resources: {"limits":{"memory":"1Gi"},"requests":{"cpu":"500m","memory":"1Gi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: state, mountPath: /var/lib/torc}
             - {name: secrets, mountPath: /etc/torc/secrets, readOnly: true}

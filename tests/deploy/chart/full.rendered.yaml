@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 030e828b8fd45cddfb4d104b417dce92. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 47a5ff7b5873dca92890cdada2344967. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -25,7 +25,12 @@ spec:
     - ports: [{port: 7001}, {port: 8001}, {port: 26379}, {port: 11001}]
       from: [{"podSelector":{"matchLabels":{"app":"shop"}}}]
     - ports: [{port: 9001}]
-      from: [{"namespaceSelector":{"matchLabels":{"team":"monitoring"}}}]
+      from:
+        - {"namespaceSelector":{"matchLabels":{"team":"monitoring"}}}
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: torc-health
+              app.kubernetes.io/instance: "cache"
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -82,6 +87,23 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
+  name: cache-torc-admin
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  selector:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+  ports:
+    - {name: admin, port: 9001, targetPort: admin}
+---
+apiVersion: v1
+kind: Service
+metadata:
   name: cache-torc-nodes
   namespace: "shop"
   labels:
@@ -100,6 +122,65 @@ spec:
     - {name: admin, port: 9001, targetPort: admin}
 ---
 apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: cache-torc-health
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: torc-health
+      app.kubernetes.io/instance: "cache"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: torc-health
+        app.kubernetes.io/instance: "cache"
+      annotations: {"team":"shop"}
+    spec:
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: {type: RuntimeDefault}
+      imagePullSecrets:
+        - name: "registry"
+      nodeSelector: {"pool":"memory"}
+      tolerations: [{"key":"cache","operator":"Exists"}]
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: health
+          image: "registry.example/torc:1"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [sleep, infinity]
+          readinessProbe:
+            exec:
+              command:
+                - torc-kubernetes
+                - health
+                - "shop"
+                - cache-torc
+                - cache-torc-admin.shop.svc.cluster.local:9001
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {cpu: 500m, memory: 32Mi}
+---
+apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: cache-torc
@@ -115,9 +196,7 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  persistentVolumeClaimRetentionPolicy:
-    whenScaled: Retain
-    whenDeleted: Retain
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels:
       app.kubernetes.io/name: torc
@@ -127,11 +206,9 @@ spec:
       labels:
         app.kubernetes.io/name: torc
         app.kubernetes.io/instance: "cache"
-      annotations: {"team":"shop"}
+      annotations: {"kubectl.kubernetes.io/default-container":"torc","team":"shop"}
     spec:
-      automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 690
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -141,8 +218,10 @@ spec:
       imagePullSecrets:
         - name: "registry"
       nodeSelector: {"pool":"memory"}
-      priorityClassName: "high"
       tolerations: [{"key":"cache","operator":"Exists"}]
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 690
+      priorityClassName: "high"
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -162,10 +241,17 @@ spec:
         - name: torc
           image: "registry.example/torc:1"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             - name: ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
@@ -177,6 +263,7 @@ spec:
             - "--bind=::"
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --rejoin=yes
             - --sentinel-port=26379
             - --replica-port=11001
             - --zone=$(ZONE)
@@ -215,16 +302,13 @@ spec:
             preStop:
               exec:
                 command:
-                  - timeout
-                  - "303"
-                  - sh
-                  - -c
-                  - sleep 2; until torc-probe /safe-to-stop; do sleep 1; done
+                  - torc-kubernetes
+                  - pre-stop
+                  - "shop"
+                  - cache-torc
+                  - "300"
+                  - "0"
           resources: {"limits":{"memory":"1Gi"},"requests":{"cpu":"500m","memory":"1Gi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: state, mountPath: /var/lib/torc}
             - {name: secrets, mountPath: /etc/torc/secrets, readOnly: true}

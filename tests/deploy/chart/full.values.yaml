@@ -20,6 +20,7 @@ priorityClassName: high
 nodeSelector: {pool: memory}
 tolerations: [{key: cache, operator: Exists}]
 ipv6: true
+rbac: {create: false}
 networkPolicy:
   clients: [{podSelector: {matchLabels: {app: shop}}}]
   monitoring: [{namespaceSelector: {matchLabels: {team: monitoring}}}]

@@ -8,6 +8,11 @@
 {{ include "torc.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* Leads to the HTTP port of a pod that is ready. */}}
+{{- define "torc.admin" -}}
+{{ include "torc.name" . }}-admin.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9001
+{{- end }}
+
 {{- define "torc.secret" -}}
 {{ .Values.auth.existingSecret | default (include "torc.name" .) }}
 {{- end }}
@@ -24,6 +29,61 @@ labels:
   {{- include "torc.selector" . | nindent 2 }}
   app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
   app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The values below have defaults here, because helm upgrade --reuse-values may bring values without them. */}}
+{{- define "torc.hasRole" -}}
+{{ if dig "rbac" "create" true .Values.AsMap }}true{{ end }}
+{{- end }}
+
+{{- define "torc.removeSeconds" -}}
+{{ if include "torc.hasRole" . }}{{ dig "shutdown" "removeSeconds" 600 .Values.AsMap | int }}{{ else }}0{{ end }}
+{{- end }}
+
+{{- define "torc.hasHealthPod" -}}
+{{ if dig "healthPod" "enabled" true .Values.AsMap }}true{{ end }}
+{{- end }}
+
+{{/* A certificate cannot name the addresses of pods. */}}
+{{- define "torc.announcesIp" -}}
+{{ if eq (.Values.announce | default (.Values.tls.existingSecret | empty | ternary "ip" "name")) "ip" }}true{{ end }}
+{{- end }}
+
+{{- define "torc.healthSelector" -}}
+app.kubernetes.io/name: torc-health
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* What the nodes' pods and the health pod have in common. */}}
+{{- define "torc.pod" -}}
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $field, $value := pick .Values "nodeSelector" "tolerations" }}
+{{- if $value }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "torc.container" -}}
+{{- $repository := required "set image.repository to where you have pushed the image" .Values.image.repository -}}
+image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
 {{- end }}
 
 {{/* YAML reads yes as true, Helm prints a million as 1e+06, and Kubernetes expands $(NAME). */}}

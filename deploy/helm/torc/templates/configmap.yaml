@@ -1,6 +1,7 @@
 {{- /* The list is not in the pod template, so a change of replicas restarts no pod. 16 names fit --join. */}}
+{{- /* With 0 replicas it has three names, for pods that kubectl scale brings back. */}}
 {{- $seeds := list }}
-{{- range until (min .Values.replicas 16 | int) }}
+{{- range until (min (.Values.replicas | default 3) 16 | int) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:7001" (include "torc.name" $) . (include "torc.domain" $)) }}
 {{- end }}
 apiVersion: v1

@@ -22,6 +22,12 @@ spec:
       {{- end }}
     - ports: [{port: 9001}]
       {{- with .Values.networkPolicy.monitoring }}
-      from: {{ toJson . }}
+      from:
+        {{- range . }}
+        - {{ toJson . }}
+        {{- end }}
+        - podSelector:
+            matchLabels:
+              {{- include "torc.healthSelector" $ | nindent 14 }}
       {{- end }}
 {{- end }}

@@ -17,6 +17,18 @@ spec:
     - {name: replica, port: 11001, targetPort: replica}
     {{- end }}
 ---
+# The HTTP port of a pod that is ready. It is not in the Service above, which may be a public load balancer.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "torc.name" . }}-admin
+  {{- include "torc.metadata" . | nindent 2 }}
+spec:
+  selector:
+    {{- include "torc.selector" . | nindent 4 }}
+  ports:
+    - {name: admin, port: 9001, targetPort: admin}
+---
 # Gives each pod its name. The pods must find each other before they are ready.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 {{- $name := include "torc.name" . }}
-{{- $repository := required "set image.repository to where you have pushed the image" .Values.image.repository }}
+{{- $removeSeconds := include "torc.removeSeconds" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,11 +13,8 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  # A node that was removed from the cluster cannot return with its old identity. But keys on a volume
-  # must survive a scale to zero.
-  persistentVolumeClaimRetentionPolicy:
-    whenScaled: {{ eq (.Values.persist | default "off") "off" | ternary "Delete" "Retain" }}
-    whenDeleted: Retain
+  # A volume may hold the last copy of some keys, also if persistence was switched on by CONFIG SET.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels:
       {{- include "torc.selector" . | nindent 6 }}
@@ -25,24 +22,16 @@ spec:
     metadata:
       labels:
         {{- include "torc.selector" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      annotations: {{ merge (dict) (.Values.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" "torc") | toJson }}
     spec:
+      {{- include "torc.pod" . | nindent 6 }}
+      {{- if include "torc.hasRole" . }}
+      serviceAccountName: {{ $name }}
+      {{- else }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ add .Values.shutdown.waitSeconds .Values.shutdown.handOverSeconds (.Values.shutdown.saveSeconds | default 270) }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
       {{- end }}
-      {{- range $field, $value := pick .Values "affinity" "nodeSelector" "priorityClassName" "tolerations" }}
+      terminationGracePeriodSeconds: {{ add $removeSeconds .Values.shutdown.waitSeconds .Values.shutdown.handOverSeconds (.Values.shutdown.saveSeconds | default 270) }}
+      {{- range $field, $value := pick .Values "affinity" "priorityClassName" }}
       {{- if $value }}
       {{ $field }}: {{ toJson $value }}
       {{- end }}
@@ -56,14 +45,23 @@ spec:
             matchLabels:
               {{- include "torc.selector" $ | nindent 14 }}
         {{- end }}
+      {{- if include "torc.hasRole" . }}
+      initContainers:
+        - name: wait-for-dns
+          {{- include "torc.container" . | nindent 10 }}
+          command: [torc-kubernetes, pre-start, {{ .Release.Namespace | quote }}, {{ $name }}, {{ include "torc.admin" . | quote }}]
+          resources: {{ toJson .Values.resources }}
+      {{- end }}
       containers:
         - name: torc
-          image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "torc.container" . | nindent 10 }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             # Kubernetes 1.35 and later copy this label from the machine to the pod.
             - name: ZONE
               valueFrom:
@@ -73,11 +71,16 @@ spec:
                 configMapKeyRef: {name: {{ $name }}, key: join}
           args:
             - --announce=$(POD_NAME).{{ include "torc.domain" . }}
+            {{- if include "torc.announcesIp" . }}
+            # DNS caches a pod's old address for up to 30 s.
+            - --announce-client-ip=$(POD_IP)
+            {{- end }}
             {{- if .Values.ipv6 }}
             - "--bind=::"
             {{- end }}
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --rejoin=yes
             - --sentinel-port=26379
             {{- if .Values.replicaPort }}
             - --replica-port=11001
@@ -128,18 +131,14 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # The pause lets the Service drop the pod.
                 command:
-                  - timeout
-                  - {{ add .Values.shutdown.waitSeconds 3 | quote }}
-                  - sh
-                  - -c
-                  - sleep 2; until torc-probe /safe-to-stop; do sleep 1; done
+                  - torc-kubernetes
+                  - pre-stop
+                  - {{ .Release.Namespace | quote }}
+                  - {{ $name }}
+                  - {{ .Values.shutdown.waitSeconds | int | quote }}
+                  - {{ $removeSeconds | quote }}
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: state, mountPath: /var/lib/torc}
             - {name: secrets, mountPath: /etc/torc/secrets, readOnly: true}
