@@ -89,6 +89,8 @@ enum feature {
     FEATURE_WATCHER,       /* a farewell with an unknown epoch, for a process that has ended */
     FEATURE_REPLICA_PORTS, /* gossip and the view have them; a script says that it came to one */
     FEATURE_CLIENT_IP,     /* gossip and the view have the address that clients are sent to */
+    FEATURE_GROUP_CHECKS,  /* key groups: a removal is measured, more failures, `unsaved` */
+    FEATURE_REST_GROUP,    /* a key group can take all keys that are in no other group */
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
     FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
 
@@ -164,6 +166,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_CLIENT_LABELS] = 3,
     [FEATURE_MARKED_EVENTS] = 3,
     [FEATURE_CLIENT_IP] = 3,
+    [FEATURE_GROUP_CHECKS] = 3,
+    [FEATURE_REST_GROUP] = 3,
     [FEATURE_THINNING] = 3,
     [FEATURE_EXPORT_SURVEY] = 3,
 };

@@ -1,6 +1,7 @@
 #include "ring/key_groups.h"
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -10,7 +11,15 @@
 
 static_assert(GROUP_PREFIXES_MAX <= UINT8_MAX, "`first` has indexes of prefixes");
 
-enum prefix_flag { FLAG_KEEP = 1, FLAG_IN_FORCE = 2, FLAG_MOVING = 4, FLAG_RECENT = 8, FLAGS = 15 };
+enum prefix_flag {
+    FLAG_KEEP = 1,
+    FLAG_IN_FORCE = 2,
+    FLAG_MOVING = 4,
+    FLAG_RECENT = 8,
+    FLAG_UNSAVED = 16,
+    FLAG_PASSED = 32,
+    FLAGS = 63
+};
 
 const struct key_groups *key_groups_retain(const struct key_groups *groups)
 {
@@ -37,9 +46,17 @@ static bool overlap(struct bytes a, struct bytes b)
     return bytes_begin_with(a, b) || bytes_begin_with(b, a);
 }
 
-const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key)
+/* True if the prefixes cannot both be in force. The rest gives way to all other prefixes. */
+static bool conflict(struct bytes a, struct bytes b)
 {
-    if (groups == NULL || key.size == 0) {
+    return (a.size == 0) == (b.size == 0) && overlap(a, b);
+}
+
+/* As key_groups_find, without the rest. */
+static inline const struct group_prefix *find_listed(const struct key_groups *groups,
+                                                     struct bytes key)
+{
+    if (key.size == 0 || *key.data == '\0') {
         return NULL;
     }
     size_t low = groups->first[(uint8_t)*key.data];
@@ -65,11 +82,56 @@ const struct group_prefix *key_groups_find(const struct key_groups *groups, stru
     return NULL;
 }
 
+const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key)
+{
+    if (groups == NULL) {
+        return NULL;
+    }
+    const struct group_prefix *prefix = find_listed(groups, key);
+    return prefix != NULL || slot_is_routing_key(key) ? prefix : key_groups_rest(groups);
+}
+
+static bool is_of(const struct group_prefix *prefix, struct bytes name)
+{
+    return bytes_equal(bytes_of(prefix->name), name);
+}
+
+const struct group_prefix *key_groups_named(const struct key_groups *groups, struct bytes name)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        if (is_of(&groups->prefixes[i], name)) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+const struct group_prefix *key_groups_after(const struct key_groups *groups,
+                                            const struct group_prefix *previous)
+{
+    const struct group_prefix *next = NULL;
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if ((previous == NULL || strcmp(prefix->name, previous->name) > 0) &&
+            (next == NULL || strcmp(prefix->name, next->name) < 0)) {
+            next = prefix;
+        }
+    }
+    return next;
+}
+
+/* True if the prefix would match the key, beside the other prefixes that are in force. */
+static bool matches(const struct key_groups *groups, const struct group_prefix *prefix,
+                    struct bytes key)
+{
+    return prefix->size > 0 ? bytes_begin_with(key, group_prefix_text(prefix))
+                            : !slot_is_routing_key(key) && find_listed(groups, key) == NULL;
+}
+
 bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
 {
     for (size_t i = 0; key_groups_step(groups) != GROUPS_STEADY && i < groups->count; i++) {
-        const struct group_prefix *prefix = &groups->prefixes[i];
-        if (prefix->moving && bytes_begin_with(key, group_prefix_text(prefix))) {
+        if (groups->prefixes[i].moving && matches(groups, &groups->prefixes[i], key)) {
             return true;
         }
     }
@@ -79,7 +141,9 @@ bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
 bool key_groups_move_any(const struct key_groups *groups, struct bytes start)
 {
     for (size_t i = 0; groups != NULL && i < groups->count; i++) {
-        if (groups->prefixes[i].moving && overlap(start, group_prefix_text(&groups->prefixes[i]))) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (prefix->moving && (prefix->size > 0 ? overlap(start, group_prefix_text(prefix))
+                                                : find_listed(groups, start) == NULL)) {
             return true;
         }
     }
@@ -107,11 +171,35 @@ const struct group_prefix *key_groups_moving(const struct key_groups *groups)
     return NULL;
 }
 
-uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key)
+const struct group_prefix *key_groups_unsaved(const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        if (groups->prefixes[i].unsaved) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+uint16_t key_groups_outer_slot(const struct key_groups *groups)
+{
+    assert(key_groups_step(groups) != GROUPS_STEADY);
+    const struct group_prefix *rest = key_groups_rest(groups);
+    return rest != NULL && !rest->moving ? rest->slot : GROUPS_OWN_SLOTS;
+}
+
+uint16_t key_groups_target_slot(const struct key_groups *groups)
 {
     const struct group_prefix *moving = key_groups_moving(groups);
-    assert(moving != NULL && groups->step < GROUPS_SWITCH);
-    return moving->in_force ? slot_of_key(key) : moving->slot;
+    assert(moving != NULL);
+    assert(groups->step < GROUPS_SWITCH);
+    return moving->in_force ? key_groups_outer_slot(groups) : moving->slot;
+}
+
+uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key)
+{
+    const uint16_t target = key_groups_target_slot(groups);
+    return target != GROUPS_OWN_SLOTS ? target : slot_of_key(key);
 }
 
 bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
@@ -131,16 +219,30 @@ bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool ke
     return false;
 }
 
+/* The slot that a key would have if only the rest could match it. */
+static uint16_t slot_beneath(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *rest = key_groups_rest(groups);
+    return rest != NULL ? rest->slot : slot_of_key(key);
+}
+
 size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot)
 {
+    if (groups == NULL || slot_is_routing_key(key)) {
+        return 0;
+    }
     const uint16_t present = key_groups_slot(groups, key);
+    const struct group_prefix *listed = find_listed(groups, key);
     size_t count = 0;
-    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+    for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        if (!prefix->recent || !bytes_begin_with(key, group_prefix_text(prefix))) {
+        const bool is_rest = prefix->size == 0;
+        if (!prefix->recent || (is_rest ? listed != NULL && !listed->recent
+                                        : !bytes_begin_with(key, group_prefix_text(prefix)))) {
             continue;
         }
-        const uint16_t ends[] = {prefix->slot, slot_of_key(key)};
+        const uint16_t ends[] = {prefix->slot,
+                                 is_rest ? slot_of_key(key) : slot_beneath(groups, key)};
         for (size_t end = 0; end < 2; end++) {
             if (ends[end] != present && (count == 0 || ends[end] != *slot)) {
                 *slot = ends[end];
@@ -149,6 +251,34 @@ size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key
         }
     }
     return count;
+}
+
+bool key_groups_slot_before(const struct key_groups *groups, struct bytes key, uint16_t *slot)
+{
+    if (groups == NULL || slot_is_routing_key(key)) {
+        return false;
+    }
+    if (find_listed(groups, key) != NULL) {
+        *slot = slot_beneath(groups, key);
+        return true;
+    }
+    /* A prefix that the key has left and that is not `passed` was its last move. */
+    const struct group_prefix *last = NULL;
+    for (size_t i = groups->in_force; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (prefix->recent && !prefix->passed && bytes_begin_with(key, group_prefix_text(prefix))) {
+            if (last != NULL && last->size > 0) {
+                return false;
+            }
+            last = prefix; /* the rest sorts first */
+        }
+    }
+    const struct group_prefix *rest = key_groups_rest(groups);
+    if (last == NULL && (rest == NULL || !rest->recent)) {
+        return false;
+    }
+    *slot = last != NULL ? last->slot : slot_of_key(key);
+    return true;
 }
 
 /* ---- building ---- */
@@ -198,7 +328,7 @@ static const struct key_groups *seal(struct key_groups *groups)
         struct group_prefix prefix = groups->prefixes[i];
         prefix.size = (uint8_t)strlen(prefix.text);
         prefix.slot = slot_of_key(bytes_of(prefix.name));
-        if (prefix.in_force || prefix.moving || prefix.recent) {
+        if (prefix.in_force || prefix.moving || prefix.recent || prefix.unsaved) {
             groups->prefixes[count++] = prefix;
         }
         groups->in_force += prefix.in_force;
@@ -214,6 +344,7 @@ static const struct key_groups *seal(struct key_groups *groups)
     }
     assert(groups->count <= GROUP_PREFIXES_MAX);
     assert((key_groups_moving(groups) == NULL) == (groups->step == GROUPS_STEADY));
+    assert(key_groups_unsaved(groups) == NULL || groups->step <= GROUPS_MEASURE);
     return groups;
 }
 
@@ -221,8 +352,8 @@ static const struct key_groups *seal(struct key_groups *groups)
 static bool may_follow(enum key_groups_step from, enum key_groups_step to)
 {
     switch (from) {
-    case GROUPS_STEADY: return to <= GROUPS_DRAIN;
-    case GROUPS_MEASURE: return to == GROUPS_DRAIN || to == GROUPS_STEADY;
+    case GROUPS_STEADY: return to <= GROUPS_DRAIN || to == GROUPS_CLEAN;
+    case GROUPS_MEASURE: return to == GROUPS_DRAIN || to == GROUPS_STEADY || to == GROUPS_CLEAN;
     case GROUPS_DRAIN: return to == GROUPS_COPY || to == GROUPS_SWITCH;
     case GROUPS_COPY: return to == GROUPS_SWITCH;
     case GROUPS_SWITCH: return to == GROUPS_CLEAN;
@@ -267,11 +398,6 @@ static bool is_prefix(struct bytes text)
     return text.size > 0 && text.size <= GROUP_PREFIX_SIZE_MAX;
 }
 
-static bool is_of(const struct group_prefix *prefix, struct bytes name)
-{
-    return bytes_equal(bytes_of(prefix->name), name);
-}
-
 /* The index of the group's prefix, whether it is in force or not; groups->count = none. */
 static size_t index_of(const struct key_groups *groups, struct bytes name, struct bytes text)
 {
@@ -285,12 +411,13 @@ static size_t index_of(const struct key_groups *groups, struct bytes name, struc
 
 bool key_groups_grant(const struct key_groups *groups, const struct group_proposal *proposal)
 {
+    const bool removes = group_proposal_removes(proposal);
     if (groups == NULL) {
-        return proposal->prefix_count == 0;
+        return removes;
     }
     for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        const bool differs = proposal->prefix_count == 0 || (proposal->keep && !prefix->keep);
+        const bool differs = removes || (proposal->keep && !prefix->keep);
         if (is_of(prefix, proposal->name) && (prefix->moving || (prefix->in_force && differs))) {
             return false;
         }
@@ -300,27 +427,28 @@ bool key_groups_grant(const struct key_groups *groups, const struct group_propos
             return false;
         }
     }
-    return true;
+    return !proposal->rest ||
+           index_of(groups, proposal->name, BYTES_LITERAL("")) < groups->in_force;
 }
 
-/* False: `why` says what is wrong. */
+/* The empty text is the rest. False: `why` says what is wrong. */
 static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes text,
                        char why[GROUPS_WHY_SIZE])
 {
-    if (!is_prefix(text)) {
-        snprintf(why, GROUPS_WHY_SIZE, "a prefix has 1 to %d bytes, and no control character",
-                 GROUP_PREFIX_SIZE_MAX);
-        return false;
-    }
     const size_t own = index_of(next, name, text);
     for (size_t i = 0; i < next->count; i++) {
         const struct group_prefix *other = &next->prefixes[i];
-        if (i != own && (other->in_force || other->moving) &&
-            overlap(group_prefix_text(other), text)) {
+        if (i == own || !(other->in_force || other->moving) ||
+            !conflict(group_prefix_text(other), text)) {
+            continue;
+        }
+        if (text.size == 0) {
+            snprintf(why, GROUPS_WHY_SIZE, "the group '%s' has the rest already", other->name);
+        } else {
             snprintf(why, GROUPS_WHY_SIZE, "the prefix '%.*s' overlaps '%s' of the group '%s'",
                      (int)text.size, text.data, other->text, other->name);
-            return false;
         }
+        return false;
     }
     if (own == GROUP_PREFIXES_MAX) {
         snprintf(why, GROUPS_WHY_SIZE, "all groups together may have %d prefixes",
@@ -338,14 +466,38 @@ static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes 
     return true;
 }
 
-int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
-                     const struct key_groups **out, char why[GROUPS_WHY_SIZE])
+/* False: `why` says what is wrong. */
+static bool is_valid(const struct group_proposal *proposal, uint16_t level,
+                     char why[GROUPS_WHY_SIZE])
 {
     if (!is_name(proposal->name)) {
         snprintf(why, GROUPS_WHY_SIZE,
                  "the name of a group has 1 to %d letters, digits, '_', '.' or '-', and does not "
                  "begin with '-'",
                  GROUP_NAME_SIZE_MAX);
+        return false;
+    }
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        if (!is_prefix(proposal->prefixes[i])) {
+            snprintf(why, GROUPS_WHY_SIZE, "a prefix has 1 to %d bytes, and no control character",
+                     GROUP_PREFIX_SIZE_MAX);
+            return false;
+        }
+    }
+    if (proposal->rest && !level_has(level, FEATURE_REST_GROUP)) {
+        snprintf(why, GROUPS_WHY_SIZE,
+                 "a group for the rest needs feature level %u, and the cluster has %u: upgrade all "
+                 "nodes first",
+                 feature_levels[FEATURE_REST_GROUP], level);
+        return false;
+    }
+    return true;
+}
+
+int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
+                     uint16_t level, const struct key_groups **out, char why[GROUPS_WHY_SIZE])
+{
+    if (!is_valid(proposal, level, why)) {
         return TORC_EINVAL;
     }
     if (key_groups_grant(groups, proposal)) {
@@ -354,7 +506,8 @@ int key_groups_begin(const struct key_groups *groups, const struct group_proposa
     if (key_groups_step(groups) != GROUPS_STEADY) {
         return TORC_EAGAIN;
     }
-    const size_t more = proposal->prefix_count;
+    const bool removes = group_proposal_removes(proposal);
+    const size_t more = proposal->prefix_count + proposal->rest;
     struct key_groups *next =
         copy_for_next(groups, more < GROUP_PREFIXES_MAX ? more : GROUP_PREFIXES_MAX);
     if (next == NULL) {
@@ -365,11 +518,13 @@ int key_groups_begin(const struct key_groups *groups, const struct group_proposa
         struct group_prefix *prefix = &next->prefixes[i];
         if (prefix->in_force && is_of(prefix, proposal->name)) {
             keep = keep || prefix->keep;
-            prefix->moving = proposal->prefix_count == 0;
+            prefix->moving = removes;
         }
     }
-    for (size_t i = 0; i < proposal->prefix_count; i++) {
-        if (!add_prefix(next, proposal->name, proposal->prefixes[i], why)) {
+    for (size_t i = 0; i < more; i++) {
+        const struct bytes text =
+            i < proposal->prefix_count ? proposal->prefixes[i] : BYTES_LITERAL("");
+        if (!add_prefix(next, proposal->name, text, why)) {
             free(next);
             return TORC_EINVAL;
         }
@@ -379,9 +534,9 @@ int key_groups_begin(const struct key_groups *groups, const struct group_proposa
             next->prefixes[i].keep = keep;
         }
     }
-    next->step = key_groups_moving(next) == NULL ? GROUPS_STEADY
-                 : proposal->prefix_count > 0    ? GROUPS_MEASURE
-                                                 : GROUPS_DRAIN;
+    next->step = key_groups_moving(next) == NULL                      ? GROUPS_STEADY
+                 : !removes || level_has(level, FEATURE_GROUP_CHECKS) ? GROUPS_MEASURE
+                                                                      : GROUPS_DRAIN;
     next->failure = GROUPS_NO_FAILURE;
     *out = seal_step(groups, next);
     return TORC_OK;
@@ -406,16 +561,59 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
     }
     next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
     next->switches += step == GROUPS_COPY;
+    const bool moves_rest = step == GROUPS_COPY && key_groups_moving(groups)->size == 0;
+    const bool forgets = step == GROUPS_STEADY && key_groups_unsaved(groups) == NULL;
     for (size_t i = 0; i < next->count; i++) {
         struct group_prefix *prefix = &next->prefixes[i];
         if (step == GROUPS_COPY && prefix->moving) {
             prefix->in_force = !prefix->in_force;
             prefix->recent = true;
         }
+        prefix->passed = !prefix->in_force && prefix->recent && !forgets &&
+                         (step == GROUPS_COPY ? !prefix->moving && (prefix->passed || moves_rest)
+                                              : prefix->passed);
         prefix->moving = prefix->moving && step != GROUPS_CLEAN;
-        prefix->recent = prefix->recent && step != GROUPS_STEADY;
+        prefix->recent = prefix->recent && !forgets;
+        prefix->unsaved = false; /* GROUPS_MEASURE ends with a cut too */
     }
     return seal_step(groups, next);
+}
+
+const struct key_groups *key_groups_end_unsaved(const struct key_groups *groups)
+{
+    assert(groups->step == GROUPS_CLEAN);
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    next->step = GROUPS_STEADY;
+    for (size_t i = 0; i < next->count; i++) {
+        next->prefixes[i].unsaved = next->prefixes[i].moving;
+        next->prefixes[i].moving = false;
+    }
+    return seal_step(groups, next);
+}
+
+const struct key_groups *key_groups_clean_again(const struct key_groups *groups)
+{
+    assert(key_groups_unsaved(groups) != NULL);
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    next->step = GROUPS_CLEAN;
+    next->failure = groups->step == GROUPS_MEASURE ? GROUPS_NO_OWNER : groups->failure;
+    for (size_t i = 0; i < next->count; i++) {
+        next->prefixes[i].moving = next->prefixes[i].unsaved;
+        next->prefixes[i].unsaved = false;
+    }
+    return seal_step(groups, next);
+}
+
+enum key_groups_failure key_groups_failure_at(enum key_groups_failure failure, uint16_t level)
+{
+    return failure <= GROUPS_NO_ROOM || level_has(level, FEATURE_GROUP_CHECKS) ? failure
+                                                                               : GROUPS_NO_COPY;
 }
 
 const char *key_groups_step_name(enum key_groups_step step)
@@ -432,27 +630,65 @@ const char *key_groups_failure_text(enum key_groups_failure failure)
         [GROUPS_NO_MEMORY] = "a node had no memory for the keys",
         [GROUPS_NO_DRAIN] = "requests that were under way did not end in time",
         [GROUPS_NO_COPY] = "the keys of a slot could not be copied",
-        [GROUPS_NO_ROOM] = "the keys would not fit a node that owns the group's slot"};
+        [GROUPS_NO_ROOM] = "the keys would not fit the memory of a node that would get them",
+        [GROUPS_NO_DISK] = "the keys cannot be saved, because disks fail or are too slow",
+        [GROUPS_NO_REPLICAS] = "slots have fewer replicas than min-replicas-to-write",
+        [GROUPS_PAUSED] = "CLIENT PAUSE holds the writes of a node"};
     return texts[failure];
 }
 
 /* ---- the encoding ---- */
 
-void key_groups_write(const struct key_groups *groups, struct buf *out)
+static uint8_t flags_of(const struct group_prefix *prefix)
 {
+    return (uint8_t)((prefix->keep ? FLAG_KEEP : 0) | (prefix->in_force ? FLAG_IN_FORCE : 0) |
+                     (prefix->moving ? FLAG_MOVING : 0) | (prefix->recent ? FLAG_RECENT : 0) |
+                     (prefix->unsaved ? FLAG_UNSAVED : 0) | (prefix->passed ? FLAG_PASSED : 0));
+}
+
+/* The flags that a reader of this level gets. 0 = the reader does not get the prefix. */
+static uint8_t flags_at(const struct group_prefix *prefix, uint16_t level)
+{
+    const unsigned unknown = (level_has(level, FEATURE_GROUP_CHECKS) ? 0 : FLAG_UNSAVED) |
+                             (level_has(level, FEATURE_REST_GROUP) ? 0 : FLAG_PASSED);
+    const uint8_t flags = (uint8_t)(flags_of(prefix) & ~unknown);
+    const bool is_known = prefix->size > 0 || level_has(level, FEATURE_REST_GROUP);
+    return is_known && flags != FLAG_KEEP ? flags : 0;
+}
+
+bool key_groups_are_known_at(const struct key_groups *groups, uint16_t level)
+{
+    const enum key_groups_failure failure = key_groups_failure_at(groups->failure, level);
+    bool suit = level_has(level, FEATURE_KEY_GROUPS) && failure == groups->failure;
+    for (size_t i = 0; i < groups->count; i++) {
+        const uint8_t flags = flags_at(&groups->prefixes[i], level);
+        suit = suit && flags == flags_of(&groups->prefixes[i]);
+    }
+    return suit;
+}
+
+void key_groups_write(const struct key_groups *groups, uint16_t level, struct buf *out)
+{
+    size_t count = 0;
+    bool moves = false;
+    for (size_t i = 0; i < groups->count; i++) {
+        const uint8_t flags = flags_at(&groups->prefixes[i], level);
+        count += flags != 0;
+        moves = moves || (flags & FLAG_MOVING) != 0;
+    }
     write_u64(out, groups->version);
     write_u32(out, groups->switches);
-    write_u8(out, (uint8_t)groups->step);
-    write_u8(out, (uint8_t)groups->failure);
-    write_u8(out, (uint8_t)groups->count);
+    write_u8(out, (uint8_t)(moves ? groups->step : GROUPS_STEADY));
+    write_u8(out, (uint8_t)key_groups_failure_at(groups->failure, level));
+    write_u8(out, (uint8_t)count);
     for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        write_bytes16(out, bytes_of(prefix->name));
-        write_bytes16(out, group_prefix_text(prefix));
-        write_u8(out,
-                 (uint8_t)((prefix->keep ? FLAG_KEEP : 0) | (prefix->in_force ? FLAG_IN_FORCE : 0) |
-                           (prefix->moving ? FLAG_MOVING : 0) |
-                           (prefix->recent ? FLAG_RECENT : 0)));
+        const uint8_t flags = flags_at(prefix, level);
+        if (flags != 0) {
+            write_bytes16(out, bytes_of(prefix->name));
+            write_bytes16(out, group_prefix_text(prefix));
+            write_u8(out, flags);
+        }
     }
 }
 
@@ -465,8 +701,12 @@ static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
     prefix->in_force = (flags & FLAG_IN_FORCE) != 0;
     prefix->moving = (flags & FLAG_MOVING) != 0;
     prefix->recent = (flags & FLAG_RECENT) != 0;
+    prefix->unsaved = (flags & FLAG_UNSAVED) != 0;
+    prefix->passed = (flags & FLAG_PASSED) != 0;
     return !reader->failed && (flags & ~FLAGS) == 0 && (flags & ~FLAG_KEEP) != 0 &&
-           is_name(bytes_of(prefix->name)) && is_prefix(bytes_of(prefix->text));
+           (!prefix->passed || (prefix->recent && !prefix->in_force)) &&
+           is_name(bytes_of(prefix->name)) &&
+           (*prefix->text == '\0' || is_prefix(bytes_of(prefix->text)));
 }
 
 /* True if the decoded prefix is consistent with the prefixes before it. */
@@ -474,13 +714,15 @@ static bool fits(const struct key_groups *groups, size_t index)
 {
     const struct group_prefix *own = &groups->prefixes[index];
     for (const struct group_prefix *other = groups->prefixes; other < own; other++) {
+        /* Prefixes that are `unsaved` move again, in place of those that are moving now. */
         const bool both_count =
-            (own->in_force || own->moving) && (other->in_force || other->moving);
+            ((own->in_force || own->moving) && (other->in_force || other->moving)) ||
+            ((own->in_force || own->unsaved) && (other->in_force || other->unsaved));
         const bool move_apart =
-            own->moving && other->moving &&
+            ((own->moving && other->moving) || (own->unsaved && other->unsaved)) &&
             (own->in_force != other->in_force || strcmp(own->name, other->name) != 0);
         if (compare_prefixes(other, own) >= 0 || move_apart ||
-            (both_count && overlap(bytes_of(own->text), bytes_of(other->text)))) {
+            (both_count && conflict(bytes_of(own->text), bytes_of(other->text)))) {
             return false;
         }
     }
@@ -494,7 +736,7 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     const uint8_t step = read_u8(reader);
     const uint8_t failure = read_u8(reader);
     const size_t count = read_u8(reader);
-    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_NO_ROOM ||
+    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_PAUSED ||
         count > GROUP_PREFIXES_MAX) {
         return TORC_ECORRUPT;
     }
@@ -511,7 +753,8 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     for (size_t i = 0; i < count && valid; i++) {
         valid = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
     }
-    if (!valid || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY)) {
+    if (!valid || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY) ||
+        (key_groups_unsaved(groups) != NULL && step > GROUPS_MEASURE)) {
         free(groups);
         return TORC_ECORRUPT;
     }

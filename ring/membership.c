@@ -653,9 +653,15 @@ static const struct key_groups *next_groups(const struct membership_input *input
 {
     const struct view *view = input->view;
     const enum key_groups_step step = key_groups_step(view->groups);
-    if (key_groups_version(input->groups) == key_groups_version(view->groups) + 1 &&
-        level_has(view->level, FEATURE_KEY_GROUPS) && (step != GROUPS_STEADY || settled)) {
-        return key_groups_retain(input->groups);
+    if (key_groups_unsaved(view->groups) != NULL && !view_serves_all_slots(view)) {
+        return key_groups_clean_again(view->groups);
+    }
+    const struct key_groups *asked = input->groups;
+    /* Keys are held only once every node has had its chance to object. */
+    if (key_groups_version(asked) == key_groups_version(view->groups) + 1 &&
+        key_groups_are_known_at(asked, view->level) &&
+        (settled || (step != GROUPS_STEADY && asked->step != GROUPS_DRAIN))) {
+        return key_groups_retain(asked);
     }
     if (step >= GROUPS_MEASURE && step <= GROUPS_COPY && !view_serves_all_slots(view)) {
         return key_groups_next(view->groups, GROUPS_NO_OWNER); /* do not block keys for long */
@@ -767,7 +773,7 @@ struct view *membership_next(const struct membership_input *input)
     } else if (!changed && settled) {
         changed = begin_change(input, next);
     }
-    if (!next->changing || key_groups_step(next->groups) != GROUPS_STEADY) {
+    if (!next->changing || key_groups_need_cuts(next->groups)) {
         changed = change_groups(input, settled, next) || changed;
     }
     changed = choose_voters(input, next) || changed;

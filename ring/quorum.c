@@ -435,6 +435,19 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
     return TORC_OK;
 }
 
+/* Any node may object to a step of the key groups, and the step's success does not overrule it. */
+static bool takes_groups(const struct quorum *quorum, const struct key_groups *groups)
+{
+    const struct key_groups *asked = quorum->asked_groups;
+    if (key_groups_version(groups) != key_groups_version(quorum->view->groups) + 1) {
+        return false;
+    }
+    const bool has_objection = key_groups_version(asked) == groups->version &&
+                               asked->failure != GROUPS_NO_FAILURE &&
+                               quorum->now_ms < quorum->asked_groups_ms + PROPOSAL_FRESH_MS;
+    return !has_objection || groups->failure != GROUPS_NO_FAILURE;
+}
+
 static int handle_proposal(struct quorum *quorum, const struct quorum_wire *wire)
 {
     /* A view that the asker does not know yet may have granted it. */
@@ -444,7 +457,8 @@ static int handle_proposal(struct quorum *quorum, const struct quorum_wire *wire
     if (!node_id_is_zero(&wire->forget)) {
         quorum->asked_forget = wire->forget;
     }
-    if (key_groups_version(wire->groups) == key_groups_version(quorum->view->groups) + 1) {
+    if (takes_groups(quorum, wire->groups)) {
+        quorum->asked_groups_epoch = wire->epoch;
         key_groups_release(quorum->asked_groups);
         quorum->asked_groups = key_groups_retain(wire->groups);
         quorum->asked_groups_ms = quorum->now_ms;

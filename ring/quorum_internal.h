@@ -17,6 +17,8 @@
 #include "ring/quorum_message.h"
 #include "ring/quorum_peers.h"
 
+#define PROPOSAL_FRESH_MS 1500 /* a voter forgets a proposal that is not repeated */
+
 #define QUORUM_QUEUE_MAX 16384 /* messages that wait to be taken; any more are dropped */
 #define REPORT_FRESH_MS 1500   /* an accusation that is not repeated is withdrawn */
 
@@ -64,6 +66,7 @@ struct quorum {
     uint64_t asked_ring_ms;                /* when the ring's proposal was last heard */
     const struct key_groups *asked_groups; /* retained; NULL = none */
     uint64_t asked_groups_ms;
+    uint64_t asked_groups_epoch;                   /* of the proposer's view */
     struct persistence_proposal asked_persistence; /* under the present view */
 
     /* a node that knows a newer view; see quorum_behind */

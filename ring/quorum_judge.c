@@ -4,9 +4,8 @@
 
 #include <stdlib.h>
 
-#define RANK_DELAY_MS 200 /* for each voter of a lower id, which should have proposed by then */
-#define PROPOSAL_FRESH_MS 1500
-#define READY_WAIT_MS 1000      /* ready slots wait so long, to move with other nodes' slots */
+#define RANK_DELAY_MS 200  /* for each voter of a lower id, which should have proposed by then */
+#define READY_WAIT_MS 1000 /* ready slots wait so long, to move with other nodes' slots */
 #define SHORTAGE_FRESH_MS 1000  /* a shortage is cached so long: it takes a placement to compute */
 #define SHORTAGE_SHOWN_MS 10000 /* so that torc-ring can ask why its change has not begun */
 
@@ -192,10 +191,13 @@ static const struct ring_proposal *asked_ring(const struct quorum *quorum)
     return quorum->asked_ring.tag != 0 && fresh ? &quorum->asked_ring : NULL;
 }
 
+/* A slot that has lost all owners since the proposal may have lost the work that it reports. */
 static const struct key_groups *asked_groups(const struct quorum *quorum)
 {
-    return quorum->now_ms < quorum->asked_groups_ms + PROPOSAL_FRESH_MS ? quorum->asked_groups
-                                                                        : NULL;
+    return quorum->now_ms < quorum->asked_groups_ms + PROPOSAL_FRESH_MS &&
+                   quorum->asked_groups_epoch >= quorum->view->outage_epoch
+               ? quorum->asked_groups
+               : NULL;
 }
 
 static bool all_ready(const struct view *view, const struct member_state *states)

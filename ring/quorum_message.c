@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum.h"
 
 #include <string.h>
@@ -188,7 +189,7 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
         write_id(out, &wire->forget);
         ring_proposal_write(&wire->ring, out);
         if (wire->groups != NULL) {
-            key_groups_write(wire->groups, out);
+            key_groups_write(wire->groups, FEATURE_LEVEL, out);
         }
         return;
     }

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 uint16_t crc16(struct bytes bytes);
@@ -24,5 +25,10 @@ uint16_t slot_of_key(struct bytes key);
 /* Writes a binary key of that slot, by which a command on a whole slot is routed. It begins with a
  * zero byte, so it is in no key group. */
 void slot_make_key(uint16_t slot, char key[SLOT_KEY_SIZE]);
+/* True if the key has the form of those that slot_make_key writes. */
+static inline bool slot_is_routing_key(struct bytes key)
+{
+    return key.size == SLOT_KEY_SIZE && *key.data == '\0';
+}
 
 #endif

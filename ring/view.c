@@ -601,6 +601,17 @@ err_after_owners:
     return error;
 }
 
+bool view_gets_moving_keys(const struct view *view, const struct key_groups *change, size_t node)
+{
+    const uint16_t slot = key_groups_target_slot(change);
+    uint16_t owners[COPIES_MAX];
+    size_t count = slot == GROUPS_OWN_SLOTS ? 0 : view_owners(view, slot, owners);
+    while (count > 0 && owners[count - 1] != node) {
+        count--;
+    }
+    return slot == GROUPS_OWN_SLOTS || count > 0;
+}
+
 int view_seal(struct view *view)
 {
     return seal(view, false);

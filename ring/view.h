@@ -221,6 +221,9 @@ size_t view_owners_placed(const struct view *view, uint16_t slot, uint16_t out[C
 /* The nodes whose copies hold every acknowledged write: the owners; or if no owner is up, the nodes
  * that are syncing and were up last. 0 = all copies are lost, or no node leads the slot. */
 size_t view_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
+/* True if view->nodes[node] may get keys by this change of the key groups, which has not switched
+ * yet. */
+bool view_gets_moving_keys(const struct view *view, const struct key_groups *change, size_t node);
 /* True if `node` is in a list of nodes, such as these functions fill. -1 is in no list. */
 static inline bool view_list_has(const uint16_t *nodes, size_t count, int node)
 {

@@ -150,7 +150,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
         persistence_write(&view->persistence, out);
     }
     if (has_groups) {
-        key_groups_write(view->groups, out);
+        key_groups_write(view->groups, level_common(view->level, reader_level), out);
     }
 }
 
@@ -306,9 +306,9 @@ static int read_view(struct reader *reader, struct view *view)
         reader->failed = reader->failed || !level_has(view->level, FEATURE_PERSISTENCE);
     }
     if ((flags & VIEW_FLAG_GROUPS) != 0) {
-        error = !level_has(view->level, FEATURE_KEY_GROUPS)
-                    ? TORC_ECORRUPT
-                    : key_groups_read(reader, &view->groups);
+        error = key_groups_read(reader, &view->groups);
+        reader->failed =
+            reader->failed || (error == 0 && !key_groups_are_known_at(view->groups, view->level));
     }
     return error != 0 ? error : reader_finish(reader);
 }

@@ -1,9 +1,13 @@
 #include "client/ring/advice.h"
 
 #include "base/text.h"
-#include "client/ring/info.h"
+#include "ring/feature_level.h"
 
 #include <string.h>
+
+#define REST_PER_MINUTE_MIN 600       /* fewer transactions over slots cost too little to matter */
+#define REST_OPS_PER_SECOND_MAX 50000 /* leaves the one core of a slot room to spare */
+#define REST_GROWTH 2                 /* the keys must fit so many times */
 
 void advice_deinit(struct advice *advice)
 {
@@ -79,6 +83,48 @@ void advice_read(struct advice *advice, struct bytes info)
     }
 }
 
+void advice_count(struct advice *advice, const struct node_info *info)
+{
+    const uint64_t memory = info->memory_limit != 0 ? info->memory_limit : info->machine_bytes;
+    if (info->transaction_calls == INFO_UNKNOWN || info->crossing_calls == INFO_UNKNOWN ||
+        info->crossing_per_minute == INFO_UNKNOWN || info->ops_per_second == INFO_UNKNOWN ||
+        memory == INFO_UNKNOWN) {
+        return;
+    }
+    advice->least_memory =
+        advice->node_count == 0 || memory < advice->least_memory ? memory : advice->least_memory;
+    advice->node_count++;
+    advice->transaction_calls += info->transaction_calls;
+    advice->crossing_calls += info->crossing_calls;
+    advice->crossing_per_minute += info->crossing_per_minute;
+    advice->memory_bytes += info->memory_bytes;
+    advice->ops_per_second += info->ops_per_second;
+}
+
+void advice_consider_rest(struct advice *advice, const struct view *view)
+{
+    if (advice->node_count != view->node_count || advice->count == ADVICE_GROUPS_MAX ||
+        !level_has(view->level, FEATURE_REST_GROUP) || key_groups_rest(view->groups) != NULL ||
+        key_groups_step(view->groups) != GROUPS_STEADY) {
+        return;
+    }
+    uint64_t advised_per_minute = 0;
+    for (size_t i = 0; i < advice->count; i++) {
+        advised_per_minute += advice->groups[i].per_minute;
+    }
+    const bool is_needed = advice->crossing_per_minute >= REST_PER_MINUTE_MIN &&
+                           advice->crossing_calls > advice->transaction_calls / 2 &&
+                           advised_per_minute < advice->crossing_per_minute / 2;
+    /* The nodes count every copy of a key. A group may use a node's memory divided by the number of
+     * copies, so that number cancels out. */
+    const bool fits = advice->memory_bytes <= advice->least_memory / REST_GROWTH &&
+                      advice->ops_per_second <= REST_OPS_PER_SECOND_MAX;
+    if (is_needed && fits) {
+        advice->groups[advice->count++] = (struct advised_group){
+            .name = "rest", .per_minute = advice->crossing_per_minute, .is_rest = true};
+    }
+}
+
 void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view)
 {
@@ -92,6 +138,7 @@ void advice_write_command(struct buf *out, const struct advised_group *group,
                       strchr(node->host, ':') != NULL ? "torc-ring -s '[%s]:%u' group add %s"
                                                       : "torc-ring -s %s:%u group add %s",
                       node->host, node->client_port, group->name);
+    buf_append_text(out, group->is_rest ? " --rest" : "");
     for (struct bytes rest = words, word; next_word(&rest, &word);) {
         if (!is_covered(words, word, false)) {
             buf_append_format(out, " %.*s", (int)word.size, word.data);

@@ -6,6 +6,7 @@
 #define TORC_CLIENT_RING_ADVICE_H
 
 #include "base/buf.h"
+#include "client/ring/info.h"
 #include "ring/view.h"
 
 #include <stdint.h>
@@ -20,12 +21,24 @@ struct advice {
         char name[ADVICE_NAME_SIZE];
         uint64_t per_minute; /* transactions that cross slots */
         struct buf prefixes; /* quoted for a shell, each preceded by a space */
+        bool is_rest;
     } groups[ADVICE_GROUPS_MAX];
+
+    /* Sums over the nodes, for the advice on a group for the rest. */
+    size_t node_count;
+    uint64_t transaction_calls, crossing_calls, crossing_per_minute;
+    uint64_t memory_bytes, ops_per_second;
+    uint64_t least_memory; /* that any node may use; 0 = not known yet */
 };
 
 void advice_deinit(struct advice *advice);
 /* Adds the suggestions in a node's reply to INFO. Skips malformed lines. */
 void advice_read(struct advice *advice, struct bytes info);
+/* Adds a node's figures. */
+void advice_count(struct advice *advice, const struct node_info *info);
+/* After all nodes were read: advises a group for the rest if most transactions cross slots, the
+ * other advice would not end that, and one node could take all keys and all requests. */
+void advice_consider_rest(struct advice *advice, const struct view *view);
 /* Appends the command that adds the group. It names a node of the view, because the operator's own
  * -s may hold a password. */
 void advice_write_command(struct buf *out, const struct advised_group *group,

@@ -31,7 +31,11 @@ struct node_info {
     uint64_t memory_bytes;            /* never unknown */
     uint64_t memory_limit;            /* 0 = none */
     uint64_t memory_overhead;         /* the part of the limit that keys cannot use */
+    uint64_t machine_bytes;
     uint64_t evicted_keys;
+    uint64_t transaction_calls;        /* of EXEC and of scripts, since the node began */
+    uint64_t crossing_calls;           /* transactions over several slots, likewise */
+    uint64_t crossing_per_minute;      /* lately */
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
     uint64_t ops_per_second;

@@ -10,7 +10,8 @@
 #include <string.h>
 
 #define ACCEPTED_OPTIONS                                                                           \
-    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --replace, --flush, --dry-run, "     \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
+    "--dry-run, "                                                                                  \
     "--follow, "                                                                                   \
     "--switch, --for WHOM, --source-*, --user, --password[-file], "                                \
     "--tls[-ca|-cert|-key|-name], --help, --version"
@@ -19,7 +20,7 @@
     "import, "                                                                                     \
     "compare, export"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
-#define ACCEPTED_GROUP "group add NAME PREFIX..., group list, group remove NAME"
+#define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_READERS "redis, valkey, redis-7.0"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
 
@@ -81,6 +82,7 @@ const char *ring_options_help(void)
            "  check                verify views, leaders and that all copies are equal,\n"
            "                       while the cluster is used\n"
            "  group add NAME PREFIX...  keep all keys with these prefixes in one slot\n"
+           "  group add NAME --rest     keep all keys of no other group in one slot\n"
            "  group list           the key groups, and where they are\n"
            "  group remove NAME    move the keys of a group back to their own slots\n"
            "  import SOURCE        copy the keys and functions of Redis or Valkey\n"
@@ -99,6 +101,7 @@ const char *ring_options_help(void)
            "      --json           JSON instead of text\n"
            "      --yes            change without asking\n"
            "      --watch          after a change has begun, go on as watch\n"
+           "      --rest           group add: take all keys that are in no other group\n"
            "      --keep           group add: never evict the keys of the group\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
@@ -305,7 +308,7 @@ static int parse_group(struct ring_options *out, const struct words *words,
     const bool adds = strcmp(action, "add") == 0;
     const bool removes = strcmp(action, "remove") == 0;
     const bool lists = strcmp(action, "list") == 0;
-    const int needed = adds ? 3 : removes ? 2 : 1;
+    const int needed = adds ? 3 - out->group.rest : removes ? 2 : 1;
     if (words->count > 0 && !adds && !removes && !lists) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "group: unknown action '%.100s'; accepted: " ACCEPTED_GROUP, action);
@@ -314,6 +317,10 @@ static int parse_group(struct ring_options *out, const struct words *words,
     if (words->count < needed || (words->count > needed && !adds)) {
         (void)snprintf(error, RING_ERROR_SIZE, "group: too %s arguments; accepted: " ACCEPTED_GROUP,
                        words->count < needed ? "few" : "many");
+        return TORC_EINVAL;
+    }
+    if (out->group.rest && !adds) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--rest: only with group add");
         return TORC_EINVAL;
     }
     if (words->count - 2 > GROUP_PREFIXES_MAX) {
@@ -423,8 +430,12 @@ static int check(const struct ring_options *options, const struct words *words,
                        idle_yes ? ", group add, group remove, import" : "");
         return TORC_EINVAL;
     }
-    if (options->group.keep && options->group.prefix_count == 0) {
-        (void)snprintf(error, RING_ERROR_SIZE, "--keep: only with group add");
+    const struct group_request *group = &options->group;
+    const bool adds =
+        options->verb == RING_GROUP_CHANGE && (group->prefix_count > 0 || group->rest);
+    if ((group->keep || group->rest) && !adds) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: only with group add",
+                       group->keep ? "--keep" : "--rest");
         return TORC_EINVAL;
     }
     if (check_import(options) != NULL) {
@@ -472,6 +483,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         {"yes", no_argument, NULL, 'y'},
         {"watch", no_argument, NULL, 'w'},
         {"keep", no_argument, NULL, 'k'},
+        {"rest", no_argument, NULL, 'r'},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'v'},
         {"replace", no_argument, NULL, 'R'},
@@ -508,6 +520,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         case 'y': out->yes = true; break;
         case 'w': out->watch = true; break;
         case 'k': out->group.keep = true; break;
+        case 'r': out->group.rest = true; break;
         case 'h': out->help = true; return TORC_OK;
         case 'v': out->version = true; return TORC_OK;
         case ':':

@@ -48,8 +48,9 @@ struct change_request {
 struct group_request {
     const char *name;
     char **prefixes;
-    size_t prefix_count; /* at most GROUP_PREFIXES_MAX; 0 = remove the group */
+    size_t prefix_count; /* at most GROUP_PREFIXES_MAX */
     bool keep;
+    bool rest; /* without this and without prefixes, the group is removed */
 };
 
 /* What is imported or compared. The texts are borrowed from argv. */

@@ -17,7 +17,7 @@ static double wait_seconds(const struct group_plan *plan)
     }
     /* The keys of a removed group are all in one slot. Adding a group needs a scan to find its
      * keys. */
-    const double scan = plan->proposal->prefix_count == 0
+    const double scan = group_proposal_removes(plan->proposal)
                             ? 0
                             : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
     return !plan->is_measured
@@ -29,21 +29,6 @@ static double wait_seconds(const struct group_plan *plan)
 static bool is_member(const struct group_prefix *prefix, const char *name)
 {
     return prefix->in_force && strcmp(prefix->name, name) == 0;
-}
-
-/* A prefix of the group whose name sorts next after that of `previous`, which may be NULL. */
-static const struct group_prefix *next_group(const struct key_groups *groups,
-                                             const struct group_prefix *previous)
-{
-    const struct group_prefix *next = NULL;
-    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
-        const struct group_prefix *prefix = &groups->prefixes[i];
-        if ((previous == NULL || strcmp(prefix->name, previous->name) > 0) &&
-            (next == NULL || strcmp(prefix->name, next->name) < 0)) {
-            next = prefix;
-        }
-    }
-    return next;
 }
 
 /* Appends a blank and the word, on a new, indented line if it does not fit on the last one. */
@@ -82,9 +67,9 @@ static void render_change(struct buf *out, const struct key_groups *groups, stru
 void render_groups(struct buf *out, const struct view *view, struct look look)
 {
     const struct key_groups *groups = view->groups;
-    const struct group_prefix *group = next_group(groups, NULL);
+    const struct group_prefix *group = key_groups_after(groups, NULL);
     int width = (int)strlen("name");
-    for (const struct group_prefix *g = group; g != NULL; g = next_group(groups, g)) {
+    for (const struct group_prefix *g = group; g != NULL; g = key_groups_after(groups, g)) {
         width = (int)strlen(g->name) > width ? (int)strlen(g->name) : width;
     }
     if (group == NULL) {
@@ -93,7 +78,7 @@ void render_groups(struct buf *out, const struct view *view, struct look look)
         buf_append_format(out, "%-*s %5s %-*s keep prefixes\n", width, "name", "slot",
                           ADDRESS_WIDTH_MAX, "primary");
     }
-    for (; group != NULL; group = next_group(groups, group)) {
+    for (; group != NULL; group = key_groups_after(groups, group)) {
         uint16_t owners[COPIES_MAX];
         char address[CELL_SIZE] = "-";
         if (view_owners(view, group->slot, owners) > 0) {
@@ -103,7 +88,8 @@ void render_groups(struct buf *out, const struct view *view, struct look look)
                           ADDRESS_WIDTH_MAX, address, group->keep ? "yes" : "no");
         for (size_t i = 0; i < groups->count; i++) {
             if (is_member(&groups->prefixes[i], group->name)) {
-                append_word(out, groups->prefixes[i].text);
+                append_word(out,
+                            groups->prefixes[i].size > 0 ? groups->prefixes[i].text : "--rest");
             }
         }
         buf_append_text(out, "\n");
@@ -113,10 +99,10 @@ void render_groups(struct buf *out, const struct view *view, struct look look)
 
 void render_group_names(struct buf *out, const struct view *view, struct look look)
 {
-    const struct group_prefix *group = next_group(view->groups, NULL);
+    const struct group_prefix *group = key_groups_after(view->groups, NULL);
     if (group != NULL) {
         buf_append_text(out, "key groups:");
-        for (; group != NULL; group = next_group(view->groups, group)) {
+        for (; group != NULL; group = key_groups_after(view->groups, group)) {
             append_word(out, group->name);
         }
         buf_append_text(out, "\n");
@@ -126,15 +112,21 @@ void render_group_names(struct buf *out, const struct view *view, struct look lo
 
 static void render_moves(struct buf *out, const struct group_plan *plan)
 {
-    const uint16_t slot = key_groups_moving(plan->next)->slot;
-    buf_append_text(out, "Keys move that begin with:");
-    for (size_t i = 0; i < plan->next->count; i++) {
-        if (plan->next->prefixes[i].moving) {
-            append_word(out, plan->next->prefixes[i].text);
+    const uint16_t slot = key_groups_target_slot(plan->next);
+    struct bytes prefixes[GROUP_PREFIXES_MAX];
+    const size_t prefix_count = key_groups_list_moving(plan->next, prefixes);
+    const bool has_rest = prefixes[0].size == 0;
+    if (has_rest) {
+        buf_append_text(out, "All keys move that are in no other group.");
+    } else {
+        buf_append_text(out, "Keys move that begin with:");
+        for (size_t i = 0; i < prefix_count; i++) {
+            append_word(out, prefixes[i].data);
         }
     }
-    if (plan->proposal->prefix_count == 0) {
-        buf_append_format(out, "\nThey leave slot %u for their own slots, on all nodes.\n", slot);
+    if (slot == GROUPS_OWN_SLOTS) {
+        buf_append_format(out, "\nThey leave slot %u for their own slots, on all nodes.\n",
+                          key_groups_moving(plan->next)->slot);
         return;
     }
     uint16_t owners[COPIES_MAX];
@@ -182,7 +174,7 @@ static const struct group_prefix *planned_group(const struct group_plan *plan)
 void render_group_plan(struct buf *out, const struct group_plan *plan)
 {
     const struct group_prefix *group = planned_group(plan);
-    const bool removes = plan->proposal->prefix_count == 0;
+    const bool removes = group_proposal_removes(plan->proposal);
     if (plan->next == NULL) {
         buf_append_format(out, "Nothing to do: the key group %s is as asked.\n", group->name);
         return;
@@ -206,14 +198,17 @@ static json_t *group_json(const struct view *view, const struct key_groups *grou
                           const struct group_prefix *group, bool moving)
 {
     json_t *prefixes = json_array();
+    bool has_rest = false;
     for (size_t i = 0; groups != NULL && i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        if (moving ? prefix->moving : is_member(prefix, group->name)) {
+        const bool is_listed = moving ? prefix->moving : is_member(prefix, group->name);
+        has_rest = has_rest || (is_listed && prefix->size == 0);
+        if (is_listed && prefix->size > 0) {
             prefixes = json_parts_append(prefixes, json_parts_text(prefix->text));
         }
     }
-    return json_parts_join(json_pack("{s:s, s:b, s:o}", "name", group->name, "keep", group->keep,
-                                     "prefixes", prefixes),
+    return json_parts_join(json_pack("{s:s, s:b, s:b, s:o}", "name", group->name, "keep",
+                                     group->keep, "rest", has_rest, "prefixes", prefixes),
                            json_parts_place(view, group->slot));
 }
 
@@ -221,8 +216,8 @@ json_t *render_groups_json(const struct view *view)
 {
     const struct key_groups *groups = view->groups;
     json_t *all = json_array();
-    for (const struct group_prefix *group = next_group(groups, NULL); group != NULL;
-         group = next_group(groups, group)) {
+    for (const struct group_prefix *group = key_groups_after(groups, NULL); group != NULL;
+         group = key_groups_after(groups, group)) {
         all = json_parts_append(all, group_json(view, groups, group, false));
     }
     json_t *change = json_null();
@@ -238,7 +233,7 @@ json_t *render_group_plan_json(const struct group_plan *plan, const char *outcom
 {
     const double seconds = wait_seconds(plan);
     json_t *out = json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
-                            plan->proposal->prefix_count == 0 ? "group remove" : "group add",
+                            group_proposal_removes(plan->proposal) ? "group remove" : "group add",
                             "outcome", outcome, "keys", (json_int_t)plan->moved.keys, "bytes",
                             (json_int_t)plan->moved.bytes, "wait_seconds",
                             seconds < 0 ? json_null() : json_real(seconds));

@@ -195,10 +195,13 @@ static void render_advice(struct buf *out, const struct summary *summary, struct
     for (size_t i = 0; i < advice->count; i++) {
         char rate[CELL_SIZE];
         cells_number(rate, (double)advice->groups[i].per_minute, 1000);
-        buf_append_format(out,
-                          "\n%sadvice:%s %s requests a minute cross slots. A key group would "
-                          "end that:\n  ",
-                          cells_colour(look, COLOUR_BOLD), cells_colour(look, COLOUR_NONE), rate);
+        buf_append_format(
+            out,
+            advice->groups[i].is_rest
+                ? "\n%sadvice:%s %s requests a minute cross slots, and all keys fit one node:\n  "
+                : "\n%sadvice:%s %s requests a minute cross slots. A key group would "
+                  "end that:\n  ",
+            cells_colour(look, COLOUR_BOLD), cells_colour(look, COLOUR_NONE), rate);
         advice_write_command(out, &advice->groups[i], summary->view);
         buf_append_text(out, "\n");
     }

@@ -137,6 +137,7 @@ void summary_read_info(struct summary *summary, size_t index, struct bytes info)
     }
     summary->nodes[index].info = read;
     advice_read(&summary->advice, info);
+    advice_count(&summary->advice, &read);
     while (info_next_replica(&info, &replica)) {
         const int found = view_find(summary->view, &replica.id);
         if (found >= 0) {
@@ -268,6 +269,7 @@ static int find_clock(struct summary *summary)
 int summary_judge(struct summary *summary)
 {
     add_up(summary);
+    advice_consider_rest(&summary->advice, summary->view);
     int result = find_balance(summary);
     if (result == TORC_OK) {
         result = find_clock(summary);

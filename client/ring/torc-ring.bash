@@ -74,7 +74,7 @@ _torc_ring() {
         [ "$change" != rebalance ] || choices+=' --by'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --follow --switch --yes'
         [ "$verb" != export ] || choices+=' --for --replace'
-        [ "$verb $action" != 'group add' ] || choices+=' --keep --yes'
+        [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --yes'
         [ "$verb $action" != 'group remove' ] || choices+=' --yes'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-master --source-password-file --source-ca --source-cert --source-key'

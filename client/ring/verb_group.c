@@ -10,7 +10,7 @@
 #define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked; a retry is safe */
 #define SIZE_TIMEOUT_MS 60000         /* each node scans all its keys */
 #define WORDS_OF_SIZE 3               /* TORC.GROUP SIZE name */
-#define WORDS_BEFORE_PREFIXES 5       /* TORC.GROUP ADD name KEEP PREFIXES */
+#define WORDS_BEFORE_PREFIXES 6       /* TORC.GROUP ADD name KEEP REST PREFIXES */
 
 /* Prints and frees the text. */
 static enum exit_code print(struct buf *text)
@@ -39,11 +39,14 @@ enum exit_code verb_group_list(struct session *session)
 static enum exit_code send_proposal(struct session *session, const struct group_proposal *proposal)
 {
     struct bytes argv[WORDS_BEFORE_PREFIXES + GROUP_PREFIXES_MAX] = {
-        BYTES_LITERAL("TORC.GROUP"), bytes_of(proposal->prefix_count > 0 ? "ADD" : "REMOVE"),
+        BYTES_LITERAL("TORC.GROUP"), bytes_of(group_proposal_removes(proposal) ? "REMOVE" : "ADD"),
         proposal->name};
     size_t argc = 3;
     if (proposal->keep) {
         argv[argc++] = BYTES_LITERAL("KEEP");
+    }
+    if (proposal->rest) {
+        argv[argc++] = BYTES_LITERAL("REST");
     }
     if (proposal->prefix_count > 0) {
         argv[argc++] = BYTES_LITERAL("PREFIXES");
@@ -110,22 +113,23 @@ static bool read_size(const redisReply *reply, struct group_size *out)
     return true;
 }
 
-/* Refuses if an owner of the group's slot lacks memory for the keys. The cluster checks this too,
+/* Refuses if a node that would get the keys lacks memory for them. The cluster checks this too,
  * but its error names neither the node nor the sizes. */
 static enum exit_code refuse_without_room(const struct group_plan *plan,
                                           const struct answers *answers)
 {
-    uint16_t owners[COPIES_MAX];
-    const size_t count = view_owners(plan->view, key_groups_moving(plan->next)->slot, owners);
     struct group_size size;
-    for (size_t rank = 0; rank < count && plan->proposal->prefix_count > 0; rank++) {
-        if (read_size(answers->replies[owners[rank]], &size) && size.room < plan->moved.bytes) {
+    /* Older nodes measure a removal as if it were an addition. */
+    const bool is_measured = plan->next->step == GROUPS_MEASURE;
+    for (size_t i = 0; i < answers->count && is_measured; i++) {
+        if (view_gets_moving_keys(plan->view, plan->next, i) &&
+            read_size(answers->replies[i], &size) && size.room < plan->moved.bytes) {
             char bytes[CELL_SIZE];
             char room[CELL_SIZE];
             char address[CELL_SIZE];
             cells_number(bytes, (double)plan->moved.bytes, 1024);
             cells_number(room, (double)size.room, 1024);
-            cells_address(address, &plan->view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+            cells_address(address, &plan->view->nodes[i], ADDRESS_WIDTH_MAX);
             return session_refuse(
                 EXIT_REFUSED, "the keys have %s bytes, and %s has room for %s: raise its --memory",
                 bytes, address, room);
@@ -173,18 +177,21 @@ static enum exit_code make_plan(struct session *session, struct group_plan *plan
 {
     const struct view *view = plan->view;
     char why[GROUPS_WHY_SIZE];
-    if (!level_has(view->level, FEATURE_KEY_GROUPS)) {
+    const enum feature feature = plan->proposal->rest ? FEATURE_REST_GROUP : FEATURE_KEY_GROUPS;
+    if (!level_has(view->level, feature)) {
         return session_refuse(EXIT_REFUSED,
-                              "key groups need feature level %d, and the cluster has %u: upgrade "
+                              "%s feature level %d, and the cluster has %u: upgrade "
                               "all nodes first",
-                              feature_levels[FEATURE_KEY_GROUPS], view->level);
+                              plan->proposal->rest ? "--rest needs" : "key groups need",
+                              feature_levels[feature], view->level);
     }
-    const int result = key_groups_begin(view->groups, plan->proposal, &plan->next, why);
+    const int result =
+        key_groups_begin(view->groups, plan->proposal, view->level, &plan->next, why);
     switch (result) {
     case TORC_OK: break;
     case TORC_EINVAL: return session_refuse(EXIT_USAGE, "%s", why);
     case TORC_EEXIST:
-        return plan->proposal->prefix_count > 0
+        return !group_proposal_removes(plan->proposal)
                    ? EXIT_WELL
                    : session_refuse(EXIT_USAGE, "there is no key group '%s': see `group list`",
                                     session->options->group.name);
@@ -211,7 +218,8 @@ enum exit_code verb_group_change(struct session *session)
     const struct group_proposal proposal = {.name = bytes_of(request->name),
                                             .prefixes = prefixes,
                                             .prefix_count = request->prefix_count,
-                                            .keep = request->keep};
+                                            .keep = request->keep,
+                                            .rest = request->rest};
     struct group_plan plan = {.view = session_view(session), .proposal = &proposal};
     enum exit_code code = refuse_if_mute(session);
     code = code == EXIT_WELL ? make_plan(session, &plan) : code;

@@ -552,8 +552,7 @@ static void write_advice(struct buf *out, const struct call *call)
     const struct user *user = login_restricted_user(call->session);
     if (wanted && call->session->login != NULL && (user == NULL || permit_all_reads(user))) {
         write_title(out, "Advice");
-        group_advice_write(&worker_node(call->worker)->key_stats->advice, clock_monotonic_ms(),
-                           out);
+        info_write_advice(out, worker_node(call->worker));
     }
 }
 

@@ -4,6 +4,8 @@
 #include "node/commands/call.h"
 #include "node/config/config_options.h"
 #include "node/core/node.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/os/clock.h"
 
 const struct command *info_find_used(struct node *node, size_t number, struct command_total *out)
 {
@@ -34,6 +36,24 @@ void info_write_commands(struct buf *out, struct node *node, const struct call *
                           total.calls == 0 ? 0.0 : time_us / (double)total.calls,
                           (unsigned long long)total.refused, (unsigned long long)total.failed);
     }
+}
+
+void info_write_advice(struct buf *out, struct node *node)
+{
+    uint64_t calls = 0;
+    struct command_total total;
+    for (size_t i = 0; i < COMMANDS_MAX; i++) {
+        const struct command *command = info_find_used(node, i, &total);
+        if (command != NULL &&
+            command_is_among(command, "eval eval_ro evalsha evalsha_ro exec fcall fcall_ro")) {
+            calls += total.calls;
+        }
+    }
+    const uint64_t now_ms = clock_monotonic_ms();
+    buf_append_format(
+        out, "transaction_calls:%llu\r\ncrossing_per_minute:%llu\r\n", (unsigned long long)calls,
+        (unsigned long long)group_advice_per_minute(&node->key_stats->advice, now_ms));
+    group_advice_write(&node->key_stats->advice, now_ms, out);
 }
 
 void info_write_errors(struct buf *out, struct node *node, const struct call *call)

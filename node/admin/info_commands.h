@@ -20,6 +20,8 @@ const struct command *info_find_used(struct node *node, size_t number, struct co
 
 void info_write_commands(struct buf *out, struct node *node, const struct call *call);
 void info_write_errors(struct buf *out, struct node *node, const struct call *call);
+/* The section Advice: how many transactions cross slots, and the key groups that would help. */
+void info_write_advice(struct buf *out, struct node *node);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
 void info_write_persistence(struct buf *out, struct node *node, const struct call *call);
 

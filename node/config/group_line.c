@@ -1,6 +1,7 @@
 #include "node/config/group_line.h"
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <stdio.h>
 
@@ -33,6 +34,8 @@ bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_
     for (struct bytes word = next_word(&text); word.size > 0 && is_plain; word = next_word(&text)) {
         if (bytes_equal(word, BYTES_LITERAL("--keep"))) {
             proposal->keep = true;
+        } else if (bytes_equal(word, BYTES_LITERAL("--rest"))) {
+            proposal->rest = true;
         } else if (*word.data == '-' || *word.data == '"' || *word.data == '\'' ||
                    proposal->prefix_count == GROUP_PREFIXES_MAX) {
             is_plain = false;
@@ -40,14 +43,15 @@ bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_
             out->prefixes[proposal->prefix_count++] = word;
         }
     }
-    if (!is_plain || proposal->prefix_count == 0) {
+    if (!is_plain || group_proposal_removes(proposal)) {
         snprintf(why, GROUPS_WHY_SIZE,
-                 "write group NAME PREFIX ... [--keep], without quotes, with up to %d prefixes",
+                 "write group NAME PREFIX ... [--keep], without quotes, with up to %d prefixes; or "
+                 "group NAME --rest [--keep]",
                  GROUP_PREFIXES_MAX);
         return false;
     }
     const struct key_groups *groups = NULL;
-    const int result = key_groups_begin(NULL, proposal, &groups, why);
+    const int result = key_groups_begin(NULL, proposal, FEATURE_LEVEL, &groups, why);
     key_groups_release(groups);
     return result != TORC_EINVAL;
 }

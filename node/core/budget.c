@@ -157,9 +157,11 @@ struct key_limits budget_key_limits(const struct books *books)
         return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
     }
     assert(books->stock.led_permille <= 1000);
-    const int64_t led = led_part(books, MARK_LIMIT, books->stock.led_permille);
-    const int64_t crowd =
-        passing(books) + books->balance[ACCOUNT_EFFECTS] - larger(-copied_excess(books, false), 0);
+    const int64_t unused = larger(-copied_excess(books, false), 0);
+    /* While moving keys exist twice, the led slots borrow what the copied slots do not use. */
+    const int64_t borrowed = books->stock.keys_move ? larger(unused - arriving(books), 0) : 0;
+    const int64_t led = led_part(books, MARK_LIMIT, books->stock.led_permille) + borrowed;
+    const int64_t crowd = passing(books) + books->balance[ACCOUNT_EFFECTS] - (unused - borrowed);
     /* The led slots may exceed their part while all slots fit: slots that were taken over were
      * sized by another node's limit. But slots that are to come need their room. */
     const int64_t fitting = books->led - slots_excess(books, standing_mark(books));

@@ -143,6 +143,8 @@ struct worker_groups {
     uint64_t last_sequence;   /* of the requests that began before `now` */
     uint64_t begun, begun_ms; /* the version whose step it has begun, and when */
     uint64_t leased_ms;
+    uint64_t held_ms;              /* when the change under way began to hold requests */
+    _Atomic bool is_stuck;         /* the step is overdue, so clients are not held; any thread */
     _Atomic uint64_t carried_out;  /* the last version whose step it has done; any thread */
     _Atomic uint64_t oldest;       /* the oldest version that it uses; any thread */
     struct room_check *room_check; /* of worker 0; usually NULL */

@@ -13,6 +13,8 @@
 #include <assert.h>
 
 #define DRAIN_TIMEOUTS 2 /* in request timeouts; only a long command or a pause lasts longer */
+#define HOLD_TIMEOUTS 6  /* then requests for keys that are being copied fail instead of waiting */
+#define STUCK_TIMEOUTS 2
 
 /* True if a request of the connection began before the change, and may still reach a slot. */
 static bool has_older_request(const struct connection *connection, uint64_t sequence)
@@ -71,6 +73,18 @@ static uint64_t oldest_version(const struct request *list, uint64_t oldest)
     return oldest;
 }
 
+/* Only a view ends a step, and the voters may be unable to agree on one. Deleting the keys should
+ * not take much longer than copying them did. */
+static bool is_stuck(const struct worker *worker, uint64_t now_ms)
+{
+    const struct worker_groups *own = &worker->groups;
+    const uint64_t timeout_ms = request_timeout_ms(worker);
+    const uint64_t limit_ms = own->now->step <= GROUPS_COPY
+                                  ? HOLD_TIMEOUTS * timeout_ms
+                                  : STUCK_TIMEOUTS * (timeout_ms + own->begun_ms - own->held_ms);
+    return own->now->step >= GROUPS_DRAIN && now_ms > own->begun_ms + limit_ms;
+}
+
 void group_steps_stop(struct worker *worker)
 {
     room_check_destroy(worker);
@@ -91,11 +105,14 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
     if (is_new) {
         own->begun = groups->version;
         own->begun_ms = now_ms;
+        const bool goes_on = groups->step > GROUPS_DRAIN && own->held_ms != 0 && !has_missed_steps;
+        own->held_ms = groups->step < GROUPS_DRAIN ? 0 : goes_on ? own->held_ms : now_ms;
     }
     if (is_new || worker->has_lease || groups->step == GROUPS_STEADY) {
         own->leased_ms = now_ms;
     }
     own->is_cut_off = now_ms > own->leased_ms + request_timeout_ms(worker);
+    atomic_store_explicit(&own->is_stuck, is_stuck(worker, now_ms), memory_order_relaxed);
     if (has_missed_steps) {
         recall_all(worker);
     }

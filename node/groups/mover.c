@@ -253,10 +253,12 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     self->progress_ms = now_ms;
     const struct group_prefix *moving = key_groups_moving(self->groups);
     /* The keys to find are all in the group's slot if they are copied out of the group, or deleted
-     * after a move out of it or an undone move into it. Otherwise they may be in any slot. */
-    const bool in_one_slot = moving->in_force == (self->groups->step == GROUPS_COPY);
-    self->next_slot = in_one_slot ? moving->slot : 0;
-    self->end_slot = in_one_slot ? moving->slot + 1u : SLOT_COUNT;
+     * after a move out of it or an undone move into it. Otherwise they are outside the group. */
+    const uint16_t slot = moving->in_force == (self->groups->step == GROUPS_COPY)
+                              ? moving->slot
+                              : key_groups_outer_slot(self->groups);
+    self->next_slot = slot == GROUPS_OWN_SLOTS ? 0 : slot;
+    self->end_slot = slot == GROUPS_OWN_SLOTS ? SLOT_COUNT : slot + 1u;
     ev_timer_init(&self->soon, on_soon, 0, 0);
     self->soon.data = self;
     return self;

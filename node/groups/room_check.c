@@ -16,7 +16,7 @@
 #define HEAD_WORDS 3      /* TORC.GROUP SIZE name */
 
 struct room_check {
-    struct join join; /* a child's `part` is 1 if its node owns the group's slot */
+    struct join join; /* a child's `part` is 1 if its node would get keys */
     uint64_t epoch;   /* of the view whose nodes are asked */
     uint64_t bytes;   /* of the moving keys, on all nodes */
     uint64_t room;    /* of the owner that has the least */
@@ -51,24 +51,13 @@ static void judge(void *owner)
     assert(groups->step == GROUPS_MEASURE); /* the groups change only with the view */
     if (self->bytes > self->room) {
         log_warning(&worker->node->log,
-                    "key group '%s' is refused: its keys have %llu bytes, and an owner of its slot "
-                    "has room for %llu",
+                    "the change of key group '%s' is refused: its keys have %llu bytes, and the "
+                    "memory of a node allows %llu",
                     key_groups_moving(groups)->name, (unsigned long long)self->bytes,
                     (unsigned long long)self->room);
     }
     node_end_group_step(worker->node, groups,
                         self->bytes > self->room ? GROUPS_NO_ROOM : GROUPS_NO_FAILURE);
-}
-
-static bool is_owner(const struct view *view, uint16_t slot, const struct node_id *id)
-{
-    uint16_t owners[COPIES_MAX];
-    for (size_t rank = view_owners(view, slot, owners); rank > 0; rank--) {
-        if (node_id_equal(&view->nodes[owners[rank - 1]].id, id)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void ask_nodes(struct room_check *self)
@@ -83,8 +72,10 @@ static void ask_nodes(struct room_check *self)
         HEAD_WORDS + key_groups_list_moving(worker->groups.now, words + HEAD_WORDS);
     struct recipients all = {.node = node, .view = view_retain(worker->view), .scope = TO_ALL_UP};
     while (!self->failed && recipients_next(&all)) {
+        const bool gets_keys = view_gets_moving_keys(all.view, worker->groups.now,
+                                                     (size_t)view_find(all.view, all.id));
         struct request *child = all.peer != NULL || node_id_equal(all.id, &node->id)
-                                    ? join_add(&self->join, is_owner(all.view, group->slot, all.id))
+                                    ? join_add(&self->join, gets_keys)
                                     : NULL;
         if (child == NULL) {
             self->failed = true;

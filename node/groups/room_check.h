@@ -1,7 +1,7 @@
 /*
- * Checks that the keys of a key group would fit into the memory of every owner of the group's slot,
- * before any request has to wait for the move. The primary of that slot asks all nodes for their
- * sizes (size_command.c), and then ends GROUPS_MEASURE. One thread: worker 0.
+ * Checks that the moving keys of a key group would fit into the memory of every node that gets
+ * them, before any request has to wait for the move. The primary of the group's slot asks all nodes
+ * for their sizes (size_command.c), and then ends GROUPS_MEASURE. One thread: worker 0.
  */
 #ifndef TORC_NODE_GROUPS_ROOM_CHECK_H
 #define TORC_NODE_GROUPS_ROOM_CHECK_H

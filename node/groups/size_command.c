@@ -1,7 +1,8 @@
 /*
- * TORC.GROUP SIZE name prefix ...: how many keys and bytes this node would give to such a key
- * group, and how much room it has for the group (struct group_size). A helper executes the command,
- * and locks each slot only briefly.
+ * TORC.GROUP SIZE name prefix ...: how many keys and bytes this node would move, and how much room
+ * it has (struct group_size). The change is the addition of these prefixes, or the removal of the
+ * group if it has them all. An empty prefix is the rest. A helper executes the command, and locks
+ * each slot only briefly.
  */
 #include "base/error.h"
 #include "node/commands/handlers.h"
@@ -14,17 +15,26 @@
 
 struct survey {
     const struct key_groups *planned; /* the groups after the change would begin */
+    uint16_t target;                  /* see key_groups_target_slot */
+    uint16_t slot;                    /* that is being scanned */
+    bool leads;                       /* that slot */
     struct group_size size;
-    uint64_t lasting_bytes; /* in the group's slot, and in led slots of KEEP groups */
+    size_t held_slots;
+    uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
+    uint64_t lasting_bytes; /* in the target slot, and in led slots of KEEP groups */
 };
 
 static void visit(void *context, const struct object *object)
 {
     struct survey *survey = context;
-    survey->size.scanned++;
-    if (key_groups_move_key(survey->planned, object_key(object))) {
-        survey->size.keys++;
-        survey->size.bytes += object_memory(object);
+    const struct bytes key = object_key(object);
+    survey->size.scanned += survey->leads;
+    if (key_groups_move_key(survey->planned, key) &&
+        key_groups_next_slot(survey->planned, key) != survey->slot) {
+        const size_t bytes = object_memory(object);
+        survey->held_bytes += bytes;
+        survey->size.keys += survey->leads;
+        survey->size.bytes += survey->leads ? bytes : 0;
     }
 }
 
@@ -37,14 +47,17 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
         if (!slot_lock_or_defer(call, slot)) {
             return;
         }
+        const bool is_held = slot->copy.role != COPY_NONE;
+        survey->slot = index;
+        survey->leads = slot_leads(slot);
+        survey->held_slots += cursor == 0 && is_held;
         if (cursor == 0 &&
-            (index == key_groups_moving(survey->planned)->slot ||
-             (slot_leads(slot) && key_groups_use_slot(node_groups(node), index, true)))) {
+            (index == survey->target ||
+             (survey->leads && key_groups_use_slot(node_groups(node), index, true)))) {
             survey->lasting_bytes += databases_memory(slot_keys(slot));
         }
         uint64_t place = 0;
-        struct keyspace *keys =
-            slot_leads(slot) ? databases_at(slot_keys(slot), cursor, &place) : NULL;
+        struct keyspace *keys = is_held ? databases_at(slot_keys(slot), cursor, &place) : NULL;
         cursor =
             keys == NULL
                 ? 0
@@ -53,36 +66,66 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
     } while (cursor != 0);
 }
 
-static uint64_t rest_of(uint64_t all, uint64_t used)
+static uint64_t left_of(uint64_t all, uint64_t used)
 {
     return all > used ? all - used : 0;
 }
 
-/* The room for the group. The slots that a node leads get only a share of its memory, and the rest
- * is for replicas. A replica of the group's slot needs the same room, because it may become the
- * primary. */
-static uint64_t room_of(struct node *node, uint64_t lasting_bytes)
+/* During the move the node keeps the old copies, and cannot evict them. For good, the slots that a
+ * node leads get only a share of its memory, and the remainder is for replicas. A replica of the
+ * target slot needs the same share, because it may become the primary. */
+static uint64_t room_of(struct node *node, const struct survey *survey)
 {
     const struct capacity capacity = memory_capacity(node);
-    const struct stock stock = ledger_books(node).stock;
-    const uint64_t led = (uint64_t)stock.led_permille;
-    const uint64_t even = (uint64_t)stock.even_permille;
+    if (capacity.bytes_max == 0 ||
+        (survey->target == GROUPS_OWN_SLOTS && survey->held_slots == 0)) {
+        return GROUP_ROOM_UNLIMITED;
+    }
+    const struct books books = ledger_books(node);
+    const uint64_t kept = books.kept > 0 ? (uint64_t)books.kept : 0;
+    const uint64_t staying = capacity.unevictable_bytes + survey->held_bytes;
+    const uint64_t free = left_of(capacity.bytes_max, staying < kept ? staying : kept);
+    if (survey->target == GROUPS_OWN_SLOTS) {
+        return free / survey->held_slots * SLOT_COUNT;
+    }
+    const uint64_t led = (uint64_t)books.stock.led_permille;
+    const uint64_t even = (uint64_t)books.stock.even_permille;
     const uint64_t share =
-        rest_of(capacity.bytes_max / 1000 * (led > 0 ? led : even), lasting_bytes);
-    const uint64_t free = rest_of(capacity.bytes_max, capacity.unevictable_bytes);
-    return capacity.bytes_max == 0 ? GROUP_ROOM_UNLIMITED : share < free ? share : free;
+        left_of(capacity.bytes_max / 1000 * (led > 0 ? led : even), survey->lasting_bytes);
+    return share < free ? share : free;
+}
+
+/* Sets *planned to the groups at the first step of the change. False: `why` has the reason. */
+static bool plan(const struct call *call, const struct key_groups **planned,
+                 char why[GROUPS_WHY_SIZE])
+{
+    const struct key_groups *groups = node_groups(call->worker->node);
+    if (key_groups_step(groups) == GROUPS_MEASURE &&
+        bytes_equal(bytes_of(key_groups_moving(groups)->name), call->argv[2])) {
+        *planned = key_groups_retain(groups);
+        return true;
+    }
+    const bool rest = call->argv[3].size == 0; /* the rest sorts first */
+    struct group_proposal proposal = {.name = call->argv[2],
+                                      .prefixes = call->argv + 3 + rest,
+                                      .prefix_count = call->argc - 3 - rest,
+                                      .rest = rest};
+    groups = key_groups_step(groups) == GROUPS_STEADY ? groups : NULL;
+    if (key_groups_grant(groups, &proposal)) {
+        proposal = (struct group_proposal){.name = proposal.name};
+    }
+    return key_groups_begin(groups, &proposal, FEATURE_LEVEL, planned, why) == TORC_OK;
 }
 
 void torc_group_size_command(struct call *call)
 {
-    const struct group_proposal proposal = {
-        .name = call->argv[2], .prefixes = call->argv + 3, .prefix_count = call->argc - 3};
     struct survey survey = {0};
     char why[GROUPS_WHY_SIZE] = "out of memory";
-    if (key_groups_begin(NULL, &proposal, &survey.planned, why) != TORC_OK) {
+    if (!plan(call, &survey.planned, why)) {
         reply_error(call->reply, "ERR %s", why);
         return;
     }
+    survey.target = key_groups_target_slot(survey.planned);
     for (uint16_t i = 0; i < SLOT_COUNT && !call_is_deferred(call); i++) {
         survey_slot(call, &survey, i);
     }
@@ -92,6 +135,6 @@ void torc_group_size_command(struct call *call)
         reply_integer(call->reply, (int64_t)survey.size.keys);
         reply_integer(call->reply, (int64_t)survey.size.bytes);
         reply_integer(call->reply, (int64_t)survey.size.scanned);
-        reply_integer(call->reply, (int64_t)room_of(call->worker->node, survey.lasting_bytes));
+        reply_integer(call->reply, (int64_t)room_of(call->worker->node, &survey));
     }
 }

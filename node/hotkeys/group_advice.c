@@ -47,6 +47,8 @@ static void age_locked(struct group_advice *self, uint64_t now_ms)
             entry->prefix.size = 0;
         }
     }
+    self->crossing_before = period == self->period + 1 ? self->crossing : 0;
+    self->crossing = 0;
     self->period = period;
 }
 
@@ -86,11 +88,14 @@ void group_advice_add(struct group_advice *advice, struct crossing *sample, uint
                       uint64_t now_ms)
 {
     const struct framework *framework;
-    if (!crossing_finish(sample, &framework)) {
-        return;
-    }
+    const bool has_prefixes = crossing_finish(sample, &framework);
     spin_lock(&advice->lock);
     age_locked(advice, now_ms);
+    advice->crossing += weight;
+    if (!has_prefixes) {
+        spin_unlock(&advice->lock);
+        return;
+    }
     const size_t first = claim_locked(advice, &sample->prefixes[0], 0);
     uint64_t met = bit(first);
     for (size_t i = 1; i < sample->prefix_count; i++) {
@@ -110,10 +115,27 @@ void group_advice_add(struct group_advice *advice, struct crossing *sample, uint
     spin_unlock(&advice->lock);
 }
 
+/* The rate of what has been counted in this period and in the last. */
+static uint64_t per_minute(uint64_t count, uint64_t now_ms)
+{
+    const uint64_t window_ms = ADVICE_PERIOD_MS + now_ms % ADVICE_PERIOD_MS;
+    return (count * 60000 + window_ms - 1) / window_ms;
+}
+
+uint64_t group_advice_per_minute(struct group_advice *advice, uint64_t now_ms)
+{
+    spin_lock(&advice->lock);
+    age_locked(advice, now_ms);
+    const uint64_t count = advice->crossing + advice->crossing_before;
+    spin_unlock(&advice->lock);
+    return per_minute(count, now_ms);
+}
+
 void group_advice_forget(struct group_advice *advice)
 {
     spin_lock(&advice->lock);
     memset(advice->entries, 0, sizeof(advice->entries));
+    advice->crossing = advice->crossing_before = 0;
     spin_unlock(&advice->lock);
 }
 
@@ -226,7 +248,7 @@ static void write_name(struct buf *out, struct bytes prefix)
 }
 
 static void write_group(struct buf *out, const struct advice_entry *entries, uint64_t prefixes,
-                        const struct advice_period *sum, uint64_t window_ms)
+                        const struct advice_period *sum, uint64_t now_ms)
 {
     buf_append_text(out, "name=");
     if (sum->framework != NULL) {
@@ -234,8 +256,8 @@ static void write_group(struct buf *out, const struct advice_entry *entries, uin
     } else {
         write_name(out, crossing_prefix_bytes(&entries[__builtin_ctzll(prefixes)].prefix));
     }
-    buf_append_format(out, ",per_minute=%" PRIu64 ",prefixes=",
-                      (sum->transactions * 60000 + window_ms - 1) / window_ms);
+    buf_append_format(out,
+                      ",per_minute=%" PRIu64 ",prefixes=", per_minute(sum->transactions, now_ms));
     for (uint64_t left = prefixes; left != 0; left &= left - 1) {
         buf_append_text(out, left == prefixes ? "" : " ");
         write_word(out, crossing_prefix_bytes(&entries[__builtin_ctzll(left)].prefix));
@@ -263,7 +285,7 @@ void group_advice_write(struct group_advice *advice, uint64_t now_ms, struct buf
         done |= group;
         if (is_advised(&sum, prefixes)) {
             buf_append_format(out, "group_advice%u:", count++);
-            write_group(out, entries, prefixes, &sum, ADVICE_PERIOD_MS + now_ms % ADVICE_PERIOD_MS);
+            write_group(out, entries, prefixes, &sum, now_ms);
         }
     }
 }

@@ -35,11 +35,14 @@ struct group_advice {
         struct advice_period current, previous;
     } entries[ADVICE_ENTRIES];
     uint64_t recent[ADVICE_RECENT];
+    uint64_t crossing, crossing_before; /* all transactions, in this period and in the last */
 };
 
 /* Finishes the sample, which stands for `weight` transactions. `now_ms` is the monotonic clock. */
 void group_advice_add(struct group_advice *advice, struct crossing *sample, uint64_t weight,
                       uint64_t now_ms);
+/* How many transactions a minute cross slots, whatever their keys. */
+uint64_t group_advice_per_minute(struct group_advice *advice, uint64_t now_ms);
 /* Drops all samples. */
 void group_advice_forget(struct group_advice *advice);
 /* Appends a line for each group: "group_advice0:name=rq,per_minute=90,prefixes=rq: 'a*b'". The

@@ -135,6 +135,7 @@ void memory_take_stock(struct node *node)
     if (tally.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
+    stock.keys_move = key_groups_step(groups) >= GROUPS_DRAIN;
     end_lenience_if_grown(node, kept, tally.slots_arrive);
     spin_lock(&ledger->lock);
     stock.even_permille = ledger->stock.even_permille;

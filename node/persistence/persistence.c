@@ -282,9 +282,13 @@ static bool has_passed(struct persistence_driver *driver, uint64_t *count, uint6
     return reached > *count;
 }
 
-bool persistence_has_saved(struct persistence_driver *driver, uint64_t *count)
+int persistence_save(struct persistence_driver *driver, uint64_t *count)
 {
-    return mode_of(driver) == PERSIST_OFF || has_passed(driver, count, driver->cuts.progress.saved);
+    const struct cut_progress *progress = &driver->cuts.progress;
+    if (mode_of(driver) == PERSIST_OFF || has_passed(driver, count, progress->covered)) {
+        return TORC_OK;
+    }
+    return progress->failed > *count ? TORC_EIO : TORC_EAGAIN;
 }
 
 bool persistence_lets_move(struct persistence_driver *driver, uint64_t *count)

@@ -106,9 +106,10 @@ bool persistence_steps_down(const struct persistence_driver *driver);
 bool persistence_is_recovering(const struct persistence_driver *driver);
 /* True if no cut has become durable since slots last moved, so the node must not be removed. */
 bool persistence_files_are_needed(const struct persistence_driver *driver);
-/* True once the cluster's files have all that this node had seen at the first call, or if
- * persistence is off. *count is 0 for the first call. */
-bool persistence_has_saved(struct persistence_driver *driver, uint64_t *count);
+/* 0 once the cluster's files have all that this node had seen at the first call, or if persistence
+ * is off. Until then TORC_EAGAIN, or TORC_EIO if failing disks have prevented a cut. *count is 0
+ * for the first call. */
+int persistence_save(struct persistence_driver *driver, uint64_t *count) TORC_MUST_USE;
 /* True once the slots that were ready to move at the first call are on their new owners' disks.
  * *count is 0 for the first call. */
 bool persistence_lets_move(struct persistence_driver *driver, uint64_t *count);

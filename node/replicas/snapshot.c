@@ -435,8 +435,8 @@ static bool is_overtaken(struct node *node, const struct view *before, uint64_t 
     }
     const struct view *now = node_view(node);
     bool is = !view_has_up(now, &before->nodes[reader]) ||
-              key_groups_version(now->groups) != key_groups_version(before->groups) ||
-              key_groups_step(now->groups) != GROUPS_STEADY;
+              key_groups_switches(now->groups) != key_groups_switches(before->groups) ||
+              key_groups_step(now->groups) > GROUPS_MEASURE;
     for (uint32_t slot = first; slot < SLOT_COUNT && !is; slot++) {
         is = is_primary(node, before, slot) && !is_primary(node, now, slot);
     }

@@ -126,19 +126,51 @@ static bool is_served_at(const struct view *view, const char *address, bool tls)
     return false;
 }
 
-/* Notes the subscriber's old and new master in the report, and remembers the new master. */
-static void follow_master(struct report *report)
+/* Notes the subscriber's old and new master of this name in the report. */
+static void follow_master(struct report *report, const char *name)
 {
-    struct session *session = &report->connection->session;
-    const struct view_node *master = sentinel_master_of(report->connection->worker, session);
-    char *known = subscribers_master(session);
-    memcpy(report->old_master, known, SUBSCRIBER_MASTER_SIZE);
-    if (master != NULL) {
-        subscribers_format_master(known, master, session->tls);
-    }
-    memcpy(report->new_master, known, SUBSCRIBER_MASTER_SIZE);
-    report->old_master_is_down = strcmp(report->old_master, known) != 0 &&
+    const struct session *session = &report->connection->session;
+    const struct view_node *was =
+        sentinel_master_in(subscribers_told(session), session, bytes_of(name));
+    const struct view_node *is = sentinel_master_in(report->after, session, bytes_of(name));
+    report->name = name;
+    subscribers_format_master(report->old_master, was, session->tls);
+    subscribers_format_master(report->new_master, is != NULL ? is : was, session->tls);
+    report->old_master_is_down = strcmp(report->old_master, report->new_master) != 0 &&
                                  !is_served_at(report->after, report->old_master, session->tls);
+}
+
+static bool has_name(const struct master_names *names, const char *name)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        if (strcmp(names->items[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_for_names(struct report *report, const struct master_names *names)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        follow_master(report, names->items[i]);
+        report_master(report);
+        report_instances(report, INSTANCE_REPLICA, "+slave");
+        report_instances(report, INSTANCE_SENTINEL, "+sentinel");
+    }
+    /* The subscriber may have asked another sentinel for a key group. */
+    const struct key_groups *groups = report->after->groups;
+    for (const struct group_prefix *group = key_groups_after(groups, NULL); group != NULL;
+         group = key_groups_after(groups, group)) {
+        if (!has_name(names, group->name)) {
+            follow_master(report, group->name);
+            report_master(report);
+        }
+    }
+    struct session *session = &report->connection->session;
+    if (sentinel_master_in(report->after, session, BYTES_LITERAL("")) != NULL) {
+        subscribers_note_told(session, report->after);
+    }
 }
 
 /* Tells each subscriber what has changed since the view `before`, which may be NULL. */
@@ -156,13 +188,7 @@ static void report_to_all(struct worker *worker, const struct view *before, bool
                                 .after = worker->view,
                                 .writer = {.out = &messages, .protocol = at->session.protocol},
                                 .only_down = only_down};
-        follow_master(&report);
-        for (size_t i = 0; i < names.count; i++) {
-            report.name = names.items[i];
-            report_master(&report);
-            report_instances(&report, INSTANCE_REPLICA, "+slave");
-            report_instances(&report, INSTANCE_SENTINEL, "+sentinel");
-        }
+        report_for_names(&report, &names);
         if (!messages.failed && buf_size(&messages) > 0) {
             replies_tell_bytes(at, buf_bytes(&messages));
         }

@@ -75,7 +75,8 @@ static const struct view_node *find_target(struct worker *worker, const struct v
     if (session->moving == MOVING_BY_ITSELF || !reaches_nodes(worker, self, session)) {
         return NULL;
     }
-    const struct view_node *target = sentinel_master_of(worker, session);
+    const struct view_node *target =
+        sentinel_master_in(worker_view(worker), session, BYTES_LITERAL(""));
     return target == NULL || target->leaving || port_like(target, session) == 0 ||
                    strchr(view_node_client_host(target), ':') != NULL
                ? NULL

@@ -25,7 +25,7 @@ struct master_link {
 static struct master_link link_of(const struct call *call, const struct view *view)
 {
     const struct node *node = worker_node(call->worker);
-    const struct view_node *master = sentinel_master_in(view, call->session);
+    const struct view_node *master = sentinel_master_in(view, call->session, BYTES_LITERAL(""));
     if (master == NULL) {
         return (struct master_link){node_client_host(node), node->config.announce_port, false};
     }

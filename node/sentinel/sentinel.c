@@ -64,17 +64,28 @@ void sentinel_get_names(const struct node *node, struct master_names *out)
     pthread_mutex_unlock(&sentinel->lock);
 }
 
-const struct view_node *sentinel_master_in(const struct view *view, const struct session *session)
+bool listed_masters_next(struct listed_masters *masters)
+{
+    const char *configured = masters->node->config.sentinel_name;
+    if (masters->name == NULL) {
+        masters->name = configured;
+        return true;
+    }
+    do {
+        masters->group =
+            masters->view == NULL ? NULL : key_groups_after(masters->view->groups, masters->group);
+    } while (masters->group != NULL && strcmp(masters->group->name, configured) == 0);
+    masters->name = masters->group != NULL ? masters->group->name : masters->name;
+    return masters->group != NULL;
+}
+
+const struct view_node *sentinel_master_in(const struct view *view, const struct session *session,
+                                           struct bytes name)
 {
     const char *port = strrchr(session->address, ':');
     assert(port != NULL);
     const struct bytes host = {session->address, (size_t)(port - session->address)};
-    return view == NULL ? NULL : master_choose(view, host, session->tls);
-}
-
-const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session)
-{
-    return sentinel_master_in(worker_view(worker), session);
+    return view == NULL ? NULL : master_choose(view, name, host, session->tls);
 }
 
 /* ---- a node that is cut off ---- */

@@ -45,10 +45,20 @@ void sentinel_note_name(struct sentinel *sentinel, struct bytes name);
 /* Any thread. Copies --sentinel-name, and then the other names that clients have asked for. */
 void sentinel_get_names(const struct node *node, struct master_names *out);
 
-/* The client's master by the worker's view; NULL if there is none. Borrowed like the view. */
-const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session);
-/* The same by any view, which may be NULL. Any thread. */
-const struct view_node *sentinel_master_in(const struct view *view, const struct session *session);
+/* Iterates over the masters that a sentinel lists: --sentinel-name, and then the key groups. Zero
+ * the other fields. */
+struct listed_masters {
+    const struct node *node;
+    const struct view *view; /* may be NULL */
+    const struct group_prefix *group;
+    const char *name; /* the result of listed_masters_next */
+};
+bool listed_masters_next(struct listed_masters *masters) TORC_MUST_USE;
+
+/* The client's master of this name; NULL if there is none. Borrowed like the view, which may be
+ * NULL. The name is empty for a client that has not asked a sentinel. Any thread. */
+const struct view_node *sentinel_master_in(const struct view *view, const struct session *session,
+                                           struct bytes name);
 
 /* Regularly, on each worker: disconnects the clients of a node that is cut off. */
 void sentinel_tick(struct worker *worker, uint64_t now_ms);

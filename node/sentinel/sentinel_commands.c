@@ -45,9 +45,25 @@ static bool accept_name(struct call *call)
 
 /* NULL also if this node has no lease: its view may be outdated, and the client should ask another
  * node. */
-static const struct view_node *find_master(const struct call *call)
+static const struct view_node *find_master(const struct call *call, struct bytes name)
 {
-    return call->worker->has_lease ? sentinel_master_of(call->worker, call->session) : NULL;
+    return call->worker->has_lease
+               ? sentinel_master_in(worker_view(call->worker), call->session, name)
+               : NULL;
+}
+
+static struct listed_masters masters_of(const struct call *call)
+{
+    return (struct listed_masters){.node = call->worker->node, .view = worker_view(call->worker)};
+}
+
+static size_t count_masters(struct listed_masters masters)
+{
+    size_t count = 0;
+    while (listed_masters_next(&masters)) {
+        count++;
+    }
+    return count;
 }
 
 static struct instances instances_of(const struct call *call, enum instance_role role)
@@ -63,7 +79,7 @@ static struct instances instances_of(const struct call *call, enum instance_role
 static bool describe_master(const struct call *call, struct bytes name, struct instance *out)
 {
     const struct node *node = call->worker->node;
-    const struct view_node *master = find_master(call);
+    const struct view_node *master = find_master(call, name);
     out->role = "master";
     out->host = master != NULL ? view_node_client_host(master) : node_client_host(node);
     out->port =
@@ -179,10 +195,16 @@ void sentinel_master_command(struct call *call)
 
 void sentinel_masters_command(struct call *call)
 {
-    if (is_at_sentinel(call)) {
-        reply_array(call->reply, 1);
-        reply_master(call, bytes_of(call->worker->node->config.sentinel_name));
+    if (!is_at_sentinel(call)) {
+        return;
     }
+    struct listed_masters masters = masters_of(call);
+    const struct view *view = masters.view == NULL ? NULL : view_retain(masters.view);
+    reply_array(call->reply, count_masters(masters));
+    while (listed_masters_next(&masters)) {
+        reply_master(call, bytes_of(masters.name));
+    }
+    view_release(view);
 }
 
 void sentinel_get_master_addr_command(struct call *call)
@@ -190,7 +212,7 @@ void sentinel_get_master_addr_command(struct call *call)
     if (!accept_name(call)) {
         return;
     }
-    const struct view_node *master = find_master(call);
+    const struct view_node *master = find_master(call, call->argv[2]);
     if (master == NULL) {
         reply_null_array(call->reply);
         return;
@@ -386,27 +408,36 @@ void sentinel_myid_command(struct call *call)
 
 void sentinel_write_info(struct buf *out, const struct call *call)
 {
-    struct instance master;
-    const bool is_up =
-        describe_master(call, bytes_of(call->worker->node->config.sentinel_name), &master);
+    struct listed_masters masters = masters_of(call);
+    const struct view *view = masters.view == NULL ? NULL : view_retain(masters.view);
     buf_append_format(out,
-                      "sentinel_masters:1\r\n"
+                      "sentinel_masters:%zu\r\n"
                       "sentinel_tilt:0\r\n"
                       "sentinel_tilt_since_seconds:-1\r\n"
                       "sentinel_total_tilt:0\r\n"
                       "sentinel_running_scripts:0\r\n"
                       "sentinel_scripts_queue_length:0\r\n"
-                      "sentinel_simulate_failure_flags:0\r\n"
-                      "master0:name=%s,status=%s,address=%s:%u,slaves=%zu,sentinels=%zu\r\n",
-                      master.name, is_up ? "ok" : "odown", master.host, master.port,
-                      instances_count(instances_of(call, INSTANCE_REPLICA)),
-                      instances_count(instances_of(call, INSTANCE_SENTINEL)) + 1);
+                      "sentinel_simulate_failure_flags:0\r\n",
+                      count_masters(masters));
+    for (size_t i = 0; listed_masters_next(&masters); i++) {
+        struct instance master;
+        const bool is_up = describe_master(call, bytes_of(masters.name), &master);
+        buf_append_format(out,
+                          "master%zu:name=%s,status=%s,address=%s:%u,slaves=%zu,sentinels=%zu\r\n",
+                          i, master.name, is_up ? "ok" : "odown", master.host, master.port,
+                          instances_count(instances_of(call, INSTANCE_REPLICA)),
+                          instances_count(instances_of(call, INSTANCE_SENTINEL)) + 1);
+    }
+    view_release(view);
 }
 
 void sentinel_reply_role(struct call *call)
 {
+    struct listed_masters masters = masters_of(call);
     reply_array(call->reply, 2);
     reply_bulk_text(call->reply, "sentinel");
-    reply_array(call->reply, 1);
-    reply_bulk_text(call->reply, call->worker->node->config.sentinel_name);
+    reply_array(call->reply, count_masters(masters));
+    while (listed_masters_next(&masters)) {
+        reply_bulk_text(call->reply, masters.name);
+    }
 }

@@ -21,7 +21,7 @@ struct topic {
 };
 
 struct sentinel_subscriber {
-    char master[SUBSCRIBER_MASTER_SIZE];
+    const struct view *told; /* retained */
     size_t count;
     struct topic topics[TOPICS_MAX];
 };
@@ -118,8 +118,7 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
             reply_error(writer, "ERR out of memory");
             return true;
         }
-        const struct view_node *master = sentinel_master_of(connection->worker, session);
-        subscribers_format_master(session->sentinel_subscriber->master, master, session->tls);
+        subscribers_note_told(session, worker_view(connection->worker));
         atomic_fetch_or(&session->modes, SESSION_SUBSCRIBED);
     }
     const bool is_pattern = prepared->command->name[0] == 'p';
@@ -133,6 +132,7 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
 void subscribers_forget(struct session *session)
 {
     if (session->sentinel_subscriber != NULL) {
+        view_release(session->sentinel_subscriber->told);
         free(session->sentinel_subscriber);
         session->sentinel_subscriber = NULL;
         atomic_fetch_and(&session->modes, ~(unsigned)SESSION_SUBSCRIBED);
@@ -141,9 +141,16 @@ void subscribers_forget(struct session *session)
 
 /* ---- events ---- */
 
-char *subscribers_master(struct session *session)
+const struct view *subscribers_told(const struct session *session)
 {
-    return session->sentinel_subscriber->master;
+    return session->sentinel_subscriber->told;
+}
+
+void subscribers_note_told(struct session *session, const struct view *view)
+{
+    const struct view *before = session->sentinel_subscriber->told;
+    session->sentinel_subscriber->told = view == NULL ? NULL : view_retain(view);
+    view_release(before);
 }
 
 void subscribers_format_master(char out[SUBSCRIBER_MASTER_SIZE], const struct view_node *master,

@@ -14,6 +14,7 @@
 struct connection;
 struct prepared;
 struct session;
+struct view;
 struct view_node;
 
 #define SUBSCRIBER_MASTER_SIZE (HOST_SIZE_MAX + sizeof(" 65535"))
@@ -24,8 +25,10 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
 /* Ends the session's subscriptions, if it has any. */
 void subscribers_forget(struct session *session);
 
-/* The master that a subscriber has last been told of. The caller may overwrite the text. */
-char *subscribers_master(struct session *session);
+/* The view by which a subscriber knows its masters; NULL = none. Borrowed until the next call of
+ * subscribers_note_told, which retains `view`. */
+const struct view *subscribers_told(const struct session *session);
+void subscribers_note_told(struct session *session, const struct view *view);
 /* Writes "host port", as events name a master. `master` may be NULL. */
 void subscribers_format_master(char out[SUBSCRIBER_MASTER_SIZE], const struct view_node *master,
                                bool tls);

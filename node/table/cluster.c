@@ -12,9 +12,9 @@ static const struct command torc_check_subcommands[] = {
 };
 
 static const struct command torc_group_subcommands[] = {
-    {"torc.group|add", -5, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_add_command,
-     "Puts all keys with these prefixes into one slot.", "7.0.0", O_N_KEYS,
-     .syntax = "name [KEEP] (PREFIXES prefix ...)"},
+    {"torc.group|add", -4, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_add_command,
+     "Puts all keys with these prefixes, or all keys in no other group, into one slot.", "7.0.0",
+     O_N_KEYS, .syntax = "name [KEEP] [REST] [PREFIXES prefix ...]"},
     {"torc.group|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, server_help_command,
      "Lists the subcommands.", "7.0.0", "O(1)", NULL},
     {"torc.group|list", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_list_command,

@@ -241,12 +241,12 @@ static bool begin_round(struct cut_leader *leader, const struct view *view,
     if (takes_snapshots) {
         want_snapshot_if_due(leader, view, clock, progress);
     }
-    leader->round = (struct cut_message){.logs = !takes_snapshots || view->changing ||
-                                                 progress->wanted >= progress->saved ||
-                                                 progress->rewrite > progress->rewritten,
-                                         .epoch = view->epoch,
-                                         .cut = clock->counter + 1,
-                                         .wall_ms = clock->wall_ms};
+    leader->round = (struct cut_message){
+        .logs = !takes_snapshots || view->changing || key_groups_need_cuts(view->groups) ||
+                progress->wanted >= progress->saved || progress->rewrite > progress->rewritten,
+        .epoch = view->epoch,
+        .cut = clock->counter + 1,
+        .wall_ms = clock->wall_ms};
     leader->began_ms = clock->now_ms;
     leader->rewritten = UINT64_MAX;
     begin_stage(leader, CUT_DRAIN, clock->now_ms);

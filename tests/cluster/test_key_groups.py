@@ -83,7 +83,7 @@ def test_keys_of_all_types_and_databases_move_in_and_out(new_cluster):
 
 
 def test_only_requests_for_moving_keys_wait(new_cluster):
-    cluster = new_cluster(3, ["--proxy-timeout-ms", int(LIMIT * 1000)])
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 600_000])  # a change then waits for a pause of 30 s
     owner = cluster.primary("jobs")
     node = next(node for node in cluster.nodes if node is not owner)
     node.client().mset({"q:a": 1, "other": 2})
@@ -114,7 +114,7 @@ def test_only_requests_for_moving_keys_wait(new_cluster):
         # In each of their slots: the pause would hold one that is still on its way there.
         wait_until(lambda: sum(each.ask("DEBUG", "REQUESTS").count(b"wait=value")
                                for each in cluster.nodes) == 5)
-        assert owner.ask("CLIENT", "PAUSE", int(LIMIT * 1000), "WRITE") == b"OK"  # it holds the copying up
+        assert owner.ask("CLIENT", "PAUSE", 29_000, "WRITE") == b"OK"  # it holds the copying up
         adder = begin(("TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:"))
         wait_until(lambda: all("step copy" in each.log() for each in cluster.nodes), 60)
 

@@ -147,6 +147,10 @@ def expect_level_3_settings(node, allowed):
     for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own")):
         reply = node.ask("CONFIG", "SET", name, value)
         assert reply == b"OK" if allowed else "once all nodes" in str(reply)
+    with node.raw(limit=60) as raw:
+        reply = raw.command("TORC.GROUP", "ADD", "main", "REST")
+        assert reply == b"OK" if allowed else "all nodes" in str(reply)
+        assert not allowed or raw.command("TORC.GROUP", "REMOVE", "main") == b"OK"
 
 
 @each_of(LATER)

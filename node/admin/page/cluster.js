@@ -47,7 +47,8 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [] }, previou
 // The slot of the key's group; else CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
 export function slotOfKey(cluster, key) {
   const bytes = new TextEncoder().encode(key);
-  for (const [slot, ...prefix] of cluster.prefixes) {
+  // The group for the rest has the empty prefix. It comes first, and counts last.
+  for (const [slot, ...prefix] of cluster.prefixes.toReversed()) {
     if (prefix.every((byte, i) => byte === bytes[i])) return slot;
   }
   let crc = 0;

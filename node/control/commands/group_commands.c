@@ -19,19 +19,30 @@ static void post(struct call *call, const struct group_proposal *proposal)
     }
 }
 
-/* TORC.GROUP ADD name [KEEP] PREFIXES prefix [prefix ...] */
+/* TORC.GROUP ADD name [KEEP] [REST] [PREFIXES prefix [prefix ...]] */
 void torc_group_add_command(struct call *call)
 {
-    const bool keep = call_argument_is(call, 3, "keep");
-    const size_t first = keep ? 5 : 4;
-    if (first >= call->argc || !call_argument_is(call, first - 1, "prefixes")) {
+    struct group_proposal proposal = {.name = call->argv[2]};
+    size_t at = 3;
+    for (; at < call->argc && !call_argument_is(call, at, "prefixes"); at++) {
+        bool *option = call_argument_is(call, at, "keep")   ? &proposal.keep
+                       : call_argument_is(call, at, "rest") ? &proposal.rest
+                                                            : NULL;
+        if (option == NULL || *option) {
+            call_reply_syntax_error(call);
+            return;
+        }
+        *option = true;
+    }
+    if (at < call->argc) {
+        proposal.prefixes = call->argv + at + 1;
+        proposal.prefix_count = call->argc - at - 1;
+    }
+    if (at + 1 == call->argc || group_proposal_removes(&proposal)) {
         call_reply_syntax_error(call);
         return;
     }
-    post(call, &(struct group_proposal){.name = call->argv[2],
-                                        .prefixes = call->argv + first,
-                                        .prefix_count = call->argc - first,
-                                        .keep = keep});
+    post(call, &proposal);
 }
 
 /* TORC.GROUP REMOVE name */
@@ -58,7 +69,8 @@ static size_t count_before(const struct key_groups *groups, const char *name, si
 static void write_group(struct reply_writer *writer, const struct key_groups *groups,
                         const struct group_prefix *first)
 {
-    reply_map(writer, 4);
+    const bool has_rest = first->size == 0; /* the rest sorts first */
+    reply_map(writer, 4 + has_rest);
     reply_bulk(writer, BYTES_LITERAL("name"));
     reply_bulk(writer, bytes_of(first->name));
     reply_bulk(writer, BYTES_LITERAL("slot"));
@@ -66,11 +78,15 @@ static void write_group(struct reply_writer *writer, const struct key_groups *gr
     reply_bulk(writer, BYTES_LITERAL("keep"));
     reply_integer(writer, first->keep);
     reply_bulk(writer, BYTES_LITERAL("prefixes"));
-    reply_array(writer, count_before(groups, first->name, groups->in_force));
-    for (size_t i = 0; i < groups->in_force; i++) {
+    reply_array(writer, count_before(groups, first->name, groups->in_force) - has_rest);
+    for (size_t i = has_rest; i < groups->in_force; i++) {
         if (is_listed_under(&groups->prefixes[i], first->name)) {
             reply_bulk(writer, group_prefix_text(&groups->prefixes[i]));
         }
+    }
+    if (has_rest) {
+        reply_bulk(writer, BYTES_LITERAL("rest"));
+        reply_integer(writer, 1);
     }
 }
 

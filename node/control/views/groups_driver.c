@@ -1,8 +1,8 @@
 #include "node/control/views/groups_driver.h"
-#include "node/config/group_line.h"
 
 #include "base/error.h"
 #include "node/commands/call.h"
+#include "node/config/group_line.h"
 #include "node/control/health/readiness.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/helpers.h"
@@ -10,7 +10,10 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence.h"
+#include "node/requests/execute/min_replicas.h"
+#include "node/requests/machine/advance.h"
 #include "node/requests/machine/forward.h"
+#include "node/requests/machine/pause.h"
 #include "node/requests/replies/async_reply.h"
 #include "ring/quorum.h"
 
@@ -21,13 +24,21 @@
 #define PROPOSE_PERIOD_MS 200
 #define BEGIN_LIMIT_MS 10000
 #define RECENT_MS (3 * REQUEST_REPEAT_LIMIT_MS) /* see group_prefix.recent */
+#define STEP_LIMIT_MS                                                                              \
+    600000 /* for which a client waits for a step that scans or copies all keys                    \
+            */
+#define LOOK_PERIOD_MS 100
+#define SHORT_PAUSE_PART 20 /* of a request timeout: a change waits for so short a CLIENT PAUSE */
+#define SLOW_DISK_MS 1000   /* a cut waits so long for a slow disk, if others can replace it */
+#define SNAPSHOT_LIMIT_MS 300000 /* for writing all keys, while no request waits */
+#define SNAPSHOT_STEP_LIMITS 4   /* deleting the files of the last snapshot may take long */
 
 struct group_request {
     struct mail mail;
     struct group_request *next;
     struct async_reply *reply; /* NULL for a line of the config file */
     uint64_t version;          /* that was proposed to begin the change; 0 = none yet */
-    uint64_t until_ms;         /* deadline; extended while any change is under way */
+    uint64_t posted_ms;
     struct group_proposal proposal;
     struct bytes prefixes[]; /* the name and the texts of the prefixes follow */
 };
@@ -51,6 +62,7 @@ static struct group_request *create(const struct group_proposal *proposal)
         return NULL;
     }
     char *texts = (char *)(request->prefixes + proposal->prefix_count);
+    request->posted_ms = clock_monotonic_ms();
     request->proposal = *proposal;
     request->proposal.name = copy_to(&texts, proposal->name);
     request->proposal.prefixes = request->prefixes;
@@ -90,6 +102,9 @@ static void take_config_line(struct groups_driver *driver)
     char why[GROUPS_WHY_SIZE];
     const bool is_valid = group_line_read(&line, rest, why);
     assert(is_valid); /* the node would not have started */
+    if (line.proposal.rest && !node_may_use(driver->thread->node, FEATURE_REST_GROUP)) {
+        return;
+    }
     driver->first = create(&line.proposal);
     driver->lines_read += driver->first != NULL ? rest.size + 1 : 0;
 }
@@ -143,10 +158,10 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
     const bool has_lease = node_has_lease(driver->thread->node);
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE];
-    const int result = key_groups_begin(groups, &request->proposal, &next, why);
-    if (request->until_ms == 0 || (result == TORC_EAGAIN && has_lease)) {
-        request->until_ms = now_ms + BEGIN_LIMIT_MS;
-    }
+    const int result = key_groups_begin(groups, &request->proposal,
+                                        node_feature_level(driver->thread->node), &next, why);
+    const bool is_late = now_ms > request->posted_ms + BEGIN_LIMIT_MS &&
+                         now_ms > driver->changed_ms + BEGIN_LIMIT_MS;
     if (result == TORC_EEXIST && has_lease) { /* without a lease the view may be outdated */
         answer(driver, NULL, NULL);
     } else if (result == TORC_EINVAL) {
@@ -156,14 +171,19 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
                groups->failure != GROUPS_NO_FAILURE) {
         answer(driver, "ERR the change was undone, and no key has moved: ",
                key_groups_failure_text(groups->failure));
-    } else if (now_ms > request->until_ms && request->reply == NULL) {
+    } else if (result == TORC_OK && request->version == 0 && request->reply != NULL &&
+               driver->thread->state_file.failing) {
+        answer(driver, "MISCONF no key has moved: ", "this node cannot write its state file");
+    } else if (is_late && request->reply == NULL) {
         driver->lines_read = 0; /* start the config file again, after the waiting clients */
         driver->first = request->next;
         free(request);
-    } else if (now_ms > request->until_ms) {
+    } else if (is_late) {
         answer(driver, "UNCERTAIN the change has not ended in time: ",
-               has_lease ? "the ring is changing, or a node has not applied the view"
-                         : "this node has lost contact with the others");
+               !has_lease ? "this node has lost contact with the others"
+               : key_groups_step(groups) == GROUPS_CLEAN
+                   ? "the old copies of moved keys cannot be deleted yet"
+                   : "the ring is changing, or a node has not applied the view");
     } else if (result == TORC_OK) {
         assert(next->version == key_groups_version(groups) + 1);
         request->version = next->version;
@@ -178,8 +198,8 @@ static void note_version(struct groups_driver *driver, const struct key_groups *
     const struct group_prefix *moving = key_groups_moving(groups);
     driver->seen_version = groups->version;
     driver->seen_ms = now_ms;
-    driver->ended_count = 0;
-    driver->propose_at_ms = 0;
+    driver->ended_count = driver->ended_ms = 0;
+    driver->propose_at_ms = driver->look_at_ms = 0;
     if (moving != NULL && groups->step == GROUPS_SWITCH && groups->failure != GROUPS_NO_FAILURE) {
         log_warning(&driver->thread->node->log, "key group '%s': the change is undone: %s",
                     moving->name, key_groups_failure_text(groups->failure));
@@ -206,17 +226,129 @@ static bool must_forget_moves(const struct groups_driver *driver, const struct k
     return false;
 }
 
-/* True once a worker has finished the step, and the step's writes are on disk. A recovery from
- * files rolls keys back but not views, so a view must not get ahead of the files. */
-static bool has_ended_step(struct groups_driver *driver, const struct key_groups *groups,
-                           enum key_groups_failure *failure)
+/* ---- the next step ---- */
+
+/* So long a working disk may take for a cut, or for one write. */
+static uint64_t disk_limit_ms(const struct view *view)
 {
-    if (node_must_clean_again(driver->thread->node, groups) ||
-        !node_has_ended_group_step(driver->thread->node, groups, failure)) {
-        driver->ended_count = 0;
-        return false;
+    return SLOW_DISK_MS + (uint64_t)view->lease_ms;
+}
+
+/* True if this node's disk hangs, and the step cannot do without it. With `always` each write
+ * waits for the disk. A snapshot needs all disks that have not failed. */
+static bool waits_for_hanging_disk(struct node *node, const struct view *view)
+{
+    struct persistence_status status;
+    persistence_status(node, &status);
+    if (status.mode == PERSIST_SNAPSHOT) {
+        return status.busy_ms > SNAPSHOT_STEP_LIMITS * disk_limit_ms(view) && !status.is_failing;
     }
-    return persistence_has_saved(driver->thread->node->persistence, &driver->ended_count);
+    return status.mode == PERSIST_ALWAYS && status.busy_ms > disk_limit_ms(view);
+}
+
+/* Why this node could not take or delete keys now; GROUPS_NO_FAILURE if it could. */
+static enum key_groups_failure find_obstacle(struct groups_driver *driver, const struct view *view,
+                                             uint64_t now_ms)
+{
+    struct node *node = driver->thread->node;
+    const int self = view_find(view, &node->id);
+    if (now_ms < driver->look_at_ms || self < 0 || view->nodes[self].status != NODE_UP) {
+        return GROUPS_NO_FAILURE;
+    }
+    if (pause_left_ms(node, true) > request_timeout_ms(node->workers[0]) / SHORT_PAUSE_PART) {
+        return GROUPS_PAUSED;
+    }
+    /* If most voters cannot write their state files, no view can end the change. */
+    const bool may_lose_votes =
+        driver->thread->state_file.failing && view->groups->step == GROUPS_MEASURE;
+    if (may_lose_votes || atomic_load(&node->disk.refuses_writes) ||
+        waits_for_hanging_disk(node, view)) {
+        return GROUPS_NO_DISK;
+    }
+    if (node_lacks_replicas(node)) {
+        return GROUPS_NO_REPLICAS;
+    }
+    driver->look_at_ms = now_ms + LOOK_PERIOD_MS;
+    return GROUPS_NO_FAILURE;
+}
+
+/* How long the step may wait for its cut. After GROUPS_MEASURE the logs are open, so a cut has to
+ * sync only what the step has written. */
+static uint64_t save_limit_ms(const struct groups_driver *driver, const struct view *view)
+{
+    const bool may_write_all_keys =
+        view->persistence.mode == PERSIST_SNAPSHOT || !view->persistence.has_cut;
+    const bool logs_are_open =
+        view->groups->step > GROUPS_MEASURE && level_has(view->level, FEATURE_GROUP_CHECKS);
+    return may_write_all_keys && !logs_are_open
+               ? SNAPSHOT_LIMIT_MS
+               : disk_limit_ms(view) + (driver->ended_ms - driver->seen_ms);
+}
+
+static const struct key_groups *undo(const struct view *view, enum key_groups_failure failure)
+{
+    return key_groups_next(view->groups, key_groups_failure_at(failure, view->level));
+}
+
+/* The version that follows a step which a worker of this node has finished; NULL = none yet. A
+ * recovery from files rolls keys back but not views, so keys switch only when their copies are
+ * saved. GROUPS_MEASURE tries such a cut before any request waits. */
+static const struct key_groups *after_work(struct groups_driver *driver, const struct view *view,
+                                           uint64_t now_ms)
+{
+    struct node *node = driver->thread->node;
+    const struct key_groups *groups = view->groups;
+    enum key_groups_failure failure = GROUPS_NO_FAILURE;
+    if (node_must_clean_again(node, groups) || !node_has_ended_group_step(node, groups, &failure)) {
+        driver->ended_count = driver->ended_ms = 0;
+        return NULL;
+    }
+    if (failure != GROUPS_NO_FAILURE) {
+        return undo(view, failure);
+    }
+    driver->ended_ms = driver->ended_ms != 0 ? driver->ended_ms : now_ms;
+    const int saved = persistence_save(node->persistence, &driver->ended_count);
+    if (saved == TORC_OK) {
+        return key_groups_next(groups, GROUPS_NO_FAILURE);
+    }
+    if (groups->step == GROUPS_CLEAN) {
+        return level_has(view->level, FEATURE_GROUP_CHECKS) ? key_groups_end_unsaved(groups) : NULL;
+    }
+    return saved == TORC_EIO || now_ms > driver->ended_ms + save_limit_ms(driver, view)
+               ? undo(view, GROUPS_NO_DISK)
+               : NULL;
+}
+
+/* The version that this node is to propose after that of the view; NULL = none. */
+static const struct key_groups *next_version(struct groups_driver *driver, const struct view *view,
+                                             uint64_t now_ms)
+{
+    struct node *node = driver->thread->node;
+    const struct key_groups *groups = view->groups;
+    if (groups->step != GROUPS_STEADY) {
+        const enum key_groups_failure obstacle =
+            groups->step <= GROUPS_COPY ? find_obstacle(driver, view, now_ms) : GROUPS_NO_FAILURE;
+        return obstacle != GROUPS_NO_FAILURE ? undo(view, obstacle)
+                                             : after_work(driver, view, now_ms);
+    }
+    const struct group_prefix *unsaved = key_groups_unsaved(groups);
+    const bool drops_marks =
+        unsaved != NULL ? view_is_primary(view, unsaved->slot, &node->id) &&
+                              persistence_save(node->persistence, &driver->ended_count) == TORC_OK
+                        : driver->first == NULL && must_forget_moves(driver, groups, now_ms);
+    return drops_marks ? key_groups_next(groups, GROUPS_NO_FAILURE) : NULL;
+}
+
+/* Only the mover's node knows whether a long copy makes progress, and it ends the step if not. */
+static bool is_stuck(const struct groups_driver *driver, const struct key_groups *groups,
+                     uint64_t now_ms)
+{
+    if (driver->thread->state_file.failing) {
+        return true;
+    }
+    return groups->step == GROUPS_MEASURE || groups->step == GROUPS_COPY
+               ? now_ms > driver->seen_ms + STEP_LIMIT_MS
+               : atomic_load(&driver->thread->node->workers[0]->groups.is_stuck);
 }
 
 /* Frees the versions that no worker uses. Helpers do not say which version they use, so all of them
@@ -251,10 +383,13 @@ void groups_driver_tick(struct groups_driver *driver)
         note_version(driver, groups, now_ms);
     }
     free_old_versions(driver, key_groups_version(groups));
-    enum key_groups_failure failure = GROUPS_NO_FAILURE;
-    if (groups != NULL && (has_ended_step(driver, groups, &failure) ||
-                           (driver->first == NULL && must_forget_moves(driver, groups, now_ms)))) {
-        propose(driver, key_groups_next(groups, failure), now_ms);
+    if (key_groups_step(groups) != GROUPS_STEADY && node_has_lease(driver->thread->node) &&
+        !is_stuck(driver, groups, now_ms)) {
+        driver->changed_ms = now_ms;
+    }
+    const struct view *view = quorum_view(driver->thread->quorum);
+    if (groups != NULL && key_groups_version(view->groups) == groups->version) {
+        propose(driver, next_version(driver, view, now_ms), now_ms);
     }
     if (driver->first != NULL) {
         serve_first(driver, groups, now_ms);

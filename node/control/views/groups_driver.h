@@ -1,7 +1,8 @@
 /*
  * Drives a change of the key groups (ring/key_groups.h) from step to step. It proposes the first
  * step to the voters when an operator or the config file asks for a change, and the next step when
- * a worker has finished the present one. Control thread, unless marked otherwise.
+ * a worker has finished the present one. Any node that could not write the keys proposes to undo
+ * the change. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
@@ -25,7 +26,10 @@ struct groups_driver {
     uint64_t seen_version, seen_ms;
     uint64_t kept_version; /* the oldest version that is not freed yet */
     uint64_t propose_at_ms;
-    uint64_t ended_count; /* see persistence_has_saved */
+    uint64_t look_at_ms;  /* for an obstacle to the change */
+    uint64_t changed_ms;  /* when a change was last seen to be under way, and not stuck */
+    uint64_t ended_ms;    /* when a worker finished the step; 0 = none has */
+    uint64_t ended_count; /* see persistence_save */
     size_t lines_read;    /* bytes of config.group_lines */
 };
 

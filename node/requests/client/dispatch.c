@@ -613,9 +613,10 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
     if (count == 0) {
         return false;
     }
-    if (execution->write_name_age_ms == 0 && key_groups_find(groups, key) != NULL) {
-        execution->slot = slot_of_key(key); /* only the last move has held this first attempt */
-    } else if (count > 1) {
+    /* Only the last move has held a first attempt. */
+    const bool knows_last_move =
+        execution->write_name_age_ms == 0 && key_groups_slot_before(groups, key, &execution->slot);
+    if (!knows_last_move && count > 1) {
         refuse_execution(connection, execution, GROUP_CHANGED_ERROR);
         return true;
     }

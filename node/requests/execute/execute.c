@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "node/commands/common.h"
+#include "node/commands/handlers.h"
 #include "node/commands/messages.h"
 #include "node/core/held_events.h"
 #include "node/core/listener.h"
@@ -137,6 +138,11 @@ static __attribute__((noinline)) void refuse_with_error(struct call *call, const
 /* True if it has replied. Scripts, and the slots of a transaction over slots, decide later. */
 static bool refuse_without_replicas(struct call *call)
 {
+    /* Stale copies of moved keys are deleted like expired keys, with or without replicas. */
+    if (call->command->handler == torc_group_drop_command &&
+        !atomic_load(&call->worker->node->disk.refuses_writes)) {
+        return false;
+    }
     call->lacks_replicas = true;
     if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
         return false;

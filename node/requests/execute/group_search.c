@@ -46,7 +46,8 @@ struct rewrite *group_search_rewrite(struct worker *worker, const struct executi
 {
     const struct bytes start =
         literal_start(pattern_of(execution->command, execution->argv, execution->argc));
-    if (key_groups_find(worker->groups.now, start) == NULL) {
+    const struct group_prefix *prefix = key_groups_find(worker->groups.now, start);
+    if (prefix == NULL || prefix->size == 0) { /* other groups may have longer prefixes */
         return NULL;
     }
     const char *name =

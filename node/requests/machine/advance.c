@@ -189,7 +189,9 @@ static bool give_up(struct request *request)
         return fail(request, UNANSWERED);
     }
     if (request->slot == FRAME_NO_SLOT) {
-        return fail(request, "CLUSTERDOWN a node that must answer this is not reachable");
+        return fail(request, atomic_load(&request->worker->groups.is_stuck)
+                                 ? KEYS_MOVED_ERROR
+                                 : "CLUSTERDOWN a node that must answer this is not reachable");
     }
     struct slot *slot = &request->worker->node->slots[request->slot];
     const enum backlog_verdict backlog = backlog_of(request->worker->node, slot);

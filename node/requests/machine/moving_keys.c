@@ -105,6 +105,7 @@ bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold)
     assert(hold == HOLD_MOVING_KEYS || hold == HOLD_ALL_KEYS);
     const struct key_groups *groups = worker->groups.now;
     return !worker->groups.is_cut_off &&
+           !atomic_load_explicit(&worker->groups.is_stuck, memory_order_relaxed) &&
            (hold == HOLD_ALL_KEYS ? key_groups_step(groups) >= GROUPS_DRAIN
                                   : key_groups_hold_keys(groups));
 }

@@ -15,7 +15,7 @@
 /* Some take only a part of a workload's keys, so that its commands go on crossing slots. */
 static const struct group {
     const char *name;
-    const char *prefixes[12];
+    const char *prefixes[12]; /* "" is the rest */
 } groups[] = {
     {"first",
      {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:", "journal:0",
@@ -29,6 +29,7 @@ static const struct group {
     {"a",
      {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2",
       "padding:", "later:", "journal:a", "ledger:h", "ledger:i", "ledger:j"}},
+    {"rest", {""}},
 };
 
 enum presence { ABSENT, PRESENT, UNKNOWN };
@@ -42,7 +43,7 @@ static size_t change_count;
 
 static void queue_addition(struct client *client, const struct group *group)
 {
-    char prefixes[256] = "";
+    char prefixes[256] = "PREFIXES";
     for (size_t i = 0; group->prefixes[i] != NULL; i++) {
         if (i == 0 || chance(0.8)) {
             APPEND(prefixes, " %s", group->prefixes[i]);
@@ -50,8 +51,8 @@ static void queue_addition(struct client *client, const struct group *group)
     }
     /* Kept padding would leave no room for the others. */
     const bool keeps = !scenario.memory_is_limited && chance(0.3);
-    client_queue(client, "TORC.GROUP ADD %s %s PREFIXES%s", group->name, keeps ? "KEEP" : "",
-                 prefixes);
+    client_queue(client, "TORC.GROUP ADD %s %s %s", group->name, keeps ? "KEEP" : "",
+                 *group->prefixes[0] == '\0' ? "REST" : prefixes);
 }
 
 static bool is_undone(const struct reply *reply)
@@ -88,6 +89,13 @@ static void change(struct client *client)
 void groups_start(void)
 {
     scenario_add_client("grouper", change);
+}
+
+void groups_add_the_rest(struct client *client)
+{
+    client_connect(client);
+    must(client, client_call(client, "TORC.GROUP ADD rest REST"));
+    presence[COUNT_OF(groups) - 1] = PRESENT;
 }
 
 void groups_await_changes(void)
@@ -131,11 +139,13 @@ void groups_await_steady(struct client *client)
 }
 
 /* Of a group in the reply to TORC.GROUP LIST. */
-enum { NAME = 1, PREFIXES = 7 };
+enum { NAME = 1, PREFIXES = 7, REST = 9 };
 
 static uint16_t slot_by_list(const struct reply *list, const char *key)
 {
+    const char *tag = key;
     for (size_t i = 0; i < list->count; i++) {
+        tag = list->items[i].count > REST ? list->items[i].items[NAME].text : tag;
         const struct reply *prefixes = &list->items[i].items[PREFIXES];
         for (size_t j = 0; j < prefixes->count; j++) {
             if (strncmp(key, prefixes->items[j].text, strlen(prefixes->items[j].text)) == 0) {
@@ -143,7 +153,7 @@ static uint16_t slot_by_list(const struct reply *list, const char *key)
             }
         }
     }
-    return slot_of_key(bytes_of(key));
+    return slot_of_key(bytes_of(tag));
 }
 
 static void check_list(const struct client *client, const struct reply *list)

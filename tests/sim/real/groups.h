@@ -5,6 +5,8 @@
 
 #include "tests/sim/real/scenario.h"
 
+/* Before the workloads: puts all keys into one slot. The operator may change that. */
+void groups_add_the_rest(struct client *client);
 /* Starts the operator, after the workloads. */
 void groups_start(void);
 /* Lets the load last until the operator has asked for a few changes. */

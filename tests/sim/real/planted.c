@@ -58,6 +58,8 @@ const struct planted_fault planted_faults[] = {
     [SETTLE_AFTER_CUT] = {"settle-after-cut", "export-under-load"},
     [SWITCH_EARLY] = {"switch-early", "key-groups"},
     [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
+    [COPIES_UNSAVED] = {"copies-unsaved", "group-before-an-outage"},
+    [UNSAVED_UNMARKED] = {"unsaved-unmarked", "group-beside-bad-disks"},
     [KEYS_UNCHECKED] = {"keys-unchecked", "group-before-a-late-write"},
     [PART_RENAMED] = {"part-renamed", "lost-responses"},
     [OUTAGE_IGNORED] = {"outage-ignored", "home-slot-lost"},
@@ -354,6 +356,19 @@ REPLACE(void, mover_tick, struct worker *worker, uint64_t now_ms)
     } else {
         __real_mover_tick(worker, now_ms);
     }
+}
+
+int __real_persistence_save(struct persistence_driver *driver, uint64_t *count);
+REPLACE(int, persistence_save, struct persistence_driver *driver, uint64_t *count)
+{
+    return is_planted(COPIES_UNSAVED) ? 0 : __real_persistence_save(driver, count);
+}
+
+const struct key_groups *__real_key_groups_end_unsaved(const struct key_groups *groups);
+REPLACE(const struct key_groups *, key_groups_end_unsaved, const struct key_groups *groups)
+{
+    return is_planted(UNSAVED_UNMARKED) ? key_groups_next(groups, GROUPS_NO_FAILURE)
+                                        : __real_key_groups_end_unsaved(groups);
 }
 
 bool __real_key_check_command(const struct key_groups *groups, const struct execution *execution);

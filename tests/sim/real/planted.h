@@ -36,6 +36,8 @@ enum {
     SETTLE_AFTER_CUT,  /* a slot passes a cut only when its prepared transaction has settled */
     SWITCH_EARLY,      /* keys get their new slots only when all have been copied */
     OLD_KEYS_STAY,     /* keys that have moved are deleted in their former slots */
+    COPIES_UNSAVED,    /* keys switch to a key group before a cut has their copies */
+    UNSAVED_UNMARKED,  /* the view does not say that the deletion of the old copies is unsaved */
     KEYS_UNCHECKED,    /* a slot refuses a key that is frozen or belongs elsewhere */
     PART_RENAMED,      /* a part of a bundle is sent again with the same request ID */
     OUTAGE_IGNORED,    /* no transaction is repeated whose outcome may have been lost */

@@ -220,6 +220,9 @@ void scenario_end_load(struct client *client)
 static void work(struct client *client)
 {
     bool chosen[COUNT_OF(workloads)];
+    if (scenario.has_groups && chance(0.4)) {
+        groups_add_the_rest(client);
+    }
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
         chosen[i] = chance(workloads[i]->share);
         if (chosen[i]) {
@@ -255,6 +258,7 @@ static void *direct(void *argument)
         script->set_up();
     } else {
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
+        scenario.has_groups = chance(0.1);
     }
     trace("%u nodes%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
           scenario.allocations_fail ? ", allocations fail" : "",

@@ -33,7 +33,7 @@ struct scenario {
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
     enum persist_mode persist;
     bool has_scripts;   /* of journals.h */
-    bool has_groups;    /* see groups.h; only a script sets it */
+    bool has_groups;    /* see groups.h */
     bool has_sentinels; /* the nodes open their Sentinel ports */
     double vanishing;   /* chance that a client drops its connection in a request */
     char options[512];

@@ -6,6 +6,7 @@
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
@@ -634,6 +635,11 @@ const struct script scripts[] = {
     {"group-during-a-pop", with_three_nodes, groups_during_a_pop},
     {"group-behind-a-waiter", with_three_nodes, groups_behind_a_waiter},
     {"group-before-a-late-write", with_three_nodes, groups_before_a_late_write},
+    {"group-beside-bad-disks", group_holds_set_up_disks, group_holds_beside_bad_disks},
+    {"group-before-an-outage", group_holds_set_up_disks, group_holds_before_an_outage},
+    {"group-beside-a-snapshot", group_holds_set_up_snapshots, group_holds_beside_a_snapshot},
+    {"group-is-refused", with_three_nodes, group_holds_nothing_if_refused},
+    {"group-loses-a-replica", with_three_nodes, group_holds_until_a_replica_dies},
     {"persistence", with_persistence, NULL},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},

@@ -21,7 +21,8 @@ static void expect_refusal(const struct key_groups *groups, const char *text, in
     struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_int_eq(key_groups_begin(groups, proposal_of(&proposal, text), &next, why), error);
+    ck_assert_int_eq(
+        key_groups_begin(groups, proposal_of(&proposal, text), FEATURE_LEVEL, &next, why), error);
     ck_assert_ptr_null(next);
     ck_assert_msg(strstr(why, part) != NULL, "%s", why);
 }
@@ -35,22 +36,38 @@ static int decode(struct bytes input)
     struct buf again = {0};
     const int result = key_groups_read(&reader, &groups);
     if (result == TORC_OK) {
-        key_groups_write(groups, &again);
+        key_groups_write(groups, FEATURE_LEVEL, &again);
         input.size -= reader_left(&reader);
         ck_assert(bytes_equal(input, buf_bytes(&again)));
         key_groups_release(key_groups_next(groups, GROUPS_NO_FAILURE));
+        if (key_groups_unsaved(groups) != NULL) {
+            key_groups_release(key_groups_clean_again(groups));
+        }
     }
     key_groups_release(groups);
     buf_deinit(&again);
     return result;
 }
 
-static void expect_decodes(const struct key_groups *groups)
+/* What a reader of this level gets. The caller releases it. */
+static const struct key_groups *read_at(const struct key_groups *groups, uint16_t level)
 {
     struct buf bytes = {0};
-    key_groups_write(groups, &bytes);
+    struct reader reader;
+    const struct key_groups *read = NULL;
+    key_groups_write(groups, level, &bytes);
     ck_assert_int_eq(decode(buf_bytes(&bytes)), TORC_OK);
+    reader_init(&reader, buf_bytes(&bytes));
+    ck_assert_int_eq(key_groups_read(&reader, &read), TORC_OK);
+    ck_assert(key_groups_are_known_at(read, level));
     buf_deinit(&bytes);
+    return read;
+}
+
+static void expect_decodes(const struct key_groups *groups)
+{
+    key_groups_release(read_at(groups, FEATURE_LEVEL));
+    key_groups_release(read_at(groups, feature_levels[FEATURE_KEY_GROUPS]));
 }
 
 /* ---- against a model ---- */
@@ -63,6 +80,7 @@ struct model {
         char text[TEXT_SIZE];
     } prefixes[GROUP_PREFIXES_MAX];
     size_t count;
+    char rest[2]; /* the group that has it; "" = none */
 };
 
 /* From few bytes, so that texts often begin alike. */
@@ -88,7 +106,16 @@ static uint16_t model_slot(const struct model *model, const char *key)
             return own_slot(model->prefixes[i].name);
         }
     }
-    return own_slot(key);
+    return own_slot(*model->rest != '\0' ? model->rest : key);
+}
+
+static int model_add_rest(struct model *model, char name)
+{
+    if (*model->rest != '\0') {
+        return *model->rest == name ? TORC_EEXIST : TORC_EINVAL;
+    }
+    *model->rest = name;
+    return TORC_OK;
 }
 
 /* Returns what key_groups_begin should. An empty text removes the group. */
@@ -108,11 +135,15 @@ static int model_change(struct model *model, char name, const char *text)
         *model->prefixes[model->count].name = name;
         memcpy(model->prefixes[model->count++].text, text, TEXT_SIZE);
     }
+    if (*text == '\0' && *model->rest == name) {
+        *model->rest = '\0';
+        return TORC_OK;
+    }
     return model->count == before ? TORC_EEXIST : TORC_OK;
 }
 
-static void compare_keys(const struct key_groups *groups, const struct model *now,
-                         const struct model *next, struct prng *prng)
+static void compare_keys(const struct key_groups *groups, const struct model *before,
+                         const struct model *now, const struct model *next, struct prng *prng)
 {
     for (size_t i = 0; i < 30; i++) {
         char key[TEXT_SIZE];
@@ -123,6 +154,15 @@ static void compare_keys(const struct key_groups *groups, const struct model *no
             ck_assert_uint_eq(moves ? key_groups_next_slot(groups, bytes_of(key))
                                     : slot_in(groups, key),
                               model_slot(next, key));
+            ck_assert(!moves || key_groups_move_any(groups, (struct bytes){key, strlen(key) / 2}));
+        }
+        /* A repeated write must learn of the slot that its key has just left. */
+        uint16_t former = 0;
+        if (groups->step == GROUPS_CLEAN && model_slot(before, key) != model_slot(now, key)) {
+            const size_t count = key_groups_former_slots(groups, bytes_of(key), &former);
+            ck_assert(count > 1 || (count == 1 && former == model_slot(before, key)));
+            ck_assert(!key_groups_slot_before(groups, bytes_of(key), &former) ||
+                      former == model_slot(before, key));
         }
     }
     expect_decodes(groups);
@@ -130,33 +170,34 @@ static void compare_keys(const struct key_groups *groups, const struct model *no
 
 START_TEST(keys_are_where_a_model_has_them)
 {
-    static struct model now, next;
+    static struct model before, now, next;
     struct prng prng;
     const struct key_groups *groups = NULL;
     prng_init(&prng, (uint64_t)_i);
-    now.count = 0;
+    now = (struct model){0};
     for (size_t round = 0; round < 100; round++) {
         char text[TEXT_SIZE] = "", words[16];
         const char name = (char)('a' + prng_below(&prng, 6));
         if (prng_below(&prng, 12) > 0) {
             draw_text(&prng, text, prng_below(&prng, 10) == 0 ? 1 : 2);
         }
-        (void)snprintf(words, sizeof(words), "%c %s", name, text);
-        next = now;
-        const int expected = model_change(&next, name, text);
+        const bool rest = prng_below(&prng, 12) == 0;
+        (void)snprintf(words, sizeof(words), rest ? "%c*" : "%c %s", name, text);
+        next = before = now;
+        const int expected = rest ? model_add_rest(&next, name) : model_change(&next, name, text);
         if (expected != TORC_OK) {
             expect_refusal(groups, words, expected, "");
             continue;
         }
         for (groups = groups_begun(groups, words); groups->step != GROUPS_STEADY;) {
-            compare_keys(groups, &now, &next, &prng);
+            compare_keys(groups, &before, &now, &next, &prng);
             const bool fails = groups->step <= GROUPS_COPY && prng_below(&prng, 8) == 0;
             now = groups->step == GROUPS_COPY && !fails ? next : now;
             groups = groups_stepped(groups, fails ? GROUPS_NO_COPY : GROUPS_NO_FAILURE);
         }
-        ck_assert_uint_eq(groups->in_force, now.count);
+        ck_assert_uint_eq(groups->in_force, now.count + (*now.rest != '\0'));
         groups = prng_below(&prng, 3) == 0 ? groups_stepped(groups, GROUPS_NO_FAILURE) : groups;
-        compare_keys(groups, &now, &now, &prng);
+        compare_keys(groups, &now, &now, &now, &prng);
     }
     key_groups_release(groups);
 }
@@ -180,7 +221,7 @@ START_TEST(each_step_says_what_happens_to_a_key)
     const struct key_groups *groups =
         removes ? groups_stepped(groups_changed(NULL, "jobs q:"), GROUPS_NO_FAILURE) : NULL;
     groups = groups_begun(groups, words);
-    for (size_t i = removes; i < sizeof(steps) / sizeof(*steps); i++) {
+    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
         uint16_t former = 0;
         ck_assert_str_eq(key_groups_step_name(groups->step), steps[i].name);
         ck_assert(key_groups_hold_keys(groups) == steps[i].holds);
@@ -262,8 +303,11 @@ START_TEST(wrong_proposals_are_refused_with_the_cause)
     expect_refusal(groups, "123456789012345678901234567890123 m:", TORC_EINVAL, "the name");
     expect_refusal(groups, "jobs bull:", TORC_EEXIST, "");
     expect_refusal(groups, "mail", TORC_EEXIST, "");
+    groups = groups_changed(groups, "all*");
+    expect_refusal(groups, "all*", TORC_EEXIST, "");
+    expect_refusal(groups, "jobs*", TORC_EINVAL, "the group 'all' has the rest already");
     groups = groups_begun(groups, "mail m: m:");
-    ck_assert_uint_eq(groups->count, 2);
+    ck_assert_uint_eq(groups->count, 3);
     expect_refusal(groups, "other o:", TORC_EAGAIN, "");
     key_groups_release(groups);
 }
@@ -287,7 +331,9 @@ END_TEST
 
 START_TEST(routing_keys_are_in_no_group)
 {
-    const struct key_groups *groups = groups_changed(NULL, "jobs a b \xff");
+    const struct key_groups *groups = groups_changed(NULL, "jobs* a b \xff");
+    ck_assert_uint_eq(key_groups_slot(groups, BYTES_LITERAL("\0other")), own_slot("jobs"));
+    ck_assert_uint_eq(slot_in(groups, ""), own_slot("jobs"));
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         char key[SLOT_KEY_SIZE];
         slot_make_key(slot, key);
@@ -297,13 +343,56 @@ START_TEST(routing_keys_are_in_no_group)
 }
 END_TEST
 
+START_TEST(older_levels_know_nothing_of_the_rest)
+{
+    const uint16_t old = feature_levels[FEATURE_KEY_GROUPS];
+    struct worded_proposal proposal;
+    const struct key_groups *groups = NULL;
+    char why[GROUPS_WHY_SIZE];
+    ck_assert_int_eq(key_groups_begin(NULL, proposal_of(&proposal, "all*"), old, &groups, why),
+                     TORC_EINVAL);
+    ck_assert_ptr_nonnull(strstr(why, "needs feature level 3, and the cluster has 2"));
+    groups =
+        groups_at(groups_begun(groups_changed(NULL, "jobs q:"), "all*"), (enum key_groups_step)_i);
+    ck_assert(!key_groups_are_known_at(groups, old));
+    const struct key_groups *read = read_at(groups, old);
+    ck_assert(read->step == GROUPS_STEADY);
+    ck_assert_uint_eq(slot_in(read, "q:1"), own_slot("jobs"));
+    ck_assert_uint_eq(slot_in(read, "other"), own_slot("other"));
+    key_groups_release(groups);
+    /* Their nodes would measure a removal as an addition. */
+    ck_assert_int_eq(key_groups_begin(read, proposal_of(&proposal, "jobs"), old, &groups, why), 0);
+    ck_assert(groups->step == GROUPS_DRAIN);
+    key_groups_release(groups);
+    key_groups_release(read);
+}
+END_TEST
+
+START_TEST(deletions_are_unsaved_until_a_cut)
+{
+    const struct key_groups *groups = groups_unsaved(groups_changed(NULL, "jobs q:"), "jobs");
+    ck_assert(key_groups_need_cuts(groups));
+    ck_assert(!key_groups_exist(groups));
+    expect_decodes(groups);
+    groups = groups_stepped(groups_begun(groups, "mail m:"), GROUPS_NO_DISK);
+    ck_assert_str_eq(key_groups_unsaved(groups)->text, "q:");
+    expect_decodes(groups);
+    groups = _i == 0 ? groups_stepped(groups, GROUPS_NO_FAILURE)
+                     : groups_at(groups_begun(groups, "mail m:"), GROUPS_DRAIN);
+    ck_assert_ptr_null(key_groups_unsaved(groups));
+    ck_assert_uint_eq(key_groups_former_slots(groups, BYTES_LITERAL("q:1"), &(uint16_t){0}), 1);
+    key_groups_release(groups);
+}
+END_TEST
+
 START_TEST(damaged_bytes_are_refused_or_read_as_they_are)
 {
-    const struct key_groups *groups = groups_changed(groups_changed(NULL, "+jobs q: r:"), "old o:");
+    const struct key_groups *groups =
+        groups_changed(groups_changed(NULL, "+jobs q: r:"), "old* o:");
     struct buf bytes = {0};
-    groups = groups_at(groups_begun(groups_changed(groups, "old"), "mail m: o:x"),
-                       (enum key_groups_step)_i);
-    key_groups_write(groups, &bytes);
+    groups = groups_unsaved(groups, "old");
+    groups = groups_at(groups_begun(groups, "mail m: o:x"), (enum key_groups_step)_i);
+    key_groups_write(groups, FEATURE_LEVEL, &bytes);
     char *data = buf_head(&bytes);
     for (size_t at = 0; at < buf_size(&bytes); at++) {
         ck_assert_int_eq(decode((struct bytes){data, at}), TORC_ECORRUPT);
@@ -330,6 +419,8 @@ int main(void)
     tcase_add_test(tests, keep_moves_nothing_and_lasts_as_long_as_the_group);
     tcase_add_test(tests, wrong_proposals_are_refused_with_the_cause);
     tcase_add_test(tests, the_number_of_prefixes_has_a_limit);
+    tcase_add_loop_test(tests, older_levels_know_nothing_of_the_rest, 0, GROUPS_CLEAN + 1);
+    tcase_add_loop_test(tests, deletions_are_unsaved_until_a_cut, 0, 2);
     tcase_add_test(tests, routing_keys_are_in_no_group);
     tcase_add_loop_test(tests, damaged_bytes_are_refused_or_read_as_they_are, 0, GROUPS_CLEAN + 1);
     suite_add_tcase(suite, tests);

@@ -106,6 +106,27 @@ START_TEST(a_slot_without_an_owner_undoes_a_change_until_the_switch)
 }
 END_TEST
 
+START_TEST(a_slot_without_an_owner_makes_unsaved_deletions_be_repeated)
+{
+    struct rig rig;
+    const struct key_groups *groups = groups_unsaved(NULL, "jobs q:");
+    rig_init(&rig, 5);
+    CHANGE_VIEW(&rig, {
+        view->level = FEATURE_LEVEL;
+        view->groups = _i == 0 ? groups : groups_begun(groups, "mail m:");
+        view->nodes[3].status = view->nodes[4].status = NODE_DOWN;
+        view->nodes[3].last_up = view->nodes[4].last_up = view->epoch - 1;
+    });
+    rig.input.groups = key_groups_next(rig.view->groups, GROUPS_NO_FAILURE);
+    groups = next_of(&rig)->groups;
+    ck_assert(groups->step == GROUPS_CLEAN);
+    ck_assert(key_groups_move_key(groups, BYTES_LITERAL("q:1")));
+    ck_assert(!key_groups_move_key(groups, BYTES_LITERAL("m:1")));
+    key_groups_release(rig.input.groups);
+    rig_deinit(&rig);
+}
+END_TEST
+
 /* Node 1 is the only voter. What the nodes send arrives at once. */
 static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
 {
@@ -166,6 +187,7 @@ int main(void)
     tcase_add_test(tests, a_proposal_waits_for_the_level_and_for_all_nodes_and_counts_once);
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
                         GROUPS_MEASURE, GROUPS_CLEAN);
+    tcase_add_loop_test(tests, a_slot_without_an_owner_makes_unsaved_deletions_be_repeated, 0, 2);
     tcase_add_loop_test(tests, the_voters_hear_a_proposal_of_any_node, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

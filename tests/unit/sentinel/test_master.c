@@ -23,7 +23,8 @@ static int master_of(unsigned number, bool tls)
 {
     char host[32];
     snprintf(host, sizeof(host), "10.0.%u.%u", number / 256, number % 256);
-    const struct view_node *master = master_choose(&view, bytes_of(host), tls);
+    const struct view_node *master =
+        master_choose(&view, bytes_of("mymaster"), bytes_of(host), tls);
     return master == NULL ? -1 : (int)(master - nodes);
 }
 

@@ -1,6 +1,7 @@
 #include "client/ring/render.h"
 #include "client/ring/render_groups.h"
 #include "client/ring/render_json.h"
+#include "ring/feature_level.h"
 #include "ring/slot.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
@@ -488,10 +489,10 @@ START_TEST(key_groups_are_shown_while_they_change)
     const struct bytes prefixes[] = {
         BYTES_LITERAL("a b"),
         BYTES_LITERAL("one-prefix-that-is-too-long-to-fit-behind-the-columns:")};
-    const struct group_proposal proposal = {BYTES_LITERAL("jobs"), prefixes, 2, true};
+    const struct group_proposal proposal = {BYTES_LITERAL("jobs"), prefixes, 2, true, false};
     char why[GROUPS_WHY_SIZE];
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(key_groups_begin(NULL, &proposal, &view->groups, why), 0);
+    ck_assert_int_eq(key_groups_begin(NULL, &proposal, FEATURE_LEVEL, &view->groups, why), 0);
     render_group_plan(&text,
                       &(struct group_plan){
                           view, &proposal, view->groups, {2000000, 100000000, 3000000, 0}, true});

@@ -1,9 +1,11 @@
 /* Key groups for tests, from words: "jobs bull: rq:" adds prefixes, "jobs" removes the group, and
- * "+jobs bull:" keeps its keys. Each function takes over the reference that it is given. */
+ * "+jobs bull:" keeps its keys. "all*" takes the rest. Each function takes over the reference that
+ * it is given. */
 #ifndef TORC_TESTS_GROUPS_RIG_H
 #define TORC_TESTS_GROUPS_RIG_H
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/key_groups.h"
 
 #include <check.h>
@@ -27,7 +29,9 @@ static inline const struct group_proposal *proposal_of(struct worded_proposal *o
         text += out->words[count].size;
         text += *text == ' ';
     }
-    out->proposal = (struct group_proposal){out->words[0], out->words + 1, count - 1, keep};
+    const bool rest = out->words[0].size > 0 && out->words[0].data[out->words[0].size - 1] == '*';
+    out->words[0].size -= rest;
+    out->proposal = (struct group_proposal){out->words[0], out->words + 1, count - 1, keep, rest};
     return &out->proposal;
 }
 
@@ -37,7 +41,8 @@ static inline const struct key_groups *groups_begun(const struct key_groups *gro
     struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_msg(key_groups_begin(groups, proposal_of(&proposal, text), &next, why) == TORC_OK,
+    ck_assert_msg(key_groups_begin(groups, proposal_of(&proposal, text), FEATURE_LEVEL, &next,
+                                   why) == TORC_OK,
                   "%s: %s", text, why);
     key_groups_release(groups);
     return next;
@@ -66,6 +71,16 @@ static inline const struct key_groups *groups_changed(const struct key_groups *g
                                                       const char *text)
 {
     return groups_at(groups_begun(groups, text), GROUPS_STEADY);
+}
+
+/* After the change, whose deletions are not on disk yet. */
+static inline const struct key_groups *groups_unsaved(const struct key_groups *groups,
+                                                      const char *text)
+{
+    groups = groups_at(groups_begun(groups, text), GROUPS_CLEAN);
+    const struct key_groups *next = key_groups_end_unsaved(groups);
+    key_groups_release(groups);
+    return next;
 }
 
 #endif
