@@ -341,6 +341,9 @@ static bool write_slots(struct data_export *export)
     int result = TORC_EAGAIN;
     while (result == TORC_EAGAIN) {
         offline_plan(export->output.view, export->nodes, export->count, &export->plan);
+        for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+            slot_set_put(&export->output.outdated, slot, !export->plan.slots[slot].is_current);
+        }
         result = write_round(export, true);
         if (result == TORC_OK && rdb_output_needs_round(&export->output)) {
             result = write_round(export, false);

@@ -89,13 +89,13 @@ static void list_missing(const struct slot_set *slots)
 static bool report_keys(const struct rdb_output *output)
 {
     const struct rdb_output_counts *counts = &output->counts;
-    const bool has_guessed = output->view == NULL && counts->stale_keys > 0;
+    const bool has_guessed = counts->doubtful_keys > 0;
     if (has_guessed) {
-        printf("%-9s %" PRIu64
-               " keys were moving to or from a key group. No state file tells which "
-               "way, so the file has the group's copies\n",
-               "doubtful", counts->stale_keys);
-    } else if (counts->stale_keys > 0) {
+        printf("%-9s %" PRIu64 " keys were moving to or from a key group. Nothing tells which way, "
+                               "so the file has the group's copies\n",
+               "doubtful", counts->doubtful_keys);
+    }
+    if (counts->stale_keys > 0) {
         printf("%-9s %" PRIu64 " stale copies of keys, from a change of the key groups\n",
                "left out", counts->stale_keys);
     }

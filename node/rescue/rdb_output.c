@@ -87,13 +87,19 @@ static void write_ends(struct rdb_output *output)
 
 /* ---- key groups ---- */
 
-/* False if the key's copy in another slot counts. */
-static bool counts_here(struct rdb_output *output, uint16_t slot, unsigned database,
-                        struct bytes key)
+/* The groups say nothing about slots that may be from before the groups' last change. */
+static bool are_groups_known(const struct rdb_output *output, uint16_t slot, struct bytes key)
 {
-    if (output->view != NULL) {
-        return key_groups_slot(output->view->groups, key) == slot;
-    }
+    return output->view != NULL &&
+           (!slot_set_has(&output->outdated, slot) ||
+            !slot_set_has(&output->outdated, slot_of_key(key)) ||
+            !slot_set_has(&output->outdated, key_groups_slot(output->view->groups, key)));
+}
+
+/* Without the groups: false if the key is in its own slot, and in the slot of a group too. */
+static bool seems_to_count(struct rdb_output *output, uint16_t slot, unsigned database,
+                           struct bytes key)
+{
     const uint16_t own = slot_of_key(key);
     if (own != slot && output->grouped == NULL) {
         output->grouped = store_create();
@@ -118,10 +124,15 @@ struct key_visit {
 static void visit_key(void *context, const struct object *object)
 {
     const struct key_visit *visit = context;
-    if (counts_here(visit->output, visit->slot, keyspace_number(visit->keys), object_key(object))) {
-        write_key(visit->output, visit->keys, object);
+    struct rdb_output *output = visit->output;
+    const struct bytes key = object_key(object);
+    const bool is_known = are_groups_known(output, visit->slot, key);
+    if (is_known ? key_groups_slot(output->view->groups, key) == visit->slot
+                 : seems_to_count(output, visit->slot, keyspace_number(visit->keys), key)) {
+        write_key(output, visit->keys, object);
     } else {
-        visit->output->counts.stale_keys++;
+        output->counts.stale_keys += is_known;
+        output->counts.doubtful_keys += !is_known;
     }
 }
 

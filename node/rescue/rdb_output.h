@@ -26,8 +26,9 @@
 /* Of one round. */
 struct rdb_output_counts {
     uint64_t keys, bytes;
-    uint64_t stale_keys; /* left out, because their copy in another slot counts */
-    unsigned prepared;   /* slots with a prepared transaction */
+    uint64_t stale_keys;    /* left out, because their copy in another slot counts */
+    uint64_t doubtful_keys; /* likewise, but by a guess */
+    unsigned prepared;      /* slots with a prepared transaction */
     unsigned
         undecided; /* of these: the transaction is left out, because its home slot is missing */
 };
@@ -38,6 +39,7 @@ struct rdb_output {
     enum rdb_family family;
     const struct view *view;         /* for its key groups; borrowed; NULL = not known */
     const struct settings *settings; /* for its functions; borrowed; NULL = none */
+    struct slot_set outdated;        /* slots that are missing, or older than the view */
 
     struct rdb_output_counts counts;
     struct rdb_header header;
@@ -52,8 +54,8 @@ struct rdb_output {
     /* the notes of the first round */
     struct slot_set slots;
     struct buf decided;    /* struct transaction_name each */
-    struct store *grouped; /* without a view: the names of keys that are not in their own slots,
-                              under these own slots; NULL = none */
+    struct store *grouped; /* where the groups are not known: the names of keys that are not in
+                              their own slots, under these own slots; NULL = none */
 };
 
 /* The errors are those of new_file_open. */

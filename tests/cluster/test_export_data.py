@@ -189,6 +189,43 @@ def test_damage_gives_what_lies_before_it(new_cluster, target, tmp_path):
     assert f"{path} is damaged" in text and re.search(r"older +16384 slots.*can be read", text), text
 
 
+def each_damage(node, since, path):
+    """Damages the node's last data file at each batch from that offset on, the last batch first. Yields the
+    report and the bytes of each export."""
+    file = data_files(node)[-1]
+    data = file.read_bytes()
+    offsets = [4096]
+    while offsets[-1] < len(data):
+        offsets.append(offsets[-1] + int.from_bytes(data[offsets[-1] + 9:offsets[-1] + 16], "little"))
+    for offset in reversed([offset for offset in offsets[:-1] if offset >= since]):
+        os.truncate(file, offset)
+        code, text = export(path, "--replace", node)
+        assert code == OUTDATED, text
+        yield text, path.read_bytes()
+
+
+def test_a_transaction_is_whole_wherever_the_log_ends(new_cluster, tmp_path):
+    """With `always` the votes, the decision and the commit are batches of their own."""
+    cluster = persisting(new_cluster, 1, "always")
+    since = data_files(cluster[0])[-1].stat().st_size
+    cluster[0].client().pipeline().set("a", "first").set("b", "second").set("c", "third").execute()
+    stop_all(cluster)
+    found = [{value in file for value in (b"first", b"second", b"third")}
+             for _, file in each_damage(cluster[0], since, tmp_path / "saved.rdb")]
+    assert found[0] == {True} and found[-1] == {False} and all(len(each) == 1 for each in found), found
+
+
+def test_a_key_of_a_group_is_there_once_wherever_the_log_ends(new_cluster, tmp_path):
+    cluster = persisting(new_cluster, 1, "always")
+    ok(cluster[0], "SET", "job:1", "payload")
+    since = data_files(cluster[0])[-1].stat().st_size
+    ok(cluster[0], "TORC.GROUP", "ADD", "jobs", "PREFIXES", "job:")
+    stop_all(cluster)
+    found = list(each_damage(cluster[0], since, tmp_path / "saved.rdb"))
+    assert {file.count(b"payload") for _, file in found} == {1}
+    assert any("doubtful  1 keys" in text for text, _ in found)
+
+
 def test_data_larger_than_the_memory_goes_in_passes(new_cluster, target, tmp_path):
     cluster = persisting(new_cluster, 1, "snapshot")
     for number in range(300):
