@@ -135,6 +135,11 @@ bool absent_is_superseded(const struct view *view, size_t index)
            !view_is_voter(view, &node->id) && other != NULL && other->status != NODE_DOWN;
 }
 
+bool absent_waits_to_be_drained(const struct view_node *node)
+{
+    return node->weight_asked == 0 && node->weight_target > 0;
+}
+
 bool absent_has_last_files(const struct view *view, size_t index)
 {
     for (uint32_t slot = 0; slot < SLOT_COUNT && persistence_is_on(&view->persistence); slot++) {

@@ -43,6 +43,11 @@ bool absent_hold_up_rest(const struct view *view, const struct member_state *sta
  * operator may give up such a node. */
 bool absent_has_last_files(const struct view *view, size_t index);
 
+/* True if the node has begun to remove itself, but no ring change takes its slots yet. With
+ * persistence it waits while the other nodes would have to evict keys. So if such a node stops,
+ * only the operator may give it up. */
+bool absent_waits_to_be_drained(const struct view_node *node);
+
 /* The node of the view that has the address of `joiner` and another id; NULL = none. One process
  * has an address at a time, so that node has ended. */
 const struct view_node *absent_at_address(const struct view *view, const struct view_node *joiner);

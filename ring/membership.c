@@ -179,7 +179,8 @@ static bool update_proposals(const struct membership_input *input, struct view *
     }
     bool given_up = input->replace_after_ms > 0 && node->status == NODE_DOWN && !node->lost &&
                     input->states[index].down_ms >= input->replace_after_ms &&
-                    !absent_has_last_files(input->view, index);
+                    !absent_has_last_files(input->view, index) &&
+                    !(persistence_is_on(&next->persistence) && absent_waits_to_be_drained(node));
     if (given_up || absent_holds_up_change(input->view, &input->states[index], index)) {
         changed = changed || !node->lost;
         node->lost = true;

@@ -6,7 +6,7 @@ import pytest
 
 from persisted import probe
 from ring_tool import address, well
-from torc_cluster import parse_info, wait_until
+from torc_cluster import parse_info, run_node, wait_until
 
 REMOVE = signal.SIGRTMIN + 2
 PERSIST = ["--persist", "everysec", "--threads", 1]
@@ -42,8 +42,9 @@ def has_equal_shares(cluster):
     return cluster.formed() and all(primaries.count(node) > 2000 for node in cluster.running())
 
 
-def test_two_nodes_remove_themselves_at_once_and_return_as_new_nodes(new_cluster):
-    cluster, leavers = with_joiners(new_cluster, PERSIST, 2)
+@pytest.mark.parametrize("mode", ["snapshot", "always"])
+def test_two_nodes_remove_themselves_at_once_and_return_as_new_nodes(new_cluster, mode):
+    cluster, leavers = with_joiners(new_cluster, ["--persist", mode, "--threads", 1], 2)
     fill(cluster[0])
     old_ids = {node.ask("CLUSTER", "MYID") for node in leavers}
     for node in leavers:
@@ -85,6 +86,7 @@ def test_with_persistence_a_node_stays_if_keys_would_be_evicted_and_a_restart_en
     assert int(parse_info(node.ask("INFO", "everything"))["memory_lacking_bytes"]) > 0
 
     assert node.terminate(60) == 0
+    wait_until(lambda: "has stopped before" in probe(cluster[0], "/cluster-health")[1], 60)
     node.start().wait_answers()
     wait_until(lambda: has_equal_shares(cluster) and probe(cluster[0], "/cluster-health")[0] == 200, 60)
     assert cluster[0].ask("DBSIZE") == KEYS
@@ -109,12 +111,11 @@ def test_a_node_that_is_killed_while_it_removes_itself_gets_its_share_back(new_c
 
 
 @pytest.mark.failover
-def test_unserved_slots_are_reported_and_a_forgotten_node_keeps_their_files(new_cluster):
+def test_unserved_slots_are_reported_and_a_forgotten_node_keeps_their_files(new_cluster, tmp_path):
     cluster, [node] = with_joiners(new_cluster, [*PERSIST, *SHORT_LEASE, "--copies", 1], 1)
     fill(cluster[0])
     old_id = node.ask("CLUSTER", "MYID").decode()
     assert node.terminate(60) == 0
-    files = {path.name: path.read_bytes() for path in data_files(node)}
     wait_until(lambda: f":{node.port}), which is down" in probe(cluster[0], "/cluster-health")[1], 60)
     assert [probe(cluster[0], path)[0] for path in ("/readyz", "/cluster-health")] == [200, 503]
 
@@ -122,6 +123,9 @@ def test_unserved_slots_are_reported_and_a_forgotten_node_keeps_their_files(new_
     cluster.wait_formed(60)
     node.start()
     wait_until(lambda: has_equal_shares(cluster), 60)
-    kept = {path.name: path.read_bytes() for path in data_files(node, f"former-{old_id[:8]}/*.data")}
-    assert files and files.items() <= kept.items()
     assert node.ask("CLUSTER", "MYID").decode() != old_id
+    assert node.ask("DBSIZE") < KEYS
+    _, text = run_node("--export-data", tmp_path / "kept.rdb", node.state_dir / f"data/former-{old_id[:8]}")
+    assert "every write that these nodes acknowledged" in text
+    well(cluster, "import", tmp_path / "kept.rdb")
+    assert node.ask("DBSIZE") == KEYS

@@ -2,6 +2,7 @@
 
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
+#include "ring/absent.h"
 #include "ring/quorum.h"
 #include "ring/waits.h"
 
@@ -10,19 +11,13 @@
 
 #define STALLED_AFTER_MS 10000 /* a node that removes itself takes less to begin */
 
-/* True if the node has begun to remove itself (membership/removal.h), and still has its slots. */
-static bool waits_to_be_drained(const struct view_node *node)
-{
-    return node->weight_asked == 0 && node->weight_target > 0;
-}
-
 void cluster_probe_tick(struct cluster_probe *probe, uint64_t now_ms)
 {
     assert(control_thread_is_current(probe->thread));
     const struct view *view = quorum_view(probe->thread->quorum);
     bool waits = false;
     for (size_t i = 0; i < view->node_count && !view->changing; i++) {
-        waits = waits || waits_to_be_drained(&view->nodes[i]);
+        waits = waits || absent_waits_to_be_drained(&view->nodes[i]);
     }
     if (!waits || probe->moving_ms == 0) {
         probe->moving_ms = now_ms;
@@ -67,7 +62,7 @@ static void explain_unserved(const struct view *view, struct buf *problems)
 static void explain_stalled(const struct view *view, struct buf *problems)
 {
     for (size_t i = 0; i < view->node_count; i++) {
-        if (waits_to_be_drained(&view->nodes[i])) {
+        if (absent_waits_to_be_drained(&view->nodes[i])) {
             name_node(&view->nodes[i], problems);
             buf_append_text(problems,
                             view->nodes[i].status == NODE_DOWN

@@ -30,7 +30,9 @@
 #include <string.h>
 
 #define STEP_PERIOD_MS 500
-#define LOAD_DELAY_MS 3000 /* until gossip has the nodes' sizes after a ring change */
+/* After a ring change, gossip needs some time to spread the nodes' new sizes. Clients need that
+ * time too: a drained node redirects them, but the address of a removed node may only time out. */
+#define PAUSE_MS 3000
 #define SAY_PERIOD_MS 60000
 #define ROOM_PERCENT 95 /* of a node's memory for keys; the sizes of slots are estimates */
 
@@ -114,7 +116,7 @@ static enum removal_state propose(struct removal *removal, const struct view *vi
     const bool checks_room = !is_drained && persistence_is_on(&view->persistence);
     const struct ring_proposal_node change = {.id = self->id, .remove = is_drained};
     struct ring_proposal proposal = {.tag = view_ring_tag(view)};
-    if ((checks_room && now_ms < removal->ring_changed_ms + LOAD_DELAY_MS) ||
+    if (((checks_room || is_drained) && now_ms < removal->ring_changed_ms + PAUSE_MS) ||
         ring_proposal_add(&proposal, &change) != TORC_OK) {
         return REMOVAL_WAITS;
     }
@@ -226,7 +228,8 @@ static bool clear_data_files(const struct removal *removal)
     if (keeps && count > 0) {
         log_warning(&node->log,
                     "the data files of the removed node are now in %s, because they may have keys "
-                    "that the cluster lacks. Delete that folder if you need none of them",
+                    "that the cluster lacks. torc-node --export-data reads that folder; delete "
+                    "the folder if you need none of its keys",
                     former);
     }
     return true;

@@ -120,11 +120,11 @@ static void manifest_path(const char *state_dir, char path[SEGMENT_PATH_SIZE])
     snprintf(path, SEGMENT_PATH_SIZE, "%s/manifest", state_dir);
 }
 
-int manifest_write(const struct config *config, const struct manifest *manifest)
+static int write_manifest_in(const char *folder, const struct manifest *manifest)
 {
     char path[SEGMENT_PATH_SIZE];
     struct buf content = {0};
-    manifest_path(config->state_dir, path);
+    manifest_path(folder, path);
     write_u64(&content, manifest->on_epoch);
     write_u32(&content, manifest->first);
     write_u32(&content, manifest->last);
@@ -135,6 +135,11 @@ int manifest_write(const struct config *config, const struct manifest *manifest)
                            : checked_file_write(path, &manifest_format, buf_bytes(&content));
     buf_deinit(&content);
     return result;
+}
+
+int manifest_write(const struct config *config, const struct manifest *manifest)
+{
+    return write_manifest_in(config->state_dir, manifest);
 }
 
 int manifest_read(const char *state_dir, struct manifest *manifest)
@@ -194,7 +199,10 @@ int folder_clear(const struct config *config, const char *former, unsigned *coun
         result = take_out(config->data_dir, segment, former);
     }
     if (result == TORC_OK && *count > 0 && former != NULL) {
-        result = data_folder_sync(former);
+        struct manifest manifest; /* it tells --export-data whether the files are whole */
+        result = manifest_read(config->state_dir, &manifest) == TORC_OK
+                     ? write_manifest_in(former, &manifest)
+                     : data_folder_sync(former);
     }
     if (result == TORC_OK && *count > 0) {
         result = data_folder_sync(config->data_dir);

@@ -75,8 +75,8 @@ const char *manifest_remedy(int error);
 int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
                    struct manifest *manifest, uint32_t *oldest) TORC_MUST_USE;
 
-/* For a node that gives up its identity: removes the manifest, and takes all segments out of the
- * folder, durably. They are moved to the folder `former`, or deleted if that is NULL. *count is
+/* For a node that gives up its identity: takes the manifest and all segments out of their
+ * folders, durably. They are moved to the folder `former`, or deleted if that is NULL. *count is
  * their number. TORC_EIO, with errno. */
 int folder_clear(const struct config *config, const char *former, unsigned *count) TORC_MUST_USE;
 

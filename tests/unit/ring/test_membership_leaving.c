@@ -72,6 +72,24 @@ START_TEST(with_persistence_a_death_waits_for_news_of_the_other_nodes)
 }
 END_TEST
 
+/* Its keys did not fit the other nodes, which would evict keys to rebuild its copies. */
+START_TEST(with_persistence_a_node_that_could_not_be_drained_is_not_replaced)
+{
+    struct rig rig;
+    rig_init(&rig, 4);
+    CHANGE_VIEW(&rig, (view->nodes[3].status = NODE_DOWN, view->nodes[3].last_up = 5,
+                       view->nodes[3].weight_asked = 0, view->level = FEATURE_LEVEL));
+    CHANGE_VIEW(&rig, (view->persistence = (struct persistence){
+                           .mode = PERSIST_ALWAYS, .mode_epoch = 2, .on_epoch = 2}));
+    rig.input.replace_after_ms = rig.states[3].down_ms = 5000;
+    expect_nothing(&rig);
+    CHANGE_VIEW(&rig, (view->nodes[3].weight_asked = WEIGHT_UNIT));
+    rig.states[3].down_ms = 5000;
+    ck_assert(next_of(&rig)->nodes[3].lost);
+    rig_deinit(&rig);
+}
+END_TEST
+
 /* Node 4 joins with one copy a slot, and leaves again while it gets its slots. */
 START_TEST(no_slot_moves_to_a_node_that_may_be_gone)
 {
@@ -132,6 +150,7 @@ int main(void)
     TCase *tcase = tcase_create("membership_leaving");
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
+    tcase_add_test(tcase, with_persistence_a_node_that_could_not_be_drained_is_not_replaced);
     tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);
     tcase_add_test(tcase, no_slot_moves_to_a_node_that_may_be_gone);
     tcase_add_loop_test(tcase, the_vote_does_not_go_to_a_node_that_may_be_gone, 0, 3);
