@@ -209,18 +209,19 @@ def test_without_persistence_pods_are_removed_by_kubectl_helm_and_torc_ring(rele
 
 def test_pods_that_lack_the_room_lose_nothing_and_the_operator_is_told(release):
     release.install("replicas=5", "persist=everysec", "options.memory=96mb", "shutdown.removeSeconds=40")
-    release.fill(12000, 10000)
+    release.fill(15500, 10000)
     release.scale(3)
     release.wait_for_event("torc-4.", "cannot be removed", "scale statefulset torc --replicas=5")
     assert "lack the memory" in kubectl("logs", "torc-4")
     release.wait_for_pods(3)
     release.wait_for_event("PreStopHook")
     release.wait_for_event("slots are not served", "scale statefulset torc --replicas=5")
-    assert not release.is_healthy()
+    eventually(lambda: not release.is_healthy(), "the health pod is not ready")
+    assert "slots are not served" in kubectl("logs", "deployment/torc-health", "--tail=1")
     release.scale(5)
     release.wait_for(5)
     eventually(release.is_healthy, "the health pod is ready")
-    assert release.ask("DBSIZE") == "12000"
+    assert release.ask("DBSIZE") == "15500"
 
 
 def test_a_move_that_outlasts_the_grace_period_loses_nothing(release):
@@ -269,10 +270,12 @@ def test_a_container_ends_with_its_node(release):
     release.install()
     assert "torc_watcher_process_id:1" in release.ask("INFO", "server", pod=1).split()
     with checking_writers() as end_phase:
+        slots = json.loads(release.ring("slots", "--json", *range(30)))
+        key = next(each["key"] for each in slots if each["primary"]["host"].startswith("torc-1."))
         with contextlib.suppress(AssertionError):  # the connection breaks
-            release.ask("DEBUG", "SEGFAULT", pod=1)
-        eventually(lambda: last_exit_code() == 128 + 11, "the container restarts after a crash")
-        for name, number in {"ABRT": 6, "KILL": 9}.items():
+            release.ask("DEBUG", "CRASH", key, "ABORT", pod=1)
+        eventually(lambda: last_exit_code() == 128 + 6, "the container restarts after a crash")
+        for name, number in {"SEGV": 11, "KILL": 9}.items():
             in_pod(f"kill -{name} $(cat /proc/1/task/1/children)")
             eventually(lambda: last_exit_code() == 128 + number, f"the container restarts after SIG{name}")
         end_phase("crashes")

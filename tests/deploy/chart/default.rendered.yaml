@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest a63542bb25f5f50054bf4fc6345e9899. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest ad138c31598703bd8f357a8e539167fb. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -216,6 +216,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           command: [sleep, infinity]
+          env:
+            - {name: TORC_HEALTH_LOG, value: /proc/1/fd/1}
           readinessProbe:
             exec:
               command:
@@ -224,7 +226,8 @@ spec:
                 - "shop"
                 - cache-torc
                 - cache-torc-admin.shop.svc.cluster.local:9001
-            periodSeconds: 5
+            periodSeconds: 10
+            failureThreshold: 2
             timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 32Mi}

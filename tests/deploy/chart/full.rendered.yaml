@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 47a5ff7b5873dca92890cdada2344967. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 270be968413c962e472144750c4f1150. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -166,6 +166,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           command: [sleep, infinity]
+          env:
+            - {name: TORC_HEALTH_LOG, value: /proc/1/fd/1}
           readinessProbe:
             exec:
               command:
@@ -174,7 +176,8 @@ spec:
                 - "shop"
                 - cache-torc
                 - cache-torc-admin.shop.svc.cluster.local:9001
-            periodSeconds: 5
+            periodSeconds: 10
+            failureThreshold: 2
             timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 32Mi}

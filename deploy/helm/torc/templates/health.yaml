@@ -1,6 +1,6 @@
 {{- if include "torc.hasHealthPod" . }}
 {{- $name := include "torc.name" . }}
-# This pod is ready while every slot is served, and its events say what is wrong. The nodes' own readiness cannot
+# This pod is ready while every slot is served, and its events and log say what is wrong. The nodes' own readiness cannot
 # show that: the Service would drop them all, and no update could go on.
 apiVersion: apps/v1
 kind: Deployment
@@ -25,6 +25,8 @@ spec:
         - name: health
           {{- include "torc.container" . | nindent 10 }}
           command: [sleep, infinity]
+          env:
+            - {name: TORC_HEALTH_LOG, value: /proc/1/fd/1}
           readinessProbe:
             exec:
               command:
@@ -33,7 +35,8 @@ spec:
                 - {{ .Release.Namespace | quote }}
                 - {{ $name }}
                 - {{ include "torc.admin" . }}
-            periodSeconds: 5
+            periodSeconds: 10
+            failureThreshold: 2
             timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 32Mi}
