@@ -168,9 +168,9 @@ static void look(struct member_search *search, uint64_t now_ms)
         search->alone_say_ms = now_ms + SAY_PERIOD_MS;
         log_warning(&node->log,
                     "this node serves nothing: it reaches no majority of the voters, and has heard "
-                    "%zu of the %zu other nodes. It looks for them at their last addresses%s. If "
-                    "they are gone for good, do not stop this node: see \"The majority is lost for "
-                    "good\" in docs/runbook.md",
+                    "%zu of the %zu other nodes since it started. It looks for them at their last "
+                    "addresses%s. If they are gone for good, do not stop this node: see \"The "
+                    "majority is lost for good\" in docs/runbook.md",
                     count_others(search) - missing, count_others(search),
                     search->seeds.count > 0 ? " and asks those of --join"
                                             : "; if they have new ones, restart it with --join");
