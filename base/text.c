@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/whole_file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
@@ -223,4 +224,17 @@ const char *text_password_doubt(struct bytes password)
         }
     }
     return looks_like_utf8(password) ? NULL : "is not in UTF-8";
+}
+
+void text_append_shell_word(struct buf *out, const char *word)
+{
+    bool plain = *word != '\0';
+    for (const char *at = word; *at != '\0'; at++) {
+        plain = plain && (isalnum((unsigned char)*at) || strchr("_-.:/", *at) != NULL);
+    }
+    buf_append_text(out, plain ? "" : "'");
+    for (; *word != '\0'; word++) {
+        buf_append(out, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+    }
+    buf_append_text(out, plain ? "" : "'");
 }

@@ -39,6 +39,9 @@ static inline int text_hex_value(char c)
     return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
 }
 
+/* Appends the word, in quotes if a shell needs them. */
+void text_append_shell_word(struct buf *out, const char *word);
+
 /* Looks for a likely mistake in a password, which is never trimmed. Returns NULL, or words for a
  * warning that follow "the password", such as "ends with a blank". Static storage. */
 const char *text_password_doubt(struct bytes password);

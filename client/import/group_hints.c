@@ -1,5 +1,6 @@
 #include "client/import/group_hints.h"
 
+#include "base/text.h"
 #include <ctype.h>
 
 #define NAME_SIZE_MAX 32 /* of a group */
@@ -107,19 +108,6 @@ static void write_name(const char *text, struct buf *out)
     buf_append_text(out, size == 0 ? "queues" : "");
 }
 
-static void write_quoted(const char *word, struct buf *out)
-{
-    bool plain = true;
-    for (const char *at = word; *at != '\0'; at++) {
-        plain = plain && (isalnum((unsigned char)*at) || strchr("_-.:/", *at) != NULL);
-    }
-    buf_append_text(out, plain ? " " : " '");
-    for (; *word != '\0'; word++) {
-        buf_append(out, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
-    }
-    buf_append_text(out, plain ? "" : "'");
-}
-
 void group_hints_write(const struct group_hints *hints, struct buf *out)
 {
     bool written[GROUP_HINTS_MAX] = {0};
@@ -136,7 +124,8 @@ void group_hints_write(const struct group_hints *hints, struct buf *out)
         write_name(program != NULL ? program : hints->items[i].prefix, out);
         for (size_t k = i; k < hints->count; k++) {
             if (k == i || (program != NULL && hints->items[k].program == program)) {
-                write_quoted(hints->items[k].prefix, out);
+                buf_append_text(out, " ");
+                text_append_shell_word(out, hints->items[k].prefix);
                 written[k] = true;
             }
         }

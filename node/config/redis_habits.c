@@ -1,5 +1,6 @@
 #include "node/config/redis_habits.h"
 
+#include "base/text.h"
 #include "node/config/config_options.h"
 #include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
@@ -84,9 +85,11 @@ static void report_data(const struct redis_habits *habits, const struct config *
     buf_append_format(out,
                       WARNING "%s has data of Redis, which Torc neither loads nor changes. To copy "
                               "its keys, run this once the node is up, and then move it away:\n"
-                              "    torc-ring -s %s%s%s%s:%u import '%s'\n",
+                              "    torc-ring -s %s%s%s%s:%u import ",
                       path, config->port == 0 ? "rediss://" : "", is_ipv6 ? "[" : "", host,
-                      is_ipv6 ? "]" : "", config_main_port(config), path);
+                      is_ipv6 ? "]" : "", config_main_port(config));
+    text_append_shell_word(out, path);
+    buf_append_text(out, "\n");
 }
 
 /* ---- defaults ---- */

@@ -93,22 +93,24 @@ START_TEST(test_data_of_redis_is_named)
     ck_assert_int_eq(mkdir("data", 0700), 0);
     ck_assert(!file_gets("dir data\n", "torc-node"));
     write_file("data/dump.rdb", "REDIS");
-    ck_assert(file_gets("dir data\nport 6379\n", "-s 127.0.0.1:6379 import 'data/dump.rdb'\n"));
+    ck_assert(file_gets("dir data\nport 6379\n", "-s 127.0.0.1:6379 import data/dump.rdb\n"));
     ck_assert(file_gets("dir data\nbind ::1\n", "-s [::1]:7001 import"));
-    ck_assert(file_gets("dir data\nstate-dir other\n", "import 'data/dump.rdb'"));
+    ck_assert(file_gets("dir data\nstate-dir other\n", "import data/dump.rdb\n"));
     ck_assert(!file_gets("dir data\ndbfilename other.rdb\n", "import"));
     ck_assert_int_eq(start("--state-dir data"), CONFIG_RUN);
-    ck_assert_ptr_nonnull(strstr(said, "import 'data/dump.rdb'"));
+    ck_assert_ptr_nonnull(strstr(said, "import data/dump.rdb\n"));
+    write_file("data/it's.rdb", "REDIS");
+    ck_assert(file_gets("dir data\ndbfilename \"it's.rdb\"\n", "import 'data/it'\\''s.rdb'\n"));
 
     write_file("data/appendonly.aof", "*");
-    ck_assert(file_gets("dir data\nappendonly yes\n", "import 'data/appendonly.aof'"));
+    ck_assert(file_gets("dir data\nappendonly yes\n", "import data/appendonly.aof\n"));
     ck_assert_int_eq(mkdir("data/appendonlydir", 0700), 0);
-    ck_assert(file_gets("dir data\nappendonly yes\n", "import 'data/appendonlydir'"));
-    ck_assert(file_gets("dir data\nappendonly no\n", "import 'data/dump.rdb'"));
+    ck_assert(file_gets("dir data\nappendonly yes\n", "import data/appendonlydir\n"));
+    ck_assert(file_gets("dir data\nappendonly no\n", "import data/dump.rdb\n"));
 
     /* Without `dir`, Redis uses the current folder. */
     write_file("dump.rdb", "REDIS");
-    ck_assert(file_gets("daemonize no\n", "import './dump.rdb'"));
+    ck_assert(file_gets("daemonize no\n", "import ./dump.rdb\n"));
     ck_assert(!file_gets("memory 1gb\n", "torc-node"));
 }
 END_TEST
