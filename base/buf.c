@@ -82,7 +82,7 @@ int buf_reserve(struct buf *buf, size_t size)
     }
     char *data = NULL;
     /* realloc also copies, and so fills, what was reserved and not written. */
-    if (buf->start == 0 && readable >= buf->capacity / 2) {
+    if (buf->data != NULL && buf->start == 0 && readable >= buf->capacity / 2) {
         data = realloc(buf->data, capacity);
     } else {
         data = malloc(capacity);

@@ -6,25 +6,28 @@
 
 #include <stdlib.h>
 
+#define PARTS_FIRST 8      /* enough for most transactions */
 #define PARTS_UNINDEXED 64 /* from so many parts on, an index beats a linear search */
 
 void ballot_deinit(struct ballot *ballot)
 {
     free(ballot->parts);
-    ballot->parts = NULL;
     free(ballot->by_slot);
-    ballot->by_slot = NULL;
-    ballot->count = 0;
+    *ballot = (struct ballot){0};
 }
 
 int ballot_add(struct ballot *ballot, uint16_t slot, uint64_t hold)
 {
-    struct ballot_part *parts =
-        realloc(ballot->parts, (ballot->count + 1) * sizeof(*ballot->parts));
-    if (parts == NULL) {
-        return TORC_ENOMEM;
+    struct ballot_part *parts = ballot->parts;
+    if (ballot->count == ballot->capacity) {
+        const size_t capacity = 2 * ballot->capacity + PARTS_FIRST;
+        parts = realloc(parts, capacity * sizeof(*parts));
+        if (parts == NULL) {
+            return TORC_ENOMEM;
+        }
+        ballot->parts = parts;
+        ballot->capacity = capacity;
     }
-    ballot->parts = parts;
     parts[ballot->count++] = (struct ballot_part){.slot = slot, .hold = hold};
     size_t indexed = ballot->count - 1;
     if (ballot->count == PARTS_UNINDEXED) {
@@ -37,7 +40,7 @@ int ballot_add(struct ballot *ballot, uint16_t slot, uint64_t hold)
     return TORC_OK;
 }
 
-static struct ballot_part *find(const struct ballot *ballot, uint16_t slot)
+struct ballot_part *ballot_find(const struct ballot *ballot, uint16_t slot)
 {
     if (ballot->by_slot != NULL) {
         const size_t place = slot < SLOT_COUNT ? ballot->by_slot[slot] : 0;
@@ -51,14 +54,9 @@ static struct ballot_part *find(const struct ballot *ballot, uint16_t slot)
     return NULL;
 }
 
-const struct ballot_part *ballot_find(const struct ballot *ballot, uint16_t slot)
-{
-    return find(ballot, slot);
-}
-
 void ballot_vote(struct ballot *ballot, uint16_t slot, enum transaction_vote vote)
 {
-    struct ballot_part *part = find(ballot, slot);
+    struct ballot_part *part = ballot_find(ballot, slot);
     if (part != NULL) {
         part->voted = true;
         part->vote = (uint8_t)vote;
@@ -84,6 +82,15 @@ void ballot_prepared(const struct ballot *ballot, struct buf *out)
 {
     for (size_t i = 0; i < ballot->count; i++) {
         if (ballot->parts[i].voted && ballot->parts[i].vote == VOTE_PREPARED) {
+            write_u16(out, ballot->parts[i].slot);
+        }
+    }
+}
+
+void ballot_unreleased(const struct ballot *ballot, struct buf *out)
+{
+    for (size_t i = 0; i < ballot->count; i++) {
+        if (!ballot->parts[i].voted || ballot->parts[i].vote != VOTE_READ) {
             write_u16(out, ballot->parts[i].slot);
         }
     }

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SHORT_QUEUE_MAX 32 /* claims that are cheap to search */
+
 /* A share, or a place in the queue. */
 struct claim {
     struct transaction_name name;
@@ -249,12 +251,12 @@ static enum obstacle find_obstacle(const struct copy *copy, const struct lock_re
 }
 
 /* False if it is certainly not the turn of this queued transaction. Takes constant time, however
- * long the queue is. */
+ * long the queue is. The queue must not be empty. */
 static bool may_be_next(const struct copy *copy, const struct lock_request *request)
 {
     const struct claim_list *queue = queue_of(copy);
-    return queue->count > 0 && (transaction_name_equal(&queue->items[0].name, &request->name) ||
-                                (queue->items[0].is_shared && request->mode != LOCK_EXCLUSIVE));
+    return transaction_name_equal(&queue->items[0].name, &request->name) ||
+           (queue->items[0].is_shared && request->mode != LOCK_EXCLUSIVE);
 }
 
 static bool joins_hold(const struct copy *copy, const struct lock_request *request)
@@ -303,10 +305,11 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
     if (!copy_leads(copy) || copy->acting) {
         return HOLD_ELSEWHERE;
     }
-    if (request->is_queued && !request->has_voted && !may_be_next(copy, request)) {
+    const struct claim_list *queue = queue_of(copy);
+    if (request->is_queued && !request->has_voted && queue->count > SHORT_QUEUE_MAX &&
+        !may_be_next(copy, request)) {
         return HOLD_WAITS;
     }
-    const struct claim_list *queue = queue_of(copy);
     const size_t at = find(queue, &request->name);
     const bool is_queued = at < queue->count;
     if (request->is_queued && !is_queued) {
@@ -359,6 +362,16 @@ bool copy_is_held(const struct copy *copy, const struct transaction_name *name, 
     }
     return copy_has_hold(copy, name) ? copy->hold->number == hold
                                      : copy_has_share(copy, name, hold);
+}
+
+uint64_t copy_lock_number(const struct copy *copy, const struct transaction_name *name)
+{
+    if (copy_has_hold(copy, name)) {
+        return copy->hold->number;
+    }
+    const struct claim_list *shares = shares_of(copy);
+    const size_t at = find(shares, name);
+    return at < shares->count ? shares->items[at].number : 0;
 }
 
 bool copy_is_queued(const struct copy *copy, const struct transaction_name *name)

@@ -68,6 +68,8 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
                            struct lock_request *request, struct lock_grant *out) TORC_MUST_USE;
 /* True if the transaction still has its hold or share, and may execute commands here. */
 bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
+/* The number of the transaction's hold or share; 0 if it has neither. */
+uint64_t copy_lock_number(const struct copy *copy, const struct transaction_name *name);
 /* True if a transaction has the hold, or prepared effects. */
 static inline bool copy_has_writer(const struct copy *copy)
 {

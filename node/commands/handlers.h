@@ -347,6 +347,7 @@
     X(torc_transaction_prepare_early)                                                              \
     X(torc_transaction_run)                                                                        \
     X(torc_transaction_run_last)                                                                   \
+    X(torc_transaction_steps)                                                                      \
     X(torc_transaction_visit)                                                                      \
     X(torc_clearslot)                                                                              \
     X(torc_writeback)                                                                              \

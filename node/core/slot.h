@@ -34,6 +34,12 @@ enum slot_listening {
     LISTENS_WATCHED = 1 << 2, /* clients have watched keys, for a transaction */
 };
 
+/* What a transaction's request waits for: see slot_turns.h. Zeroed = nothing in particular. */
+struct awaited_release {
+    uint16_t slot_plus_one;
+    uint16_t releases; /* of that slot, when the request began to wait */
+};
+
 struct slot {
     struct spinlock lock;
     uint8_t listened;       /* slot lock; enum slot_listening */
@@ -55,6 +61,7 @@ struct slot {
     _Atomic uint64_t progress_until_ms; /* any thread; see long_hold.h */
     _Atomic uint32_t commands_waiting;  /* any thread; see slot_turns.h */
     _Atomic bool gave_way;              /* any thread; see slot_turns.h */
+    _Atomic uint16_t releases;          /* any thread; see slot_turns.h */
     struct spinlock effects_lock;
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 

@@ -1,6 +1,7 @@
 /*
  * Keeps a stream of transactions from starving other commands: while a plain command waits for a
- * slot that transactions have locked, no new transaction gets the slot. Any thread.
+ * slot that transactions have locked, no new transaction gets the slot. Also spares
+ * the transactions that wait for one slot a retry whenever any other slot is released. Any thread.
  */
 #ifndef TORC_NODE_CORE_SLOT_TURNS_H
 #define TORC_NODE_CORE_SLOT_TURNS_H
@@ -31,6 +32,24 @@ static inline void slot_end_turn(struct node *node, struct slot *slot)
     if (TORC_UNLIKELY(atomic_load(&slot->gave_way)) && atomic_exchange(&slot->gave_way, false)) {
         workers_look_again(node);
     }
+}
+
+/* Call it when a transaction has given up a lock, or a place in the queue. Slot lock held. */
+static inline void slot_count_release(struct slot *slot)
+{
+    atomic_fetch_add(&slot->releases, 1);
+}
+
+/* For a request that cannot continue before the next slot_count_release. Slot lock held. */
+static inline struct awaited_release slot_next_release(const struct slot *slot)
+{
+    return (struct awaited_release){(uint16_t)(slot->copy.index + 1), atomic_load(&slot->releases)};
+}
+
+static inline bool release_is_pending(const struct node *node, struct awaited_release awaited)
+{
+    return awaited.slot_plus_one != 0 &&
+           atomic_load(&node->slots[awaited.slot_plus_one - 1].releases) == awaited.releases;
 }
 
 #endif

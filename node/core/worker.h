@@ -121,6 +121,7 @@ struct worker_transactions {
     /* While a helper executes a step for its own coordinator: the argument that the slot may
      * borrow until the transaction ends. Size 0 at other times. See transactions/long_work.c. */
     struct bytes lent;
+    struct awaited_release awaited; /* set by a step whose outcome is CALL_WAITS */
     bool pops_first; /* the last pop from several slots found a value at its first key */
 };
 

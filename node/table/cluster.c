@@ -201,6 +201,12 @@ const struct command cluster_rows[] = {
     TRANSACTION_ROW("settle", 3, 0, torc_transaction_settle_command,
                     "Tells a slot whether a transaction counts."),
 #undef TRANSACTION_ROW
+    {"torc.txn.end", 4, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_TRANSACTIONS,
+     torc_transaction_settle_command, "Tells several slots whether a transaction counts.", "0.3.0",
+     "O(N) where N is the number of slots.", NULL, .level = 3},
+    {"torc.txn.steps", -5, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_TRANSACTIONS,
+     torc_transaction_steps_command, "Executes a transaction's commands in several slots.", "0.3.0",
+     "O(N) where N is the number of slots.", NULL, .level = 3},
     {"torc.txn.visit", -3, COMMAND_INTERNAL | COMMAND_NODE_PART, ROUTE_LOCAL, NO_KEY,
      GROUP_TRANSACTIONS, torc_transaction_visit_command,
      "Executes a node's part of a command, as part of a transaction.", "7.0.0", "O(1)", .level = 2},

@@ -3,6 +3,15 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/commands/command.h"
+
+const char *batch_name(unsigned flags, bool has_keys)
+{
+    return !has_keys                        ? "torc.batch.local"
+           : (flags & COMMAND_DENYOOM) != 0 ? "torc.batch.grow"
+           : (flags & COMMAND_WRITE) != 0   ? "torc.batch.write"
+                                            : "torc.batch.read";
+}
 
 void key_state_write(struct buf *out, const struct key_state *state)
 {

@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The torc.batch.* command for commands whose flags together are `flags`. */
+const char *batch_name(unsigned flags, bool has_keys);
 void key_state_write(struct buf *out, const struct key_state *state);
 
 /* Reads a batch from its arguments. */

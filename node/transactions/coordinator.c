@@ -1,5 +1,6 @@
 #include "node/transactions/coordinator.h"
 
+#include "base/codec.h"
 #include "base/list.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
@@ -26,7 +27,6 @@
 #include "node/transactions/scratch.h"
 #include "node/transactions/settling.h"
 #include "node/transactions/slot_steps.h"
-#include "node/transactions/transaction.h"
 #include "node/transactions/waits.h"
 #include "replication/ballot.h"
 
@@ -41,11 +41,18 @@
  * After that the client's node must wait (requests/machine/moving_keys.h), or the move would
  * stall. */
 #define VIEW_LAG_MS 200
+/* How many transactions with the same home slot a worker advances. Each costs time in every round
+ * of the event loop, so the others are *parked* until one of these ends. */
+#ifndef HOME_ACTIVE_MAX
+#define HOME_ACTIVE_MAX 64
+#endif
+#define PARKED_LISTS 64 /* hash buckets */
 
 struct coordinators {
     struct worker *worker;
     struct coordinator *first;
-    ev_timer timer; /* wakes the worker for retries and timeouts */
+    struct coordinator *parked[PARKED_LISTS]; /* by home slot; the oldest first */
+    ev_timer timer;                           /* wakes the worker for retries and timeouts */
     struct settling *settling;
     struct open_scripts scripts;
 };
@@ -87,6 +94,26 @@ static struct coordinators *coordinators_of(struct worker *worker)
         worker->transactions.coordinators = made;
     }
     return worker->transactions.coordinators;
+}
+
+/* Call it when a transaction has ended. Activates the next one with the same home slot. */
+static void unpark_next(struct coordinators *all, const struct coordinator *ended)
+{
+    struct coordinator **list = &all->parked[ended->head.slot % PARKED_LISTS];
+    struct coordinator *self = *list;
+    while (self != NULL && self->head.slot != ended->head.slot) {
+        self = self->next;
+    }
+    if (self != NULL) {
+        LIST_REMOVE(*list, self, next, previous);
+        LIST_APPEND(all->first, self, next, previous);
+        /* Progress in the home slot extends the deadline of a parked transaction too. */
+        self->deadline_ms =
+            ended->deadline_ms > self->deadline_ms ? ended->deadline_ms : self->deadline_ms;
+        if (slot_is_worth_waiting(all->worker->node, home_of(self))) {
+            extend_deadline(self);
+        }
+    }
 }
 
 static void destroy(struct coordinator *self)
@@ -155,7 +182,12 @@ bool transaction_coordinate(struct request *request)
                         misses_have_events(worker->node) ||
                         !node_may_use(worker->node, FEATURE_LOCK_QUEUES);
     self->is_long = request_is_large(buf_size(&request->text));
-    LIST_PREPEND(all->first, self, next, previous);
+    if (worker->coordinated[request->slot] > HOME_ACTIVE_MAX) {
+        self->deadline_ms = clock_monotonic_ms() + request_timeout_ms(worker);
+        LIST_APPEND(all->parked[request->slot % PARKED_LISTS], self, next, previous);
+    } else {
+        LIST_PREPEND(all->first, self, next, previous);
+    }
     return true;
 }
 
@@ -178,26 +210,22 @@ static bool release_home(struct coordinator *self)
     return true;
 }
 
-static void abort_in(struct coordinator *self, uint16_t slot)
-{
-    if (slot != self->head.slot) {
-        (void)rpc_settle(&self->unawaited, &self->head, slot, false); /* if lost, the slot asks */
-    }
-}
-
 /* Aborts in all slots. False: the home slot is busy, and is still locked. */
 static bool release_all(struct coordinator *self)
 {
+    struct buf slots = {0};
     assert(!self->decided);
     join_move(&self->rpcs, &self->unawaited);
-    for (size_t i = 0; i < self->ballot.count; i++) {
-        abort_in(self, self->ballot.parts[i].slot);
-    }
+    ballot_unreleased(&self->ballot, &slots);
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
-        if (at->command == NULL && ballot_find(&self->ballot, at->slot) == NULL) {
-            abort_in(self, at->slot); /* even a refused step has a place in the lock queue */
+        if (at->command == NULL && at->slot != self->head.slot &&
+            ballot_find(&self->ballot, at->slot) == NULL) {
+            write_u16(&slots, at->slot); /* even a refused step has a place in the lock queue */
         }
     }
+    /* A slot that misses the abort asks the home slot. */
+    (void)rpc_settle(&self->unawaited, &self->head, buf_bytes(&slots), false);
+    buf_deinit(&slots);
     ballot_deinit(&self->ballot);
     plan_restart(self->plan);
     return release_home(self);
@@ -360,89 +388,6 @@ static void take_reply(void *owner, struct request *child)
     }
 }
 
-static bool meets_moving_keys(const struct coordinator *self)
-{
-    return self->uses_all_keys && key_groups_double_keys(node_groups(self->worker->node));
-}
-
-/* `is_last`: the vote request may follow without waiting for the step's reply. */
-static void ask_step(struct coordinator *self, struct step *step, bool is_last)
-{
-    self->uses_all_keys = self->uses_all_keys || step->command != NULL;
-    if (meets_moving_keys(self)) {
-        self->lost = true; /* the move can end only if we release our slots */
-        return;
-    }
-    const struct transaction_head head = step_head(self, step);
-    step->asked = true;
-    const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
-                                       : self->is_long       ? "torc.txn.run.long"
-                                       : is_last             ? "torc.txn.run.last"
-                                                             : "torc.txn.run",
-                            .head = &head,
-                            .argv = step->argv,
-                            .argc = step->argc,
-                            .protocol = step->protocol,
-                            .database = plan_database(self->plan),
-                            .encoded = &step->request,
-                            .reply = step->is_executed ? &step->reply : NULL,
-                            .context = step};
-    step->is_executed = false;
-    if (!(step->command != NULL
-              ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)
-              : rpc_send(&self->rpcs, &rpc))) {
-        self->lost = self->lacks_node = true;
-    }
-}
-
-/* True if all steps of the round have replied. */
-static bool do_steps(struct coordinator *self)
-{
-    bool all = true;
-    for (struct step *step = plan_steps(self->plan); step != NULL && !self->lost;
-         step = step->next) {
-        if (!step->asked) {
-            ask_step(self, step, self->votes_early);
-        }
-        all = all && step->replied;
-    }
-    return all && !self->lost;
-}
-
-/* Begins the last round, and if possible asks for the votes at once, to save a round trip. That
- * makes read-only slots prepare too, so a round that only reads does it for one open step at
- * most. */
-static void begin_last_round(struct coordinator *self)
-{
-    const struct step *open = NULL; /* a step that has not replied */
-    size_t open_count = 0;
-    bool any_remote = false;
-    bool writes = false;
-    bool refused = false;
-    for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
-        bool here;
-        (void)rpc_leader(self->worker, at->slot, &here);
-        writes = writes || (at->batch->flags & COMMAND_WRITE) != 0;
-        any_remote = any_remote || !here;
-        if (here) {
-            ask_step(self, at, true);
-        }
-        if (!at->replied) {
-            open = at;
-            open_count++;
-            refused = refused || (here && !at->asked) || at->slot == self->head.slot;
-        }
-    }
-    self->next_ms = 0; /* a refused step joins the lock queue at once */
-    if (self->lost || refused || self->is_long || !any_remote || (open_count > 1 && !writes) ||
-        !decision_fix_home(self)) {
-        return;
-    }
-    self->votes_early = true;
-    (void)do_steps(self);
-    decision_ask_early_votes(self, open_count == 1 ? open : NULL, writes);
-}
-
 /* ---- advancing ---- */
 
 /* Aborts the transaction. The client gets the reply that is in the request by now. */
@@ -483,10 +428,8 @@ static void begin_round(struct coordinator *self)
     crossing_sample_steps(self->sample, plan_steps(self->plan));
     if (self->votes_early) {
         self->lost = true; /* a script makes calls that its guesses did not predict */
-    } else if (!self->is_long && !self->votes_last && plan_is_last_round(self->plan)) {
-        begin_last_round(self);
     } else {
-        (void)do_steps(self);
+        steps_begin_round(self);
     }
 }
 
@@ -548,7 +491,7 @@ static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
 {
     for (unsigned rounds = 0; self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms;
          rounds++) {
-        if (self->is_long || self->votes_early ? self->rpcs.children != NULL : !do_steps(self)) {
+        if (self->is_long || self->votes_early ? self->rpcs.children != NULL : !steps_ask(self)) {
             return;
         }
         if (self->is_long || self->plans_on_helper) {
@@ -589,7 +532,10 @@ static void begin(struct coordinator *self, uint64_t now_ms)
         return;
     }
     self->sample = crossing_sample_begin(self->worker, self->argv, self->argc);
-    self->deadline_ms = now_ms + request_timeout_ms(self->worker);
+    /* A parked transaction has its deadline already, but a long parse must not count against it. */
+    if (self->deadline_ms == 0 || self->is_long) {
+        self->deadline_ms = now_ms + request_timeout_ms(self->worker);
+    }
     set_stage(self, STAGE_HOME);
     self->lost = true; /* so that begin_again starts the first attempt too */
     open_scripts_add(&self->worker->transactions.coordinators->scripts, self);
@@ -725,6 +671,9 @@ void coordinators_go_on(struct worker *worker)
         const struct outer_activity outer = coordinator_enter(worker, self);
         go_on(self, now_ms);
         coordinator_leave(worker, outer);
+        if (self->stage == STAGE_OVER) {
+            unpark_next(all, self);
+        }
         struct coordinator *next = self->next;
         if (self->stage == STAGE_OVER) {
             destroy(self);
@@ -759,6 +708,7 @@ void coordinators_destroy(struct worker *worker)
         return;
     }
     while (all->first != NULL || take_queued(all, UINT64_MAX) != NULL) {
+        unpark_next(all, all->first);
         destroy(all->first);
     }
     ev_timer_stop(worker->loop, &all->timer);

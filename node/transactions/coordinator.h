@@ -5,6 +5,8 @@
  *
  *      lock the home slot ─► execute steps (plan.h) ─► collect votes ─► decide
  *
+ * The slots of one node share their requests: see step_requests.c.
+ *
  * To save a round trip, the first attempt asks for the votes together with its last steps. If one
  * of these steps finds its slot locked, or a script makes further calls, the transaction restarts,
  * and then asks for the votes only after all steps have replied.

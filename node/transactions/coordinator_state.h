@@ -1,6 +1,6 @@
 /*
  * The state of one transaction at its coordinator. Internal to coordinator.c, client_request.c,
- * step_replies.c, decision.c, long_work.c and open_scripts.c.
+ * step_requests.c, step_replies.c, decision.c, long_work.c and open_scripts.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
@@ -140,6 +140,11 @@ static inline void note_progress(struct coordinator *self)
     }
 }
 
+static inline bool meets_moving_keys(const struct coordinator *self)
+{
+    return self->uses_all_keys && key_groups_double_keys(node_groups(self->worker->node));
+}
+
 static inline struct execution execution_of(const struct coordinator *self)
 {
     struct request *request = self->request;
@@ -182,7 +187,12 @@ bool client_request_survives_full_node(struct coordinator *self) TORC_MUST_USE;
 
 /* The head to send with the step's request. */
 struct transaction_head step_head(const struct coordinator *self, const struct step *step);
-/* Stores the reply in the step. After a refusal it sets `lost`, or marks the step for a retry. */
+/* Sends the steps that plan_next has made. In the last round it may ask for the votes too. */
+void steps_begin_round(struct coordinator *self);
+/* Sends the steps of the round that are not under way. True if all steps have replied. */
+bool steps_ask(struct coordinator *self);
+/* Stores the reply in the step, and in the steps that were sent with it. After a refusal it sets
+ * `lost`, or marks the step for a retry. */
 void step_take_reply(struct coordinator *self, struct step *step, struct request *child);
 
 /* Protects the home slot's lock from older transactions, or sets `lost` if the lock is gone. False:
@@ -190,9 +200,13 @@ void step_take_reply(struct coordinator *self, struct step *step, struct request
 bool decision_fix_home(struct coordinator *self);
 /* Asks the slots for their votes, unless that was done early. */
 void decision_ask_votes(struct coordinator *self);
+/* Lists the step's slot in the ballot, unless it is the home slot. NULL for the home slot, and
+ * without memory, which sets `lost`. */
+struct ballot_part *decision_include(struct coordinator *self, const struct step *step,
+                                     uint64_t hold);
 /* Asks for votes while steps are still under way at other nodes. `last` is the only step under way,
- * or NULL if there are several. With `all`, every slot is asked; otherwise only the slot of
- * `last`. */
+ * or NULL if there are several. With `all`, every slot is asked, except those of this node that
+ * have only read; otherwise only the slot of `last`. */
 void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all);
 /* Records the votes in the reply to a vote request that was sent to `slot`. */
 void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply);

@@ -5,11 +5,14 @@
  * and need the lease. A slot with a pending keyspace event votes as if it had written, so that it
  * learns the decision.
  *
- * Early vote requests follow right behind the last steps. If only one step is under way, its slot
- * gets torc.txn.prepare. If the steps write, all other slots get torc.txn.prepare.early; otherwise
- * they vote afterwards. A transaction that has asked for votes must not wait for a lock: no older
- * transaction can take a prepared slot from it, so waiting could deadlock. The one exception is a
- * wait for a finished transaction with the same home slot.
+ * Early vote requests travel with the last steps, or below FEATURE_NODE_STEPS right behind them. If
+ * only one request is under way, its slots vote as for torc.txn.prepare. If the steps write, all
+ * other slots vote as for torc.txn.prepare.early; otherwise they vote afterwards. The slots of this
+ * node that have only read vote afterwards too: that costs no round trip, and replicates nothing.
+ *
+ * A transaction that has asked for votes must not wait for a lock: no older transaction can take a
+ * prepared slot from it, so waiting could deadlock. The one exception is a wait for a finished
+ * transaction with the same home slot.
  */
 #include "base/error.h"
 #include "node/replicas/publish.h"
@@ -41,24 +44,47 @@ void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes r
     }
 }
 
+struct ballot_part *decision_include(struct coordinator *self, const struct step *step,
+                                     uint64_t hold)
+{
+    if (step->slot == self->head.slot) {
+        return NULL;
+    }
+    struct ballot_part *part = ballot_find(&self->ballot, step->slot);
+    if (part == NULL && ballot_add(&self->ballot, step->slot, hold) != TORC_OK) {
+        self->lost = true;
+        return NULL;
+    }
+    part = part != NULL ? part : &self->ballot.parts[self->ballot.count - 1];
+    part->may_write = part->may_write || (step->batch.flags & COMMAND_WRITE) != 0;
+    return part;
+}
+
+/* True if the slot is to be asked for its vote now. `leader`: see rpc_leader. */
+static bool is_due(const struct coordinator *self, const struct ballot_part *part, uint16_t leader)
+{
+    return self->stage == STAGE_VOTES || leader != PEER_HERE || part->may_write ||
+           part->hold == 0 || self->is_read_elsewhere;
+}
+
 /* Asks the primary of ballot part `first` for its vote. With `others`, the same request covers all
- * later parts at that node that have not been asked yet. */
+ * later parts at that node that are due. */
 static void ask_node(struct coordinator *self, const char *command, size_t first, bool others)
 {
     struct ballot *ballot = &self->ballot;
-    struct bytes *more = malloc(ballot->count * sizeof(*more));
+    const uint16_t leader = rpc_leader(self->worker, ballot->parts[first].slot);
+    if (!is_due(self, &ballot->parts[first], leader)) {
+        return;
+    }
     struct transaction_head head = self->head;
     struct buf heads = {0};
     size_t count = 0;
-    bool here;
-    bool same_here;
-    const uint16_t leader = rpc_leader(self->worker, ballot->parts[first].slot, &here);
     ballot->parts[first].asked = true;
     head.may_free = !self->is_read_elsewhere;
     for (size_t i = first + 1; others && i < ballot->count; i++) {
         struct ballot_part *part = &ballot->parts[i];
-        if (!part->asked && rpc_leader(self->worker, part->slot, &same_here) == leader &&
-            same_here == here) {
+        if (!part->asked && is_due(self, part, leader) &&
+            rpc_leader(self->worker, part->slot) == leader) {
             part->asked = true;
             head.slot = part->slot;
             head.hold = part->hold;
@@ -66,6 +92,7 @@ static void ask_node(struct coordinator *self, const char *command, size_t first
             count++;
         }
     }
+    struct bytes *more = count == 0 ? NULL : malloc(count * sizeof(*more));
     for (size_t i = 0; more != NULL && !heads.failed && i < count; i++) {
         const size_t size = buf_size(&heads) / count;
         more[i] = (struct bytes){buf_head(&heads) + i * size, size};
@@ -73,7 +100,7 @@ static void ask_node(struct coordinator *self, const char *command, size_t first
     head.slot = ballot->parts[first].slot;
     head.hold = ballot->parts[first].hold;
     const struct rpc rpc = {.command = command, .head = &head, .argv = more, .argc = count};
-    if (more == NULL || heads.failed || !rpc_send(&self->rpcs, &rpc)) {
+    if ((count > 0 && more == NULL) || heads.failed || !rpc_send(&self->rpcs, &rpc)) {
         self->lost = true;
     }
     free(more);
@@ -109,14 +136,12 @@ void decision_ask_early_votes(struct coordinator *self, const struct step *last,
 {
     struct ballot *ballot = &self->ballot;
     for (const struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
-        if (at->slot != self->head.slot && ballot_find(ballot, at->slot) == NULL) {
-            self->lost = ballot_add(ballot, at->slot, 0) != TORC_OK;
-        }
+        (void)decision_include(self, at, 0);
     }
     /* All other slots are locked, so this vote may unlock its slot. */
-    if (last != NULL && !self->lost) {
-        const size_t index = (size_t)(ballot_find(ballot, last->slot) - ballot->parts);
-        ask_node(self, "torc.txn.prepare", index, false);
+    const struct ballot_part *part = last == NULL ? NULL : ballot_find(ballot, last->slot);
+    if (part != NULL && !part->asked && !self->lost) {
+        ask_node(self, "torc.txn.prepare", (size_t)(part - ballot->parts), false);
     }
     if (all) {
         ask_nodes(self, "torc.txn.prepare.early");

@@ -3,12 +3,15 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/resp/element.h"
+#include "node/resp/reply.h"
 
 #include <string.h>
 
 #define TIMES_PREFIX "$16\r\n"
 #define RECALLS_BIT 0x80u /* in the byte of the lock mode */
 #define MAY_FREE_BIT 0x40u
+#define RESULT_SIZE 5 /* of an encoded step_result */
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head)
 {
@@ -69,4 +72,64 @@ int step_times_take(struct buf *reply, struct step_times *out)
     out->slot_us = read_u64(&reader);
     out->same_until_us = read_u64(&reader);
     return TORC_OK;
+}
+
+void step_table_encode(struct buf *out, const struct step_table *table)
+{
+    write_u8(out, (uint8_t)table->votes);
+    for (size_t i = 0; i < table->count; i++) {
+        write_u16(out, table->entries[i].slot);
+        write_u32(out, table->entries[i].argc);
+        write_u64(out, table->entries[i].hold);
+    }
+}
+
+int step_table_decode(struct bytes encoded, size_t argc, struct step_table *out)
+{
+    struct reader reader;
+    reader_init(&reader, encoded);
+    const uint8_t votes = read_u8(&reader);
+    out->votes = (enum step_votes)votes;
+    for (out->count = 0; reader_left(&reader) > 0 && out->count < REQUEST_SLOTS_MAX; out->count++) {
+        struct step_entry *entry = &out->entries[out->count];
+        entry->slot = read_u16(&reader);
+        entry->argc = read_u32(&reader);
+        entry->hold = read_u64(&reader);
+        if (entry->slot >= SLOT_COUNT || entry->argc == 0 || entry->argc > argc) {
+            return TORC_ECORRUPT;
+        }
+        argc -= entry->argc;
+    }
+    return argc == 0 && votes <= VOTES_EARLY ? reader_finish(&reader) : TORC_ECORRUPT;
+}
+
+void step_results_append(struct buf *reply, const struct step_result *results, size_t count)
+{
+    char encoded[REQUEST_SLOTS_MAX * RESULT_SIZE];
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t size = htole32(results[i].reply_size);
+        memcpy(encoded + i * RESULT_SIZE, &size, sizeof(size));
+        encoded[i * RESULT_SIZE + sizeof(size)] = (char)results[i].vote;
+    }
+    reply_bulk(&(struct reply_writer){.out = reply, .protocol = 2},
+               (struct bytes){encoded, count * RESULT_SIZE});
+}
+
+int step_results_take(struct bytes *reply, struct step_result *out, size_t count)
+{
+    const size_t size = count * RESULT_SIZE;
+    if (element_number(*reply, reply) != (int64_t)count + 1 || reply->size < size + 2) {
+        return TORC_ECORRUPT;
+    }
+    const size_t results_at = reply->size - size - 2;
+    struct reader reader;
+    reader_init(&reader, (struct bytes){reply->data + results_at, size});
+    reply->size = 0;
+    for (size_t i = 0; i < count; i++) {
+        out[i].reply_size = read_u32(&reader);
+        const uint8_t vote = read_u8(&reader);
+        out[i].vote = vote <= VOTE_PREPARED ? (enum transaction_vote)vote : VOTE_NO;
+        reply->size += out[i].reply_size;
+    }
+    return reply->size < results_at ? TORC_OK : TORC_ECORRUPT;
 }

@@ -49,6 +49,42 @@ enum step_refusal {
     STEP_NEEDS_HOLD, /* a shared lock is not enough: restart with exclusive locks */
 };
 
+/* The most slots that one request of a transaction names. */
+#define REQUEST_SLOTS_MAX 32
+
+/* What the slots of a torc.txn.steps do once all of them have executed their steps. */
+enum step_votes {
+    VOTES_LATER, /* nothing */
+    VOTES_NOW,   /* they vote as for torc.txn.prepare: all other slots are locked */
+    VOTES_EARLY, /* they vote as for torc.txn.prepare.early: other slots still execute */
+};
+
+/* The second argument of torc.txn.steps: which of the further arguments belong to which slot. */
+struct step_table {
+    enum step_votes votes;
+    size_t count;
+    struct step_entry {
+        uint16_t slot;
+        uint32_t argc;
+        uint64_t hold; /* as in the head */
+    } entries[REQUEST_SLOTS_MAX];
+};
+
+/* The last element of the reply to torc.txn.steps has one of these for each step. */
+struct step_result {
+    uint32_t reply_size;
+    enum transaction_vote vote; /* VOTE_NO if no vote was asked for */
+};
+
+void step_table_encode(struct buf *out, const struct step_table *table);
+/* `argc`: how many arguments the steps must have together. 0 or TORC_ECORRUPT. */
+int step_table_decode(struct bytes encoded, size_t argc, struct step_table *out) TORC_MUST_USE;
+/* Appends the results as a bulk string. */
+void step_results_append(struct buf *reply, const struct step_result *results, size_t count);
+/* Reads the reply to a torc.txn.steps with `count` steps, and leaves only the steps' replies in
+ * *reply. 0 or TORC_ECORRUPT. */
+int step_results_take(struct bytes *reply, struct step_result *out, size_t count) TORC_MUST_USE;
+
 void transaction_head_encode(struct buf *out, const struct transaction_head *head);
 /* 0 or TORC_ECORRUPT. */
 int transaction_head_decode(struct bytes encoded, struct transaction_head *out) TORC_MUST_USE;

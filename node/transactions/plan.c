@@ -1,5 +1,6 @@
 #include "node/transactions/plan.h"
 
+#include "base/consume.h"
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
 #include "node/commands/call.h"
@@ -21,7 +22,6 @@
 #include "node/transactions/combine_msetex.h"
 #include "node/transactions/plan_tally.h"
 #include "node/transactions/script_steps.h"
-#include "node/transactions/transaction.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +38,7 @@ struct plan {
     bool is_batch;
     struct batch_reader reader; /* where the next command begins */
     struct buf items;           /* of struct item: commands of this round */
+    struct arena arena;         /* has the steps */
     struct step *steps, *last_step;
     size_t step_count;
     struct step **by_slot;       /* NULL while the steps are few, or without memory */
@@ -55,6 +56,7 @@ struct item {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
+    uint16_t slot; /* whose step has the reply; FRAME_NO_SLOT: the command is split by key */
 };
 
 struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
@@ -81,15 +83,12 @@ struct session *plan_session(const struct plan_origin *origin)
 
 static void drop_steps(struct plan *plan)
 {
-    while (plan->steps != NULL) {
-        struct step *step = plan->steps;
-        plan->steps = step->next;
-        transaction_destroy(step->batch);
-        free(step->argv);
+    for (struct step *step = plan->steps; step != NULL; step = step->next) {
         buf_deinit(&step->request);
         buf_deinit(&step->reply);
-        free(step);
     }
+    arena_deinit(&plan->arena);
+    plan->steps = NULL;
     free(plan->by_slot);
     plan->by_slot = NULL;
     plan->step_count = 0;
@@ -255,27 +254,28 @@ static void append_step(struct plan *plan, struct step *step)
 static struct step *step_for(struct plan *plan, uint16_t slot)
 {
     struct step *step = find_step(plan, slot);
-    if (step == NULL) {
-        step = calloc(1, sizeof(*step));
-        struct transaction *batch = transaction_create();
-        if (step == NULL || batch == NULL) {
-            free(step);
-            transaction_destroy(batch);
-            return NULL;
-        }
-        step->slot = slot;
-        step->protocol = plan->origin.protocol;
-        step->batch = batch;
+    if (step == NULL && (step = arena_allocate(&plan->arena, sizeof(*step))) != NULL) {
+        *step = (struct step){.slot = slot, .protocol = plan->origin.protocol};
         append_step(plan, step);
     }
     return step;
 }
 
+/* `borrowed_min`: see step_batch_add. */
+static int add_command(struct plan *plan, uint16_t slot, const struct item *item,
+                       size_t borrowed_min)
+{
+    struct step *step = step_for(plan, slot);
+    return step == NULL ? TORC_ENOMEM
+                        : step_batch_add(&step->batch, &plan->arena, item->command, item->argv,
+                                         item->argc, borrowed_min);
+}
+
 int plan_add_at(struct plan *plan, uint16_t slot, const struct command *command,
                 const struct bytes *argv, size_t argc)
 {
-    struct step *step = step_for(plan, slot);
-    return step == NULL ? TORC_ENOMEM : transaction_queue(step->batch, command, argv, argc);
+    return add_command(plan, slot, &(struct item){.command = command, .argv = argv, .argc = argc},
+                       SIZE_MAX);
 }
 
 int plan_add(struct plan *plan, const struct command *command, const struct bytes *argv,
@@ -287,9 +287,9 @@ int plan_add(struct plan *plan, const struct command *command, const struct byte
 int plan_add_borrowing(struct plan *plan, const struct command *command, const struct bytes *argv,
                        size_t argc)
 {
-    struct step *step = step_for(plan, plan_slot(plan, argv[command->first_key]));
-    return step == NULL ? TORC_ENOMEM
-                        : transaction_queue_borrowing(step->batch, command, argv, argc);
+    return add_command(plan, plan_slot(plan, argv[command->first_key]),
+                       &(struct item){.command = command, .argv = argv, .argc = argc},
+                       CONSUME_SIZE_MIN);
 }
 
 /* Writes each step as one command. False: there is no memory. */
@@ -297,10 +297,9 @@ static bool finish_steps(struct plan *plan)
 {
     for (struct step *step = plan->steps; step != NULL; step = step->next) {
         if (plan->origin.is_full) { /* the request was accepted, so no node may refuse a part */
-            step->batch->flags &= ~(unsigned)COMMAND_DENYOOM;
+            step->batch.flags &= ~(unsigned)COMMAND_DENYOOM;
         }
-        step->argv =
-            transaction_arguments(step->batch, transaction_batch_name(step->batch), &step->argc);
+        step->argv = step_batch_arguments(&step->batch, &plan->arena, &step->argc);
         if (step->argv == NULL) {
             return false;
         }
@@ -310,12 +309,15 @@ static bool finish_steps(struct plan *plan)
 
 /* ---- commands that are split by key, such as MGET ---- */
 
-static bool is_in_one_slot(const struct plan *plan, const struct command *command,
-                           const struct bytes *argv, size_t argc)
+/* The slot of all keys of the command. FRAME_NO_SLOT: it uses several slots. */
+static uint16_t only_slot(const struct plan *plan, const struct item *item)
 {
+    const struct command *command = item->command;
+    const uint16_t slot = plan_slot(plan, item->argv[command->first_key]);
     return !command_leaves_slot(command->flags, plan->origin.groups) &&
-           keys_in_one_slot(plan->origin.groups, command, argv, argc,
-                            plan_slot(plan, argv[command->first_key]));
+                   keys_in_one_slot(plan->origin.groups, command, item->argv, item->argc, slot)
+               ? slot
+               : FRAME_NO_SLOT;
 }
 
 /* Adds a separate command for each key, or for each key and its value. */
@@ -323,10 +325,11 @@ static int divide(struct plan *plan, const struct item *item)
 {
     const size_t each = (size_t)item->command->key_step;
     struct bytes argv[3] = {item->argv[0]};
+    const struct item part = {.command = item->command, .argv = argv, .argc = 1 + each};
     int result = TORC_OK;
     for (size_t i = 1; i + each <= item->argc && result == TORC_OK; i += each) {
         memcpy(argv + 1, item->argv + i, each * sizeof(*argv));
-        result = plan_add_borrowing(plan, item->command, argv, 1 + each);
+        result = add_command(plan, plan_slot(plan, argv[1]), &part, 0);
     }
     return result;
 }
@@ -401,15 +404,10 @@ static void take_replies(struct plan *plan)
 {
     const struct item *items = (const struct item *)(const void *)buf_head(&plan->items);
     const size_t count = buf_size(&plan->items) / sizeof(*items);
-    const uint16_t any = plan->steps == NULL ? 0 : plan->steps->slot; /* see add_item */
     for (size_t i = 0; i < count; i++) {
         const struct item *item = &items[i];
-        if (item->command->first_key == 0) {
-            const struct bytes reply = plan_take(plan, any);
-            buf_append_consuming(&plan->reply, reply.data, reply.size);
-        } else if (is_in_one_slot(plan, item->command, item->argv, item->argc)) {
-            const struct bytes reply =
-                plan_take(plan, plan_slot(plan, item->argv[item->command->first_key]));
+        if (item->slot != FRAME_NO_SLOT) {
+            const struct bytes reply = plan_take(plan, item->slot);
             buf_append_consuming(&plan->reply, reply.data, reply.size);
         } else {
             join(plan, item);
@@ -422,17 +420,14 @@ static void take_replies(struct plan *plan)
 
 static enum plan_state ask_all_nodes(struct plan *plan, const struct item *item)
 {
-    struct step *step = calloc(1, sizeof(*step));
-    struct bytes *argv = malloc(item->argc * sizeof(*argv));
-    if (step == NULL || argv == NULL) {
-        free(step);
-        free(argv);
+    struct step *step = arena_allocate(&plan->arena, sizeof(*step));
+    if (step == NULL) {
         return plan_fail(plan, "ERR out of memory");
     }
     *step = (struct step){.command = item->command,
                           .slot = FRAME_NO_SLOT,
                           .protocol = plan->origin.protocol,
-                          .argv = memcpy(argv, item->argv, item->argc * sizeof(*argv)),
+                          .argv = item->argv,
                           .argc = item->argc};
     append_step(plan, step);
     return PLAN_STEPS;
@@ -508,16 +503,10 @@ static void note_reads(const struct plan *plan, const struct item *item)
 
 static int add_item(struct plan *plan, const struct item *item)
 {
-    int result = TORC_OK;
     note_reads(plan, item);
     buf_append(&plan->items, item, sizeof(*item));
-    if (item->command->first_key == 0) { /* PING and the like join a step that exists */
-        result = plan_add_at(plan, plan->steps->slot, item->command, item->argv, item->argc);
-    } else if (is_in_one_slot(plan, item->command, item->argv, item->argc)) {
-        result = plan_add_borrowing(plan, item->command, item->argv, item->argc);
-    } else {
-        result = divide(plan, item);
-    }
+    const int result =
+        item->slot == FRAME_NO_SLOT ? divide(plan, item) : add_command(plan, item->slot, item, 0);
     return plan->items.failed ? TORC_ENOMEM : result;
 }
 
@@ -533,7 +522,7 @@ static int add_watches(struct plan *plan)
         key_state_write(&encoded, &state);
         result = step == NULL || encoded.failed
                      ? TORC_ENOMEM
-                     : transaction_watch(step->batch, key, buf_bytes(&encoded));
+                     : step_batch_watch(&step->batch, &plan->arena, key, buf_bytes(&encoded));
         buf_deinit(&encoded);
     }
     return result;
@@ -716,11 +705,13 @@ static enum plan_state make_round(struct plan *plan)
             continue;
         }
         /* A script is never a step: it may use keys of other slots, declared or not. */
-        if (!is_script && !is_for_all && !is_done_here(item.command) &&
-            (keyless || item.command->route == ROUTE_SPLIT ||
-             is_in_one_slot(plan, item.command, item.argv, item.argc))) {
-            result = add_item(plan, &item);
-            continue;
+        if (!is_script && !is_for_all && !is_done_here(item.command)) {
+            /* PING and the like join a step that exists. */
+            item.slot = keyless ? plan->steps->slot : only_slot(plan, &item);
+            if (item.slot != FRAME_NO_SLOT || item.command->route == ROUTE_SPLIT) {
+                result = add_item(plan, &item);
+                continue;
+            }
         }
         if (plan->steps != NULL) { /* finish the earlier commands first */
             plan->reader = before;

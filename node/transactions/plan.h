@@ -14,6 +14,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "node/transactions/step_batch.h"
 #include "ring/key_groups.h"
 
 #include <stdbool.h>
@@ -32,12 +33,15 @@ struct step {
     const struct command *command; /* of a step on all nodes, which has no batch; else NULL */
     uint16_t slot;                 /* FRAME_NO_SLOT for a step on all nodes */
     int protocol;                  /* of its replies */
-    struct transaction *batch;     /* owned; `argv` points into it */
-    struct bytes *argv;            /* the batch as one command; owned */
+    struct step_batch batch;
+    const struct bytes *argv; /* the batch as one command */
     size_t argc;
-    struct buf reply;    /* filled in by the coordinator */
-    struct buf request;  /* for the coordinator */
-    bool asked, replied; /* for the coordinator */
+    struct buf reply;       /* filled in by the coordinator */
+    struct buf request;     /* for the coordinator */
+    bool asked, replied;    /* for the coordinator */
+    bool goes_alone;        /* for the coordinator: it shares no request with other steps */
+    uint16_t leader;        /* for the coordinator: see rpc_leader */
+    struct step *companion; /* for the coordinator: the next step in the same request */
     bool is_executed; /* for the coordinator: `reply` is that of rpc_execute, and not checked yet */
     struct bytes left; /* the part of `reply` that the plan has not used yet */
 };

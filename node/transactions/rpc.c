@@ -17,18 +17,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
+uint16_t rpc_leader(const struct worker *worker, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
     const struct view *view = worker->view;
-    *here = false;
     if (view == NULL || view_owners(view, slot, owners) == 0) {
         return PEER_NONE;
     }
     const struct node_id *id = &view->nodes[owners[0]].id;
+    if (node_id_equal(id, &worker->node->id)) {
+        return PEER_HERE;
+    }
     const struct peer *peer = peers_get(worker->node->peers, id);
-    *here = node_id_equal(id, &worker->node->id);
-    return *here || peer == NULL ? PEER_NONE : peer->index;
+    return peer == NULL ? PEER_NONE : peer->index;
 }
 
 /* `head` is scratch space. */
@@ -106,9 +107,9 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
 {
     assert(join->at_most_once);
     struct worker *worker = join->worker;
-    bool here = false;
-    const uint16_t peer = rpc_leader(worker, rpc->head->slot, &here);
-    const bool possible = (here || peer != PEER_NONE) && !atomic_load(&worker->node->stopping);
+    const uint16_t peer = rpc_leader(worker, rpc->head->slot);
+    const bool here = peer == PEER_HERE;
+    const bool possible = peer != PEER_NONE && !atomic_load(&worker->node->stopping);
     struct request *child = possible ? join_add(join, rpc->head->slot) : NULL;
     if (child == NULL) {
         return false;
@@ -117,7 +118,7 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     child->command = command_find(worker->node->commands, bytes_of(rpc->command));
     child->protocol = rpc->protocol == 0 ? 2 : rpc->protocol;
     child->database = rpc->database;
-    child->target = peer;
+    child->target = here ? PEER_NONE : peer;
     if (rpc->reply != NULL) {
         buf_deinit(&child->answer.bytes);
         child->answer.bytes = *rpc->reply;
@@ -176,14 +177,57 @@ bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct comm
     return true;
 }
 
-bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t slot, bool commits)
+/* Like rpc_settle, for at most REQUEST_SLOTS_MAX slots. */
+static bool settle_some(struct join *join, struct transaction_head head, const uint16_t *slots,
+                        size_t count, bool commits)
 {
-    const struct bytes outcome = bytes_of(commits ? "1" : "0");
-    struct transaction_head to = *head;
-    to.slot = slot;
-    return rpc_send(
-        join,
-        &(struct rpc){.command = "torc.txn.settle", .head = &to, .argv = &outcome, .argc = 1});
+    uint16_t leaders[REQUEST_SLOTS_MAX];
+    bool is_told[REQUEST_SLOTS_MAX] = {false};
+    bool all = true;
+    for (size_t i = 0; i < count; i++) {
+        leaders[i] = count > 1 ? rpc_leader(join->worker, slots[i]) : PEER_NONE;
+    }
+    for (size_t first = 0; first < count; first++) {
+        uint16_t more[REQUEST_SLOTS_MAX];
+        size_t more_count = 0;
+        if (is_told[first]) {
+            continue;
+        }
+        for (size_t i = first + 1; i < count; i++) {
+            if (leaders[i] == leaders[first]) {
+                is_told[i] = true;
+                more[more_count++] = htole16(slots[i]);
+            }
+        }
+        const struct bytes argv[] = {bytes_of(commits ? "1" : "0"),
+                                     {(const char *)more, more_count * sizeof(*more)}};
+        head.slot = slots[first];
+        const struct rpc rpc = {.command = more_count > 0 ? "torc.txn.end" : "torc.txn.settle",
+                                .head = &head,
+                                .argv = argv,
+                                .argc = more_count > 0 ? 2 : 1};
+        all = rpc_send(join, &rpc) && all;
+    }
+    return all;
+}
+
+bool rpc_settle(struct join *join, const struct transaction_head *head, struct bytes slots,
+                bool commits)
+{
+    const size_t most =
+        node_may_use(join->worker->node, FEATURE_NODE_STEPS) ? REQUEST_SLOTS_MAX : 1;
+    struct reader reader;
+    bool all = true;
+    reader_init(&reader, slots);
+    while (reader_left(&reader) > 0) {
+        uint16_t some[REQUEST_SLOTS_MAX];
+        size_t count = 0;
+        while (count < most && reader_left(&reader) > 0) {
+            some[count++] = read_u16(&reader);
+        }
+        all = settle_some(join, *head, some, count, commits) && all;
+    }
+    return all;
 }
 
 void rpc_await(struct join *join, const struct answer *answer)

@@ -7,6 +7,7 @@
 #define TORC_NODE_TRANSACTIONS_RPC_H
 
 #include "base/buf.h"
+#include "node/core/peers.h"
 #include "node/transactions/messages.h"
 
 #include <stdbool.h>
@@ -38,8 +39,9 @@ bool rpc_send(struct join *join, const struct rpc *rpc);
  * all_nodes.h. rpc->command wraps each node's request. The child gets the merged reply. */
 bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct command *command,
                      bool only_here);
-/* Sends commit or abort to one slot of a transaction. Returns like rpc_send. */
-bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t slot,
+/* Sends commit or abort to `slots` (u16 each). Slots with the same primary share a request. False:
+ * some slot was not told. */
+bool rpc_settle(struct join *join, const struct transaction_head *head, struct bytes slots,
                 bool commits);
 /* Adds a child that sends nothing, and replies once `answer` has its acknowledgements and the
  * lease. Without memory no child is added. */
@@ -52,8 +54,10 @@ void rpc_encode(struct buf *out, const struct rpc *rpc);
 /* Executes an RPC for a slot of this node at once, without a copy of its arguments, and sets
  * *reply. The reply must not need acknowledgements. */
 void rpc_execute(struct worker *helper, const struct rpc *rpc, struct buf *reply);
-/* The peer that is the slot's primary in the present view. PEER_NONE if the slot has no primary, or
- * if this node is the primary, which sets *here. */
-uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here);
+/* Stands for this node where a peer is expected. */
+#define PEER_HERE (PEER_NONE - 1)
+/* The peer that is the slot's primary in the present view, or PEER_HERE. PEER_NONE if the slot has
+ * no primary. */
+uint16_t rpc_leader(const struct worker *worker, uint16_t slot);
 
 #endif

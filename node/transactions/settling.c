@@ -25,10 +25,10 @@
 
 /* A decision on its way to the slots. */
 struct commit {
-    struct join join; /* first the wait for the home slot's members, then an RPC for each slot */
+    struct join join; /* first the wait for the home slot's members, then the RPCs to the slots */
     struct transaction_head head;
-    bool is_safe;     /* the home slot's members have the decision */
-    size_t unsettled; /* slots that have not confirmed the commit */
+    bool is_safe;    /* the home slot's members have the decision */
+    bool has_failed; /* some slot has not confirmed the commit */
     size_t slots_size;
     char slots[]; /* u16 each */
 };
@@ -84,7 +84,8 @@ void settling_destroy(struct settling *settling)
 static void take_settled(void *owner, struct request *child)
 {
     struct commit *commit = owner;
-    commit->unsettled -= bytes_equal(rpc_reply(child), BYTES_LITERAL(":1\r\n"));
+    commit->has_failed =
+        commit->has_failed || !bytes_equal(rpc_reply(child), BYTES_LITERAL(":1\r\n"));
 }
 
 /* If a slot has not confirmed the commit, or the home slot is busy, a later scan retries. */
@@ -93,7 +94,7 @@ static void end_commit(void *owner)
     struct commit *commit = owner;
     struct worker *worker = commit->join.worker;
     struct slot *home = &worker->node->slots[commit->head.name.home];
-    if (commit->is_safe && commit->unsettled == 0 && slot_try_lock(home)) {
+    if (commit->is_safe && !commit->has_failed && slot_try_lock(home)) {
         copy_forget(&home->copy, &worker->adapter->copies, &commit->head.name);
         slot_unlock(home);
     }
@@ -109,14 +110,12 @@ static void take_safe(void *owner, struct request *child)
 static void send_commit(void *owner)
 {
     struct commit *commit = owner;
-    struct reader slots;
+    const struct bytes slots = {commit->slots, commit->slots_size};
     requests_retry_slot(commit->join.worker, commit->head.name.home);
     commit->join.take_reply = take_settled;
     commit->join.done = end_commit;
-    reader_init(&slots, (struct bytes){commit->slots, commit->slots_size});
-    while (commit->is_safe && reader_left(&slots) > 0) {
-        commit->unsettled++;
-        (void)rpc_settle(&commit->join, &commit->head, read_u16(&slots), true);
+    if (commit->is_safe && !rpc_settle(&commit->join, &commit->head, slots, true)) {
+        commit->has_failed = true;
     }
     join_wait(&commit->join);
 }

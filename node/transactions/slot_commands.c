@@ -27,6 +27,7 @@
 
 #include <stdlib.h>
 
+#define MALFORMED "ERR malformed request of a transaction"
 /* Bytes of effects in one slot before memory is checked. */
 #define UNWATCHED_EFFECTS_MAX (16u * 1024)
 
@@ -98,7 +99,7 @@ static void note_turnover(struct slot *slot)
 static bool read_head(struct call *call, struct transaction_head *head)
 {
     if (transaction_head_decode(call->argv[1], head) != TORC_OK) {
-        reply_error(call->reply, "ERR malformed request of a transaction");
+        reply_error(call->reply, MALFORMED);
         return false;
     }
     transactions_hear(worker_node(call->worker), head->age.count);
@@ -110,24 +111,6 @@ static bool read_head(struct call *call, struct transaction_head *head)
 static bool may_wait(const struct call *call)
 {
     return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
-}
-
-/* Reads the head, and locks the slot. NULL: a reply was written, or the call waits. */
-static struct slot *begin(struct call *call, struct transaction_head *head, int64_t not_now)
-{
-    if (!read_head(call, head)) {
-        return NULL;
-    }
-    struct slot *slot = &worker_node(call->worker)->slots[head->slot];
-    if (slot_enter(call->worker, slot)) {
-        return slot;
-    }
-    if (may_wait(call)) { /* a refusal would leave the transaction's lock in place for longer */
-        call->outcome = CALL_WAITS;
-    } else {
-        reply_integer(call->reply, not_now);
-    }
-    return NULL;
 }
 
 /* Advances the slot's clock, so that later commands come after the transaction. Never beyond our
@@ -158,42 +141,64 @@ static void end_guarded(struct call *call, struct slot *slot)
     slot_leave(call->worker, slot);
 }
 
-/* The command that follows the head. NULL: it is invalid, or its key is not in this slot. */
-static const struct command *find_command(const struct call *call, uint16_t slot)
+/* A step, at the primary of its slot. */
+struct slot_step {
+    struct transaction_head head; /* has the number of the lock once the slot is locked */
+    struct slot *slot;
+    const struct command *command;
+    const struct bytes *argv;
+    size_t argc;
+    bool is_first; /* the transaction has executed nothing in the slot yet */
+    bool has_room; /* the node is not out of memory for the command */
+};
+
+/* How far a step has got with its slot's lock. The other values are those of enum step_refusal. */
+enum { STEP_LOCKED = -1, STEP_QUEUED = -2 };
+
+/* Completes a step that has its head and its arguments, and evicts for it. False after an error was
+ * replied: the command is invalid, or its key is not in the slot. */
+static bool open_step(struct call *call, struct slot_step *step)
 {
-    const struct bytes *argv = call->argv + 2;
-    const size_t argc = call->argc - 2;
-    const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
-    command = command == NULL ? NULL : command_resolve(command, argv, argc);
-    const bool is_valid =
-        command != NULL && command->handler != NULL && command->first_key > 0 &&
-        (size_t)command->first_key < argc && command_arity_ok(command, argc) &&
-        key_check_routing(node_groups(call->worker->node), argv[command->first_key], slot);
-    return is_valid ? command : NULL;
+    struct node *node = worker_node(call->worker);
+    const struct command *command = command_find(node->commands, *step->argv);
+    command = command == NULL ? NULL : command_resolve(command, step->argv, step->argc);
+    if (command == NULL || command->handler == NULL || command->first_key <= 0 ||
+        (size_t)command->first_key >= step->argc || !command_arity_ok(command, step->argc) ||
+        !key_check_routing(node_groups(node), step->argv[command->first_key], step->head.slot)) {
+        reply_error(call->reply, "ERR the slot's node does not know this command");
+        return false;
+    }
+    step->command = command;
+    step->slot = &node->slots[step->head.slot];
+    step->is_first = step->head.hold == 0;
+    step->has_room = (command->flags & COMMAND_DENYOOM) == 0 ||
+                     memory_admit(call->worker, step->head.slot, step->argv, step->argc, 0);
+    return true;
 }
 
 /* False if memory is used up. A script may write for ever, and its effects and journal grow even if
  * its keys do not. */
-static bool may_grow(const struct call *call, const struct slot *slot,
-                     const struct command *command)
+static bool may_grow(const struct call *call, const struct slot_step *step)
 {
     struct prepared_effects pending;
-    return (command->flags & COMMAND_WRITE) == 0 || !copy_pending_effects(&slot->copy, &pending) ||
+    return (step->command->flags & COMMAND_WRITE) == 0 ||
+           !copy_pending_effects(&step->slot->copy, &pending) ||
            pending.effects.size < UNWATCHED_EFFECTS_MAX ||
-           !headroom_is_used_up(call->worker->node, 2 * arguments_size(call->argv, call->argc));
+           !headroom_is_used_up(call->worker->node, 2 * arguments_size(step->argv, step->argc));
 }
 
-/* `slot_us`: see step_times. */
-static void run(struct call *call, struct slot *slot, const struct transaction_head *head,
-                const struct command *command, bool has_room, uint64_t slot_us)
+/* Executes the step, and replies. `slot_us`: see step_times. False: the reply is a refusal. */
+static bool run(struct call *call, const struct slot_step *step, uint64_t slot_us)
 {
     struct worker *worker = call->worker;
-    const struct execution execution = {.command = command,
-                                        .argv = call->argv + 2,
-                                        .argc = call->argc - 2,
-                                        .slot = slot->copy.index,
+    struct slot *slot = step->slot;
+    const struct transaction_head *head = &step->head;
+    const struct execution execution = {.command = step->command,
+                                        .argv = step->argv,
+                                        .argc = step->argc,
+                                        .slot = head->slot,
                                         .database = call->database,
-                                        .hash = key_hash(call->argv[2 + command->first_key]),
+                                        .hash = key_hash(step->argv[step->command->first_key]),
                                         .session = call->session,
                                         .protocol = call->reply->protocol,
                                         .answer = call->answer};
@@ -209,17 +214,17 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
     const bool lacks_replicas =
-        (command->flags & COMMAND_WRITE) != 0 && slot_lacks_replicas(worker->node, slot);
-    const bool is_used_up = !may_grow(call, slot, command);
+        (step->command->flags & COMMAND_WRITE) != 0 && slot_lacks_replicas(worker->node, slot);
+    const bool is_used_up = !may_grow(call, step);
     worker->headroom.can_undo = true;
     const enum call_outcome outcome =
-        has_room && !is_used_up && !lacks_replicas
+        step->has_room && !is_used_up && !lacks_replicas
             ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
             : CALL_REPLIED;
     worker->headroom.can_undo = false;
     if (lacks_replicas) {
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
-    } else if (!has_room) {
+    } else if (!step->has_room) {
         call_reply_no_memory(call);
     } else if (is_used_up || worker->headroom.refused) {
         /* An error in place of the step's replies aborts the transaction. */
@@ -229,7 +234,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
         slot_release(worker, slot, &head->name);
         out->end = out->start + before;
         reply_integer(call->reply, outcome == CALL_WAITS ? STEP_NEEDS_HOLD : STEP_IS_LONG);
-        return;
+        return false;
     }
     /* A shared lock ends at the vote. So the reply waits until the replicas have what was read:
      * whoever writes in the transaction's other slots next must not be answered before that. */
@@ -242,72 +247,97 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     if (has_clock) {
         step_times_append(out, &(struct step_times){slot_us, clock.same_until_us});
     }
+    return true;
 }
 
-/* `has_voted`: see struct lock_request. */
-static void run_step(struct call *call, bool has_voted)
+static enum step_refusal refusal_to_wait(const struct call *call, const struct slot *slot)
 {
-    struct transaction_head head;
-    if (!read_head(call, &head)) {
-        return;
-    }
-    struct slot *slot = &worker_node(call->worker)->slots[head.slot];
-    const struct command *command = find_command(call, head.slot);
-    if (command == NULL) {
-        reply_error(call->reply, "ERR the slot's node does not know this command");
-        return;
-    }
-    const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 ||
-                          memory_admit(call->worker, head.slot, call->argv + 2, call->argc - 2, 0);
-    const int64_t waits =
-        slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
-    if (!slot_enter(call->worker, slot)) {
-        reply_integer(call->reply, waits);
-        return;
-    }
-    if ((command->flags & COMMAND_WRITE) != 0 && slot_leads(slot) &&
+    return slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
+}
+
+/* Takes the transaction's lock, unless the step has it. Returns STEP_LOCKED, STEP_QUEUED or a
+ * refusal. `has_voted`: see struct lock_request. Slot lock held. */
+static int lock_step(struct call *call, struct slot_step *step, bool has_voted)
+{
+    struct slot *slot = step->slot;
+    struct transaction_head *head = &step->head;
+    if ((step->command->flags & COMMAND_WRITE) != 0 && slot_leads(slot) &&
         backlog_holds(backlog_judge(call->worker->node, slot))) {
-        reply_integer(call->reply, STEP_WAITS);
-        slot_leave(call->worker, slot);
-        return;
+        return STEP_WAITS;
     }
-    const bool locks = head.hold == 0;
-    struct lock_request request = {.name = head.name,
-                                   .age = head.age,
-                                   .mode = head.mode,
-                                   .awaits_readers = head.recalls,
-                                   .is_queued = call->attempt != ATTEMPT_FIRST,
+    const bool is_retry = call->attempt != ATTEMPT_FIRST;
+    if (head->hold == 0 && is_retry && has_voted) { /* it may have waited for another slot */
+        head->hold = copy_lock_number(&slot->copy, &head->name);
+    }
+    if (head->hold != 0) {
+        return call->worker->has_lease ? STEP_LOCKED : STEP_ELSEWHERE;
+    }
+    struct lock_request request = {.name = head->name,
+                                   .age = head->age,
+                                   .mode = head->mode,
+                                   .awaits_readers = head->recalls,
+                                   .is_queued = is_retry,
                                    .has_voted = has_voted};
-    const enum hold_result result = locks ? slot_lock_for(call->worker, slot, &request, &head.hold)
-                                    : call->worker->has_lease ? HOLD_GRANTED
-                                                              : HOLD_ELSEWHERE;
-    const uint64_t slot_us = !locks                                ? 0
-                             : slot_is_read_elsewhere(slot, &head) ? SLOT_READ_ELSEWHERE
-                                                                   : slot->clock_us;
-    if (result == HOLD_GRANTED) {
-        follow_clock(call->worker, slot, &head);
+    const enum hold_result result = slot_lock_for(call->worker, slot, &request, &head->hold);
+    if (result == HOLD_WAITS && copy_has_writer(&slot->copy)) {
+        call->worker->transactions.awaited = slot_next_release(slot);
     }
-    if (result == HOLD_GRANTED && copy_is_held(&slot->copy, &head.name, head.hold)) {
-        run(call, slot, &head, command, has_room, slot_us);
-    } else if (result == HOLD_WAITS && may_wait(call)) {
+    return result == HOLD_GRANTED     ? STEP_LOCKED
+           : result == HOLD_WAITS     ? STEP_QUEUED
+           : result == HOLD_ELSEWHERE ? STEP_ELSEWHERE
+                                      : (int)refusal_to_wait(call, slot);
+}
+
+/* Locks the step's slot, executes the step, and replies. With `waits` the call may wait for the
+ * lock. False: the step was not executed. */
+static bool run_step(struct call *call, struct slot_step *step, bool has_voted, bool waits)
+{
+    struct slot *slot = step->slot;
+    struct transaction_head *head = &step->head;
+    if (!slot_enter(call->worker, slot)) {
+        reply_integer(call->reply, refusal_to_wait(call, slot));
+        return false;
+    }
+    int state = lock_step(call, step, has_voted);
+    bool has_run = false;
+    if (state == STEP_LOCKED) {
+        const bool is_read_elsewhere = step->is_first && slot_is_read_elsewhere(slot, head);
+        const uint64_t slot_us = is_read_elsewhere ? SLOT_READ_ELSEWHERE
+                                 : step->is_first  ? slot->clock_us
+                                                   : 0;
+        follow_clock(call->worker, slot, head);
+        state = copy_is_held(&slot->copy, &head->name, head->hold) ? STEP_LOCKED : STEP_LOST;
+        has_run = state == STEP_LOCKED && run(call, step, slot_us);
+        /* The head of the vote must have what the coordinator would learn from this reply. */
+        head->may_free = !is_read_elsewhere && head->may_free;
+        head->latest_us = slot->clock_us > head->latest_us ? slot->clock_us : head->latest_us;
+    }
+    if (state == STEP_QUEUED && waits) {
         call->outcome = CALL_WAITS;
-    } else {
-        reply_integer(call->reply, result == HOLD_GRANTED     ? STEP_LOST
-                                   : result == HOLD_ELSEWHERE ? STEP_ELSEWHERE
-                                                              : waits);
+    } else if (state != STEP_LOCKED) {
+        reply_integer(call->reply, state == STEP_QUEUED ? (int)refusal_to_wait(call, slot) : state);
     }
     slot_leave(call->worker, slot);
+    return has_run;
+}
+
+static void run_only_step(struct call *call, bool has_voted)
+{
+    struct slot_step step = {.argv = call->argv + 2, .argc = call->argc - 2};
+    if (read_head(call, &step.head) && open_step(call, &step)) {
+        (void)run_step(call, &step, has_voted, may_wait(call));
+    }
 }
 
 void torc_transaction_run_command(struct call *call)
 {
-    run_step(call, false);
+    run_only_step(call, false);
 }
 
 /* A vote request follows this step, so no message is sent to the replicas just for this reply. */
 void torc_transaction_run_last_command(struct call *call)
 {
-    run_step(call, true);
+    run_only_step(call, true);
     call->answer->lazy = call->answer->acks.count == 0;
 }
 
@@ -328,11 +358,29 @@ static bool awaits_step(struct call *call)
     return awaits;
 }
 
+/* The vote of the head's slot. `early`: see torc.txn.prepare.early. */
+static enum transaction_vote vote(struct call *call, const struct transaction_head *head,
+                                  bool early)
+{
+    struct slot *slot = &worker_node(call->worker)->slots[head->slot];
+    if (!slot_enter(call->worker, slot)) {
+        return VOTE_NO;
+    }
+    follow_clock(call->worker, slot, head);
+    const enum transaction_vote result =
+        copy_prepare(&slot->copy, &call->worker->adapter->copies, &head->name, head->hold,
+                     early || !head->may_free || held_events_exist(slot));
+    if (result != VOTE_NO) {
+        note_turnover(slot);
+    }
+    end_guarded(call, slot);
+    return result;
+}
+
 /* Votes for all slots in the request, in a single reply. */
 static void reply_votes(struct call *call, bool early)
 {
     struct transaction_head head;
-    struct slot *slot;
     if (may_wait(call) && awaits_step(call)) {
         call->outcome = CALL_WAITS;
         return;
@@ -341,23 +389,14 @@ static void reply_votes(struct call *call, bool early)
         reply_array(call->reply, 2 * (call->argc - 1));
     }
     for (size_t i = 1; i < call->argc; i++) {
-        enum transaction_vote vote = VOTE_NO;
-        if (transaction_head_decode(call->argv[i], &head) != TORC_OK) {
-            head.slot = 0;
-        } else if (slot_enter(call->worker, slot = &worker_node(call->worker)->slots[head.slot])) {
+        const bool is_valid = transaction_head_decode(call->argv[i], &head) == TORC_OK;
+        if (is_valid) {
             transactions_hear(worker_node(call->worker), head.age.count);
-            follow_clock(call->worker, slot, &head);
-            vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
-                                early || !head.may_free || held_events_exist(slot));
-            if (vote != VOTE_NO) {
-                note_turnover(slot);
-            }
-            end_guarded(call, slot);
         }
         if (call->argc > 2) {
-            reply_integer(call->reply, head.slot);
+            reply_integer(call->reply, is_valid ? head.slot : 0);
         }
-        reply_integer(call->reply, vote);
+        reply_integer(call->reply, is_valid ? vote(call, &head, early) : VOTE_NO);
     }
 }
 
@@ -369,6 +408,81 @@ void torc_transaction_prepare_command(struct call *call)
 void torc_transaction_prepare_early_command(struct call *call)
 {
     reply_votes(call, true);
+}
+
+/* Locks all slots before any step is executed, so that the call can wait as a whole. False: the
+ * call waits, or a refusal was replied. */
+static bool lock_all(struct call *call, struct slot_step *steps, size_t count)
+{
+    bool waits = false;
+    for (size_t i = 0; i < count; i++) {
+        int state = STEP_WAITS;
+        if (slot_enter(call->worker, steps[i].slot)) {
+            state = lock_step(call, &steps[i], true);
+            slot_leave(call->worker, steps[i].slot);
+        }
+        if (state != STEP_LOCKED && (state != STEP_QUEUED || !may_wait(call))) {
+            reply_integer(call->reply, state == STEP_QUEUED ? STEP_WAITS : state);
+            return false;
+        }
+        waits = waits || state == STEP_QUEUED;
+    }
+    call->outcome = waits ? CALL_WAITS : call->outcome;
+    return !waits;
+}
+
+/* False after an error was replied. */
+static bool open_steps(struct call *call, struct step_table *table, struct slot_step *steps)
+{
+    struct transaction_head head;
+    if (!read_head(call, &head)) {
+        return false;
+    }
+    if (step_table_decode(call->argv[2], call->argc - 3, table) != TORC_OK) {
+        reply_error(call->reply, MALFORMED);
+        return false;
+    }
+    const struct bytes *argv = call->argv + 3;
+    for (size_t i = 0; i < table->count; argv += table->entries[i++].argc) {
+        head.slot = table->entries[i].slot;
+        head.hold = table->entries[i].hold;
+        steps[i] = (struct slot_step){.head = head, .argv = argv, .argc = table->entries[i].argc};
+        if (!open_step(call, &steps[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Without votes, a step that finds its slot locked keeps a place in the queue, and is refused. The
+ * coordinator then sends that step alone. */
+void torc_transaction_steps_command(struct call *call)
+{
+    struct step_table table;
+    struct slot_step steps[REQUEST_SLOTS_MAX];
+    struct step_result results[REQUEST_SLOTS_MAX];
+    if (!open_steps(call, &table, steps) ||
+        (table.votes != VOTES_LATER && !lock_all(call, steps, table.count))) {
+        return;
+    }
+    struct buf *out = call->reply->out;
+    bool votes = table.votes != VOTES_LATER;
+    bool may_free = true;
+    uint64_t latest_us = 0;
+    reply_array(call->reply, table.count + 1);
+    for (size_t i = 0; i < table.count; i++) {
+        const size_t before = buf_size(out);
+        votes = run_step(call, &steps[i], false, false) && votes;
+        results[i] = (struct step_result){(uint32_t)(buf_size(out) - before), VOTE_NO};
+        may_free = may_free && steps[i].head.may_free;
+        latest_us = steps[i].head.latest_us > latest_us ? steps[i].head.latest_us : latest_us;
+    }
+    for (size_t i = 0; votes && i < table.count; i++) {
+        steps[i].head.may_free = may_free;
+        steps[i].head.latest_us = latest_us;
+        results[i].vote = vote(call, &steps[i].head, table.votes == VOTES_EARLY);
+    }
+    step_results_append(out, results, table.count);
 }
 
 /* Logs the keys that the transaction is about to change, if the slot has listeners. The keys are
@@ -480,34 +594,65 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     return decided;
 }
 
+/* False: the slot is not done with the transaction. */
+static bool settle(struct call *call, const struct transaction_head *head, uint16_t index,
+                   bool commits)
+{
+    struct slot *slot = &worker_node(call->worker)->slots[index];
+    if (!slot_enter(call->worker, slot)) {
+        /* A refusal would leave the transaction's lock in place for longer. */
+        call->outcome = may_wait(call) ? CALL_WAITS : call->outcome;
+        return false;
+    }
+    advance_to(slot, head);
+    const bool settled = slot_settle(call->worker, slot, &head->name, commits);
+    end_guarded(call, slot);
+    return settled;
+}
+
+/* Also serves torc.txn.end, which lists further slots. To settle a slot twice does no harm, so the
+ * call can wait for one slot after it has settled the others. */
 void torc_transaction_settle_command(struct call *call)
 {
     struct transaction_head head;
-    struct slot *slot = begin(call, &head, 0);
-    if (slot != NULL) {
-        const bool commits = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
-        advance_to(slot, &head);
-        reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, commits));
-        call->answer->lazy = true;
-        end_guarded(call, slot);
+    if (!read_head(call, &head)) {
+        return;
     }
+    /* Applying effects may overwrite call->argv, which is the worker's list of arguments. */
+    const bool commits = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
+    struct reader more;
+    reader_init(&more, call->argc > 3 ? call->argv[3] : (struct bytes){NULL, 0});
+    bool settled = settle(call, &head, head.slot, commits);
+    for (size_t i = 1; i < REQUEST_SLOTS_MAX && reader_left(&more) >= sizeof(uint16_t); i++) {
+        const uint16_t index = read_u16(&more);
+        settled = index < SLOT_COUNT && settle(call, &head, index, commits) && settled;
+    }
+    call->answer->lazy = true;
+    reply_integer(call->reply, settled && reader_left(&more) == 0);
 }
 
 void torc_transaction_find_command(struct call *call)
 {
     struct transaction_head head;
-    struct slot *slot = begin(call, &head, TRANSACTION_RUNNING);
-    if (slot != NULL) {
-        const enum transaction_state state = copy_find_transaction(&slot->copy, &head.name);
-        const bool advances = state == TRANSACTION_RUNNING && slot_makes_progress(slot) &&
-                              node_may_use(call->worker->node, FEATURE_LOCK_QUEUES);
-        reply_integer(call->reply, advances ? TRANSACTION_ADVANCING : (int64_t)state);
-        end_guarded(call, slot);
+    if (!read_head(call, &head)) {
+        return;
     }
+    struct slot *slot = &worker_node(call->worker)->slots[head.slot];
+    if (!slot_enter(call->worker, slot)) {
+        call->outcome = may_wait(call) ? CALL_WAITS : call->outcome;
+        reply_integer(call->reply, TRANSACTION_RUNNING);
+        return;
+    }
+    const enum transaction_state state = copy_find_transaction(&slot->copy, &head.name);
+    const bool advances = state == TRANSACTION_RUNNING && slot_makes_progress(slot) &&
+                          node_may_use(call->worker->node, FEATURE_LOCK_QUEUES);
+    reply_integer(call->reply, advances ? TRANSACTION_ADVANCING : (int64_t)state);
+    end_guarded(call, slot);
 }
 
 void slot_release_waiters(struct node *node, struct slot *slot)
 {
+    slot_count_release(slot);
     if (slot_leads(slot) && copy_has_writer(&slot->copy)) {
         return;
     }

@@ -1,5 +1,6 @@
 /* How a coordinator handles the replies to its steps. */
 #include "base/error.h"
+#include "node/commands/handlers.h"
 #include "node/requests/machine/long_command.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
@@ -8,18 +9,6 @@
 #include <assert.h>
 
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* larger replies are combined on a helper */
-
-struct transaction_head step_head(const struct coordinator *self, const struct step *step)
-{
-    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
-    struct transaction_head head = self->head;
-    if (step->command != NULL) {
-        return head;
-    }
-    head.slot = step->slot;
-    head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
-    return head;
-}
 
 static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
 {
@@ -39,7 +28,10 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
     }
     open_script_set_waiting(&self->scripts, why == STEP_WAITS || why == STEP_WAITS_LONG);
     step->asked = false; /* retry: the slot is locked, or is changing its primary */
-    self->next_ms = self->answer_ms + AGAIN_MS;
+    if (step->goes_alone) {
+        self->next_ms = self->answer_ms + AGAIN_MS;
+    }
+    step->goes_alone = true; /* only then does it wait at its slot */
 }
 
 /* Takes the times from the end of a step's reply. */
@@ -91,34 +83,66 @@ static void take_reply_of_nodes(struct coordinator *self, struct step *step, str
     count_reply(self, step, reply.size);
 }
 
-void step_take_reply(struct coordinator *self, struct step *step, struct request *child)
+/* Takes the reply that is in the step's buffer. */
+static void take_reply_of_slot(struct coordinator *self, struct step *step)
 {
-    struct bytes reply = rpc_reply(child);
+    struct bytes reply = buf_bytes(&step->reply);
     struct bytes body;
-    assert(self->stage == STAGE_STEPS);
     assert(step->asked);
     assert(!step->replied);
-    if (step->command != NULL) {
-        take_reply_of_nodes(self, step, child);
-        return;
-    }
     if (reply.size == 0 || *reply.data != '*') {
         const bool is_number = reply.size > 0 && *reply.data == ':';
         take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
+        buf_reset(&step->reply, 0);
         return;
     }
     /* An array: the number of the lock, then the step's reply. */
     (void)element_number(reply, &reply);
     const int64_t hold = element_number(reply, &body);
-    step->reply = child->answer.bytes;
-    buf_init(&child->answer.bytes);
     buf_consume(&step->reply, buf_size(&step->reply) - body.size);
     if (self->head.clock_us != 0) {
         take_times(self, &step->reply);
     }
     count_reply(self, step, body.size);
-    if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
-        ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
+    (void)decision_include(self, step, (uint64_t)hold);
+}
+
+/* Takes the reply to torc.txn.steps. */
+static void take_replies_of_slots(struct coordinator *self, struct step *first, struct bytes reply)
+{
+    struct step_result results[REQUEST_SLOTS_MAX];
+    size_t count = 0;
+    for (const struct step *step = first; step != NULL; step = step->companion) {
+        count++;
+    }
+    if (reply.size == 0 || *reply.data != '*' ||
+        step_results_take(&reply, results, count) != TORC_OK) {
         self->lost = true;
+        return;
+    }
+    const struct step_result *result = results;
+    for (struct step *step = first; step != NULL; step = step->companion, result++) {
+        buf_append(&step->reply, reply.data, result->reply_size);
+        reply.data += result->reply_size;
+        take_reply_of_slot(self, step);
+        if (self->votes_early) {
+            ballot_vote(&self->ballot, step->slot, result->vote);
+        }
+    }
+}
+
+void step_take_reply(struct coordinator *self, struct step *step, struct request *child)
+{
+    assert(self->stage == STAGE_STEPS);
+    if (step->command != NULL) {
+        take_reply_of_nodes(self, step, child);
+    } else if (child->command->handler == torc_transaction_steps_command) {
+        take_replies_of_slots(self, step, rpc_reply(child));
+    } else {
+        if (rpc_reply(child).size > 0) {
+            step->reply = child->answer.bytes;
+            buf_init(&child->answer.bytes);
+        }
+        take_reply_of_slot(self, step);
     }
 }

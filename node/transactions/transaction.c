@@ -1,6 +1,5 @@
 #include "node/transactions/transaction.h"
 
-#include "base/consume.h"
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
@@ -58,9 +57,9 @@ struct buf *transaction_keep(struct transaction *transaction, size_t size)
     return transaction->kept.failed ? NULL : last_kept(transaction);
 }
 
-static bool is_copied(const struct buf *kept, struct bytes argument, size_t borrowed_min)
+static bool is_copied(const struct buf *kept, struct bytes argument)
 {
-    return argument.size < borrowed_min && (kept == NULL || !buf_contains(kept, argument.data));
+    return kept == NULL || !buf_contains(kept, argument.data);
 }
 
 void transaction_destroy(struct transaction *transaction)
@@ -149,14 +148,14 @@ static struct span keep_number(struct transaction *transaction, size_t number)
 /* Appends the argument count and the arguments of a command. Returns the spans of the arguments;
  * NULL without memory. */
 static const struct span *add_command(struct transaction *transaction, const struct bytes *argv,
-                                      size_t argc, size_t borrowed_min)
+                                      size_t argc)
 {
     struct buf *bytes = &transaction->bytes;
     struct buf *list = &transaction->commands;
     const struct buf *kept = last_kept(transaction);
     size_t size = NUMBER_INT64_SIZE;
     for (size_t i = 0; i < argc; i++) {
-        size += is_copied(kept, argv[i], borrowed_min) ? argv[i].size : 0;
+        size += is_copied(kept, argv[i]) ? argv[i].size : 0;
     }
     const size_t spare = transaction->command_count == 0 ? FIRST_BYTES : 0;
     if (buf_reserve(bytes, size + spare) != TORC_OK ||
@@ -168,7 +167,7 @@ static const struct span *add_command(struct transaction *transaction, const str
     buf_commit(bytes, spans[0].size);
     for (size_t i = 0; i < argc; i++) {
         spans[i + 1] = (struct span){buf_size(bytes), argv[i].size, NULL};
-        if (!is_copied(kept, argv[i], borrowed_min)) {
+        if (!is_copied(kept, argv[i])) {
             spans[i + 1].kept = argv[i].data;
         } else if (argv[i].size > 0) {
             memcpy(buf_tail(bytes), argv[i].data, argv[i].size);
@@ -196,13 +195,13 @@ static void count_command(struct transaction *transaction, const struct command 
     }
 }
 
-static int queue(struct transaction *transaction, const struct command *command,
-                 const struct bytes *argv, size_t argc, size_t borrowed_min)
+int transaction_queue(struct transaction *transaction, const struct command *command,
+                      const struct bytes *argv, size_t argc)
 {
     if (buf_size(&transaction->bytes) + transaction->kept_size > CONNECTION_INPUT_MAX) {
         return TORC_ETOOBIG;
     }
-    const struct span *spans = add_command(transaction, argv, argc, borrowed_min);
+    const struct span *spans = add_command(transaction, argv, argc);
     if (spans == NULL) {
         return TORC_ENOMEM;
     }
@@ -212,18 +211,6 @@ static int queue(struct transaction *transaction, const struct command *command,
     }
     count_command(transaction, command);
     return result_of(transaction);
-}
-
-int transaction_queue(struct transaction *transaction, const struct command *command,
-                      const struct bytes *argv, size_t argc)
-{
-    return queue(transaction, command, argv, argc, SIZE_MAX);
-}
-
-int transaction_queue_borrowing(struct transaction *transaction, const struct command *command,
-                                const struct bytes *argv, size_t argc)
-{
-    return queue(transaction, command, argv, argc, CONSUME_SIZE_MIN);
 }
 
 int transaction_postpone(struct transaction *transaction, const struct command *command,
@@ -386,14 +373,6 @@ int transaction_place(struct transaction *transaction, struct bytes key)
 {
     add(transaction, &transaction->keys, key);
     return result_of(transaction);
-}
-
-const char *transaction_batch_name(const struct transaction *transaction)
-{
-    return !transaction_has_keys(transaction)            ? "torc.batch.local"
-           : (transaction->flags & COMMAND_DENYOOM) != 0 ? "torc.batch.grow"
-           : (transaction->flags & COMMAND_WRITE) != 0   ? "torc.batch.write"
-                                                         : "torc.batch.read";
 }
 
 struct bytes *transaction_arguments(struct transaction *transaction, const char *name, size_t *argc)

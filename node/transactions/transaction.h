@@ -54,9 +54,6 @@ struct buf *transaction_keep(struct transaction *transaction, size_t size);
 /* Adds a command, whose arguments are copied. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int transaction_queue(struct transaction *transaction, const struct command *command,
                       const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* Like transaction_queue, but large arguments are borrowed for the life of the transaction. */
-int transaction_queue_borrowing(struct transaction *transaction, const struct command *command,
-                                const struct bytes *argv, size_t argc) TORC_MUST_USE;
 /* Like transaction_queue in constant time, for a command whose buffer went to transaction_keep. The
  * work for each argument is left to transaction_arguments, which a helper should then call. `last`
  * is an additional argument, or NULL. Takes `arguments` over, unless there is no memory. */
@@ -84,8 +81,6 @@ uint16_t transaction_slot(const struct transaction *transaction, const struct ke
  * many keys to check here. */
 bool transaction_names_moving_key(const struct transaction *transaction,
                                   const struct key_groups *groups);
-/* The torc.batch.* command that fits the flags of the queued commands. */
-const char *transaction_batch_name(const struct transaction *transaction);
 /* Builds the batch, with `name` as its command. The caller frees the array, but not the arguments.
  * NULL without memory. Call it only once. */
 struct bytes *transaction_arguments(struct transaction *transaction, const char *name,

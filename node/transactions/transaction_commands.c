@@ -513,7 +513,8 @@ void exec_command(struct call *call)
         free(exec);
         return;
     }
-    const struct bytes name = bytes_of(transaction_batch_name(transaction));
+    const struct bytes name =
+        bytes_of(batch_name(transaction->flags, transaction_has_keys(transaction)));
     *exec = (struct exec){
         .rewrite = {.command = command_find(call->worker->node->commands, name),
                     .any_slot = command_leaves_slot(transaction->flags, call->worker->groups.now),

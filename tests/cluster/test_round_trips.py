@@ -1,11 +1,13 @@
-"""What saves packets in a transaction over slots, and that it changes no result: votes that are asked for
-with the last steps, and pops that a script foresees."""
+"""What saves packets in a transaction over slots, and that it changes no result: requests that slots share,
+votes that are asked for with the last steps, and pops that a script foresees."""
+
+import contextlib
 
 import pytest
 
 from seeds import generator
 from test_blocking import led_by
-from torc_cluster import Cluster, encode, parse_info, wait_until
+from torc_cluster import Cluster, encode, parse_info, slot_of, wait_until
 
 TAKE_JOB = """redis.call('INCR', KEYS[2])
               local job = redis.call('RPOP', KEYS[1])
@@ -55,16 +57,50 @@ def test_a_blocked_command_behind_a_transaction_holds_up_no_reply(nodes, silent)
 
 
 def test_a_slot_that_votes_before_others_are_held_waits_for_the_decision(nodes):
-    """Such a slot is settled by a third request, also if it was only read. A transaction that only
+    """Such a slot is settled by a second request, also if it was only read. A transaction that only
     reads asks for the votes afterwards, and settles nothing."""
     home, read, written = keys_at_each_node(nodes, "early")
     with nodes[0].raw() as raw:
-        for last, reply, expected in ((("GET", written), None, 4), (("SET", written, 1), b"OK", 6)):
+        for last, reply, expected in ((("GET", written), None, 4), (("SET", written, 1), b"OK", 4)):
             runs = [requests_for(nodes[0], raw, multi(("GET", home), ("GET", read), last), 5)
                     for _ in range(10)]
             assert [replies for replies, _ in runs] == [[None, None, reply]] * 10
             assert min(requests for _, requests in runs) == expected
     assert [node.ask("GET", read) for node in nodes.nodes] == [None] * 3
+
+
+@pytest.mark.parametrize("count, expected", [(1, 2), (10, 2), (31, 2), (40, 4)])
+def test_the_slots_of_a_node_share_their_requests(nodes, count, expected):
+    """Up to 32 slots have one request for their steps and votes, and one for the commit."""
+    home = led_by(nodes, nodes[0], "sharing")
+    slots = nodes.primaries()
+    by_slot = {slot_of(key): key for key in (f"sharing:{count}:{i}" for i in range(1000))}
+    keys = [key for slot, key in by_slot.items() if slots[slot] is nodes[1]][:count]
+    request = multi(("EXISTS", home), *(("INCR", key) for key in keys))
+    with nodes[0].raw() as raw:
+        runs = [requests_for(nodes[0], raw, request, count + 3) for _ in range(10)]
+    assert [replies for replies, _ in runs] == [[0] + [number] * count for number in range(1, 11)]
+    assert min(requests for _, requests in runs) == expected
+
+
+def test_slots_that_were_only_read_are_free_once_the_last_node_has_voted(nodes):
+    home, near = (led_by(nodes, nodes[0], prefix) for prefix in ("free home", "free near"))
+    far = [led_by(nodes, nodes[1], prefix) for prefix in ("free one", "free two")]
+    request = multi(("INCR", home), *(("GET", key) for key in (near, *far)))
+    with nodes[0].raw() as raw:
+        runs = [requests_for(nodes[0], raw, request, 6) for _ in range(10)]
+    assert runs[-1][0] == [10, None, None, None]
+    assert min(requests for _, requests in runs) == 1
+
+
+def test_more_transactions_with_one_home_slot_than_a_worker_advances(nodes):
+    keys = keys_at_each_node(nodes, "parked")
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(nodes[number % 3].raw()) for number in range(300)]
+        for raw in clients:
+            raw.send(multi(*(("INCR", key) for key in keys)))
+        replies = [[raw.reply() for _ in range(5)][-1] for raw in clients]
+    assert sorted(replies) == [[number] * 3 for number in range(1, 301)]
 
 
 def test_a_script_may_want_more_after_its_slots_have_voted(nodes):
@@ -107,7 +143,7 @@ def test_a_pop_at_the_coordinator_needs_no_round_of_its_own(nodes):
             reply, requests = requests_for(nodes[0], raw, encode("EVAL", TAKE_JOB, 2, queue, tag), 1)
             assert reply == job
             counts += [requests] if job else []
-    assert min(counts) == 3  # one step, the vote, and the decision
+    assert min(counts) == 2  # one step with its vote, and the decision
     assert nodes[1].ask("HLEN", tag + ":taken") == 40
 
 

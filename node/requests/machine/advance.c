@@ -319,7 +319,10 @@ static enum executed execute(struct request *request)
         execution.argv = request_arguments(request, worker, &execution.argc);
         execution.attempt =
             clock_coarse_ms() < request->began_ms + STEP_WAIT_MS ? ATTEMPT_AGAIN : ATTEMPT_LAST;
-        return execute_local(worker, &execution);
+        worker->transactions.awaited = (struct awaited_release){0};
+        const enum executed executed = execute_local(worker, &execution);
+        request->awaited = worker->transactions.awaited;
+        return executed;
     }
     if (request_is_large(buf_size(&request->text)) && request->blocked == NULL) {
         return execute_place_large(worker, &execution); /* even parsing it may take long */
@@ -1066,6 +1069,10 @@ void requests_tick(struct worker *worker, uint64_t now_ms)
     struct request *next;
     for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
         next = at->wait_next;
+        if (release_is_pending(worker->node, at->awaited) && now_ms < at->began_ms + STEP_WAIT_MS) {
+            request_wait(at, WAIT_SLOT);
+            continue;
+        }
         /* If this request is held again, later ones for the same slot are held behind it. */
         advance_if(at, at->reroute == REROUTE_DUE ? reroute_after_move(at)
                                                   : check_deadline(at, now_ms));

@@ -155,14 +155,15 @@ struct request {
     uint32_t gaps; /* gaps in `text` that a helper has yet to fill: see large_copy.h */
     uint32_t missed_user_changes; /* the node's counter when the ACL check passed */
     int protocol;
-    uint32_t client;        /* identifies the client: see client_numbers.h */
-    uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
-    uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
-    uint16_t database;      /* that the client had selected when it sent the command */
-    uint16_t data_slots;    /* slots whose data later requests may refer to: see order.h */
-    uint8_t rank;           /* enum command_rank, adjusted for its keys and its script */
-    bool deferred;          /* waits for earlier requests of its connection: see order.h */
-    bool paused;            /* its client counts as held by CLIENT PAUSE WRITE */
+    uint32_t client;     /* identifies the client: see client_numbers.h */
+    uint16_t slot;       /* FRAME_NO_SLOT: see `target` */
+    uint16_t target;     /* without a slot: the peer that executes it; PEER_NONE = this node */
+    uint16_t database;   /* that the client had selected when it sent the command */
+    uint16_t data_slots; /* slots whose data later requests may refer to: see order.h */
+    struct awaited_release awaited; /* of a transaction's step that waits for its slot */
+    uint8_t rank;                   /* enum command_rank, adjusted for its keys and its script */
+    bool deferred;                  /* waits for earlier requests of its connection: see order.h */
+    bool paused;                    /* its client counts as held by CLIENT PAUSE WRITE */
     bool crosses;           /* a script or a blocking command whose keys are in several slots */
     bool is_direct;         /* came through the direct port */
     bool silent;            /* the client wants no reply (CLIENT REPLY) */

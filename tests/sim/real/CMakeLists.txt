@@ -13,6 +13,8 @@ target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_
                            CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
 set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
+set_source_files_properties(${top}/node/transactions/coordinator.c PROPERTIES
+                            COMPILE_DEFINITIONS HOME_ACTIVE_MAX=3) # so that transactions are parked
 set_source_files_properties(${top}/node/transactions/pop_queue.c PROPERTIES
                             COMPILE_DEFINITIONS POPS_ADMITTED_MAX=2) # so that pops queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c

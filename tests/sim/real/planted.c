@@ -48,6 +48,7 @@ const struct planted_fault planted_faults[] = {
     [LEASE_IGNORED] = {"lease-ignored", "read-at-a-cut-off-replica"},
     [PREPARED_IGNORED] = {"prepared-ignored", "read-everywhere-after-writes"},
     [VOTE_FREES] = {"vote-frees", "read-behind-a-transaction"},
+    [STEPS_FREE] = {"steps-free", "read-behind-shared-steps"},
     [SHARE_UNCOMMITTED] = {"share-uncommitted", "read-behind-a-transaction"},
     [FORMER_FORGOTTEN] = {"former-forgotten", "read-at-a-former-owner"},
     [WRITE_UNRECALLED] = {"write-unrecalled", "read-before-a-timed-write"},
@@ -270,14 +271,25 @@ REPLACE(bool, copy_may_read, struct copy *copy, struct bytes key)
            (is_planted(READ_HELD) && copy->hold != NULL) || __real_copy_may_read(copy, key);
 }
 
+static bool is_in_shared_steps; /* a node executes several steps, and then lets their slots vote */
+
+int __real_step_table_decode(struct bytes encoded, size_t argc, struct step_table *out);
+REPLACE(int, step_table_decode, struct bytes encoded, size_t argc, struct step_table *out)
+{
+    const int result = __real_step_table_decode(encoded, argc, out);
+    is_in_shared_steps = out->votes == VOTES_NOW && out->count > 1;
+    return result;
+}
+
 enum transaction_vote __real_copy_prepare(struct copy *copy, const struct copy_host *host,
                                           const struct transaction_name *name, uint64_t hold,
                                           bool stays);
 REPLACE(enum transaction_vote, copy_prepare, struct copy *copy, const struct copy_host *host,
         const struct transaction_name *name, uint64_t hold, bool stays)
 {
-    const enum transaction_vote vote =
-        __real_copy_prepare(copy, host, name, hold, stays && !is_planted(VOTE_FREES));
+    const enum transaction_vote vote = __real_copy_prepare(
+        copy, host, name, hold,
+        stays && !is_planted(VOTE_FREES) && !(is_planted(STEPS_FREE) && is_in_shared_steps));
     if (is_planted(OPEN_EARLY) && vote == VOTE_PREPARED) {
         copy->stage = COPY_SERVING;
     }
@@ -297,6 +309,16 @@ void __real_torc_transaction_run_last_command(struct call *call);
 REPLACE(void, torc_transaction_run_last_command, struct call *call)
 {
     __real_torc_transaction_run_last_command(call);
+    if (is_planted(SHARE_UNCOMMITTED)) {
+        ack_set_deinit(&call->answer->acks);
+    }
+}
+
+void __real_torc_transaction_steps_command(struct call *call);
+REPLACE(void, torc_transaction_steps_command, struct call *call)
+{
+    __real_torc_transaction_steps_command(call);
+    is_in_shared_steps = false;
     if (is_planted(SHARE_UNCOMMITTED)) {
         ack_set_deinit(&call->answer->acks);
     }
@@ -432,6 +454,16 @@ REPLACE(void, torc_transaction_prepare_early_command, struct call *call)
 {
     (is_planted(EARLY_VOTE_FREES) ? torc_transaction_prepare_command
                                   : __real_torc_transaction_prepare_early_command)(call);
+}
+
+void __real_step_table_encode(struct buf *out, const struct step_table *table);
+REPLACE(void, step_table_encode, struct buf *out, const struct step_table *table)
+{
+    struct step_table broken = *table;
+    if (is_planted(EARLY_VOTE_FREES) && table->votes == VOTES_EARLY) {
+        broken.votes = VOTES_NOW;
+    }
+    __real_step_table_encode(out, &broken);
 }
 
 void __real_copy_drop_shares(struct copy *copy);

@@ -1,5 +1,6 @@
 #include "tests/sim/real/replica_reads.h"
 
+#include "node/core/node.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
@@ -143,6 +144,56 @@ void read_behind_a_transaction(struct client *client)
         }
         must(&other, client_read(&other));
         client_close(&other);
+        slow->delay = 0;
+    }
+    close_all(readers);
+    scenario_end_load(client);
+}
+
+/* A key of one letter from `first` on, whose slot `leader` leads and `replica` copies. */
+static char find_key(char first, unsigned leader, unsigned replica)
+{
+    for (char key = first; key < first + 26; key++) {
+        const uint16_t slot = slot_of_key((struct bytes){&key, 1});
+        if (slot_leads(&host_at(leader)->node->slots[slot]) &&
+            host_at(replica)->node->slots[slot].copy.attached) {
+            return key;
+        }
+    }
+    return first;
+}
+
+/* Like read_behind_a_transaction, but x and y share a request to a node that does not coordinate.
+ * Only that node learns in time that a replica answers reads of x. */
+void read_behind_shared_steps(struct client *client)
+{
+    struct client readers[NODES];
+    connect_everywhere(readers);
+    for (unsigned round = 0; round < 2 * NODES; round++) {
+        const unsigned leader = round % NODES;
+        const unsigned far = (leader + 1 + round / NODES) % NODES;
+        const unsigned near = NODES - leader - far;
+        const char x[] = {find_key('a', leader, far), '\0'};
+        const char y[] = {find_key('A', leader, near), '\0'};
+        struct client writer = {.name = "writer", .is_steady = true};
+        client_connect_to(&writer, host_at(near));
+        must(client, client_call(client, "MSET %s 0 %s 0", x, y));
+        warm_up(&readers[far], x);
+        struct route *slow = network_route(host_at(leader), host_at(far));
+        slow->delay = LEASE / 10;
+        client_queue(&writer, "MULTI");
+        client_queue(&writer, "EXISTS %c", find_key('a', near, leader));
+        client_queue(&writer, "INCR %s", x);
+        client_queue(&writer, "GET %s", y);
+        client_queue(&writer, "EXEC");
+        send_and_sleep(&writer, 3 * MS);
+        must(&readers[leader], client_call(&readers[leader], "SET %s 1", y));
+        const int64_t later = read_number(&readers[far], x);
+        const struct reply *seen = must(&writer, client_read_exec(&writer, 3));
+        if (seen->items[2].number == 0 && later < seen->items[1].number) {
+            fail("replicas", "a read comes before a transaction, and after what follows that");
+        }
+        client_close(&writer);
         slow->delay = 0;
     }
     close_all(readers);

@@ -10,6 +10,7 @@ void read_at_a_cut_off_replica(struct client *client);
 void read_everywhere_after_writes(struct client *client);
 /* A replica of a key gets its writes late, while transactions use it. With two copies. */
 void read_behind_a_transaction(struct client *client);
+void read_behind_shared_steps(struct client *client);
 /* A replica gets late a write that keeps its time, and is asked meanwhile. With three copies. */
 void read_before_a_timed_write(struct client *client);
 /* A node joins, and one that loses copies to it hears of that late. With two copies. */

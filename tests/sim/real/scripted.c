@@ -625,6 +625,7 @@ const struct script scripts[] = {
     {"read-at-a-cut-off-replica", with_three_nodes, read_at_a_cut_off_replica},
     {"read-everywhere-after-writes", with_three_nodes_and_no_fault, read_everywhere_after_writes},
     {"read-behind-a-transaction", with_three_nodes_and_no_fault, read_behind_a_transaction},
+    {"read-behind-shared-steps", with_three_nodes_and_no_fault, read_behind_shared_steps},
     {"read-before-a-timed-write", with_three_nodes, read_before_a_timed_write},
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},

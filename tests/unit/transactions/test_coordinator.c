@@ -7,6 +7,7 @@
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
+#include "node/transactions/batch.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/plan.h"
 #include "node/transactions/transaction.h"
@@ -79,7 +80,8 @@ static void begin_transaction(void)
         ck_assert_int_eq(transaction_queue(batch, incr, words, 2), TORC_OK);
     }
     size_t argc = 0;
-    struct bytes *argv = transaction_arguments(batch, transaction_batch_name(batch), &argc);
+    struct bytes *argv =
+        transaction_arguments(batch, batch_name(batch->flags, transaction_has_keys(batch)), &argc);
     struct request *request = request_create(worker, &client_asker);
     request->command = command_find(fake->node.commands, argv[0]);
     request->slot = slot_of_key(bytes_of(own_key));

@@ -1,0 +1,211 @@
+/*
+ * Sends the steps of a round to the primaries of their slots. From FEATURE_NODE_STEPS on, the steps
+ * for one node share a request, torc.txn.steps, which in the last round also asks for their votes.
+ * A step goes alone if it is large or long, if it has to wait for its slot, and in an older
+ * cluster.
+ */
+#include "node/transactions/coordinator_state.h"
+#include "node/transactions/rpc.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Keeps a request from growing far beyond REQUEST_LARGE. */
+#define SHARING_BYTES_MAX (REQUEST_LARGE / REQUEST_SLOTS_MAX)
+
+struct transaction_head step_head(const struct coordinator *self, const struct step *step)
+{
+    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
+    struct transaction_head head = self->head;
+    if (step->command != NULL) {
+        return head;
+    }
+    head.slot = step->slot;
+    head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
+    return head;
+}
+
+/* `is_last`: the vote request may follow without waiting for the step's reply. */
+static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
+{
+    self->uses_all_keys = self->uses_all_keys || step->command != NULL;
+    if (meets_moving_keys(self)) {
+        self->lost = true; /* the move can end only if we release our slots */
+        return;
+    }
+    const struct transaction_head head = step_head(self, step);
+    step->asked = step->goes_alone = true;
+    const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
+                                       : self->is_long       ? "torc.txn.run.long"
+                                       : is_last             ? "torc.txn.run.last"
+                                                             : "torc.txn.run",
+                            .head = &head,
+                            .argv = step->argv,
+                            .argc = step->argc,
+                            .protocol = step->protocol,
+                            .database = plan_database(self->plan),
+                            .encoded = &step->request,
+                            .reply = step->is_executed ? &step->reply : NULL,
+                            .context = step};
+    step->is_executed = false;
+    if (!(step->command != NULL
+              ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)
+              : rpc_send(&self->rpcs, &rpc))) {
+        self->lost = self->lacks_node = true;
+    }
+}
+
+/* Sends the step and its companions in one request. */
+static void ask_together(struct coordinator *self, struct step *first, enum step_votes votes)
+{
+    struct step_table table;
+    size_t argc = 1;
+    table.votes = votes;
+    table.count = 0;
+    for (struct step *at = first; at != NULL; at = at->companion) {
+        const uint64_t hold = step_head(self, at).hold;
+        table.entries[table.count++] = (struct step_entry){at->slot, (uint32_t)at->argc, hold};
+        argc += at->argc;
+        at->asked = true;
+        struct ballot_part *part = votes == VOTES_LATER ? NULL : decision_include(self, at, 0);
+        if (part != NULL) {
+            part->asked = true;
+        }
+    }
+    struct bytes *argv = malloc(argc * sizeof(*argv));
+    struct buf encoded = {0};
+    step_table_encode(&encoded, &table);
+    self->lost = self->lost || argv == NULL || encoded.failed || meets_moving_keys(self);
+    if (!self->lost) {
+        argv[0] = buf_bytes(&encoded);
+        argc = 1;
+        for (const struct step *at = first; at != NULL; argc += at->argc, at = at->companion) {
+            memcpy(argv + argc, at->argv, at->argc * sizeof(*argv));
+        }
+        struct transaction_head head = self->head;
+        head.slot = first->slot;
+        head.may_free = !self->is_read_elsewhere;
+        const struct rpc rpc = {.command = "torc.txn.steps",
+                                .head = &head,
+                                .argv = argv,
+                                .argc = argc,
+                                .protocol = first->protocol,
+                                .database = plan_database(self->plan),
+                                .context = first};
+        if (!rpc_send(&self->rpcs, &rpc)) {
+            self->lost = self->lacks_node = true;
+        }
+    }
+    buf_deinit(&encoded);
+    free(argv);
+}
+
+static bool may_share(const struct coordinator *self, const struct step *step)
+{
+    return !step->goes_alone && step->command == NULL && !self->is_long &&
+           node_may_use(self->worker->node, FEATURE_NODE_STEPS) &&
+           step->batch.size < SHARING_BYTES_MAX;
+}
+
+/* Finds the primaries of a new round's steps, and links the steps that share a request. */
+static void group_steps(struct coordinator *self)
+{
+    struct step *lasts[REQUEST_SLOTS_MAX]; /* of each request that may still grow */
+    size_t requests = 0;
+    size_t steps = 0; /* in these requests */
+    for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        step->leader = step->command != NULL ? PEER_NONE : rpc_leader(self->worker, step->slot);
+        step->goes_alone = !may_share(self, step);
+        step->companion = NULL;
+        if (step->goes_alone) {
+            continue;
+        }
+        if (steps++ == REQUEST_SLOTS_MAX) {
+            requests = 0;
+            steps = 1;
+        }
+        size_t at = 0;
+        while (at < requests && lasts[at]->leader != step->leader) {
+            at++;
+        }
+        if (at < requests) {
+            lasts[at]->companion = step;
+        } else {
+            requests++;
+        }
+        lasts[at] = step;
+    }
+}
+
+/* Sends a step that is not under way, with its companions. `is_last`: see ask_alone. */
+static void ask(struct coordinator *self, struct step *step, enum step_votes votes, bool is_last)
+{
+    if (!step->goes_alone && (step->companion != NULL || votes != VOTES_LATER)) {
+        ask_together(self, step, votes);
+    }
+    if (!step->asked && !self->lost) { /* this node may have refused the step just now */
+        ask_alone(self, step, is_last);
+    }
+}
+
+static bool ask_all(struct coordinator *self, enum step_votes votes)
+{
+    bool all = true;
+    for (struct step *step = plan_steps(self->plan); step != NULL && !self->lost;
+         step = step->next) {
+        if (!step->asked) {
+            ask(self, step, votes, votes != VOTES_LATER);
+        }
+        all = all && step->replied;
+    }
+    return all && !self->lost;
+}
+
+bool steps_ask(struct coordinator *self)
+{
+    return ask_all(self, VOTES_LATER);
+}
+
+/* Begins the last round, and if possible asks for the votes at once, to save a round trip. That
+ * makes read-only slots prepare too, so a round that only reads does it for one open request at
+ * most. */
+static void begin_last_round(struct coordinator *self)
+{
+    const struct step *open = NULL; /* the first step that has not replied */
+    size_t open_count = 0;
+    bool any_remote = false;
+    bool writes = false;
+    bool refused = false;
+    for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
+        const bool here = at->leader == PEER_HERE;
+        writes = writes || (at->batch.flags & COMMAND_WRITE) != 0;
+        any_remote = any_remote || !here;
+        if (here && !at->asked) {
+            ask(self, at, VOTES_LATER, true);
+        }
+        if (!at->replied) {
+            open = open == NULL ? at : open;
+            /* Only the last step of a request counts. */
+            open_count += here || at->companion == NULL;
+            refused = refused || (here && !at->asked) || at->slot == self->head.slot;
+        }
+    }
+    self->next_ms = 0; /* a refused step joins the lock queue at once */
+    if (self->lost || refused || self->is_long || !any_remote || (open_count > 1 && !writes) ||
+        !decision_fix_home(self)) {
+        return;
+    }
+    self->votes_early = true;
+    (void)ask_all(self, open_count == 1 ? VOTES_NOW : VOTES_EARLY);
+    decision_ask_early_votes(self, open_count == 1 ? open : NULL, writes);
+}
+
+void steps_begin_round(struct coordinator *self)
+{
+    group_steps(self);
+    if (!self->is_long && !self->votes_last && plan_is_last_round(self->plan)) {
+        begin_last_round(self);
+    } else {
+        (void)steps_ask(self);
+    }
+}
