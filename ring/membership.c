@@ -253,7 +253,11 @@ static bool update_nodes(const struct membership_input *input, struct view *next
         if (fact != NULL && announced_add_late(node, &fact->node, input->view->level)) {
             changed = true;
         }
+        if (fact != NULL && is_valid(fact) && announced_follow_zone(node, &fact->node)) {
+            changed = true;
+        }
     }
+    announced_keep_placement(input->view, next);
     return update_preferred(input, next) || changed;
 }
 

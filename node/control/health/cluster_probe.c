@@ -62,7 +62,7 @@ static void explain_unserved(const struct view *view, struct buf *problems)
 static void explain_stalled(const struct view *view, struct buf *problems)
 {
     for (size_t i = 0; i < view->node_count; i++) {
-        if (absent_waits_to_be_drained(&view->nodes[i])) {
+        if (absent_waits_to_be_drained(&view->nodes[i]) && view->nodes[i].status != NODE_SYNCING) {
             name_node(&view->nodes[i], problems);
             buf_append_text(problems,
                             view->nodes[i].status == NODE_DOWN

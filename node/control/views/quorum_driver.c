@@ -20,6 +20,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define CONSIDER_PERIOD_MS 40
 #define REPORT_PERIOD_MS 10
@@ -141,6 +142,22 @@ static void log_view(struct node *node, const struct view *before, const struct 
     }
 }
 
+/* Warns at the first view that has this run of the node. See announced_keep_placement. */
+static void log_kept_zone(struct node *node, const struct view *before, const struct view *view)
+{
+    const int self = view_find(view, &node->id);
+    const int earlier = before == NULL ? -1 : view_find(before, &node->id);
+    if (self >= 0 && view->nodes[self].incarnation == node->incarnation &&
+        (earlier < 0 || before->nodes[earlier].incarnation != node->incarnation) &&
+        strcmp(view->nodes[self].zone, node->config.zone) != 0) {
+        log_warning(
+            &node->log,
+            "this node stays in the zone '%s', because slots would have to move. For --zone "
+            "'%s' to count, drain the node with torc-ring, and add it again",
+            view->nodes[self].zone, node->config.zone);
+    }
+}
+
 /* True if `view` removes this node while it is up. The voters do that only when the node owns no
  * slot, and no slot needs its data files. */
 static bool removes_drained(const struct node *node, const struct view *before,
@@ -168,6 +185,7 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
         view_install(node, &driver->thread->adapter, view, driver->thread->peers_of_view);
     assert(is_newer);
     log_view(node, before, view);
+    log_kept_zone(node, before, view);
     driver->was_drained = driver->was_drained || removes_drained(node, before, view);
     view_release(before);
     pthread_mutex_lock(&node->gossip_lock);
