@@ -141,7 +141,8 @@ def test_the_health_pod_names_the_number_of_pods_that_brings_the_slots_back(clus
     problems = "".join(
         f"9 slots wait for node 5a1f03c2 (cache-torc-{pod}.cache-torc-nodes:7001), which is {state}\n"
         for pod, state in [(10, "down"), (9, "down"), (11, "being refilled")])
-    remedy = ". If you have scaled down, go back: kubectl -n shop scale statefulset cache-torc --replicas=11\n"
+    remedy = (". If you have scaled down, go back: "
+              "kubectl -n shop scale statefulset cache-torc --replicas=11\n")
     assert health(serve(lambda _: (503, problems))) == (1, "; ".join(problems.splitlines()) + remedy)
 
 

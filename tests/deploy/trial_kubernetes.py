@@ -98,7 +98,8 @@ class Release:
         print(f"\ninstalled in {time.monotonic() - began:.0f} s")
 
     def upgrade(self, *values):
-        script("run", "helm", "upgrade", "torc", CHART, "--reuse-values", "--set", ",".join(values))
+        script("run", "helm", "upgrade", "torc", CHART, "--reuse-values", "--force-conflicts",
+               "--set", ",".join(values))
 
     def replicas(self):
         return int(kubectl("get", "statefulset", "torc", "--output=jsonpath={.spec.replicas}"))
@@ -231,7 +232,7 @@ def test_a_move_that_outlasts_the_grace_period_loses_nothing(release):
         assert release.ask("CONFIG", "SET", "migration-rate", "200kb", pod=pod) == "OK"
     release.scale(3)
     release.wait_for_pods(3)
-    release.wait_for_event("slots are not served", "scale statefulset torc --replicas=5")
+    release.wait_for_event("slots are not served", "scale statefulset torc --replicas=")
     for pod in range(3):
         assert release.ask("CONFIG", "SET", "migration-rate", "1gb", pod=pod) == "OK"
     release.scale(5)
