@@ -255,9 +255,12 @@ static int start_workers(struct node *node)
 
 /* ---- the signal thread ---- */
 
+#define DISK_HANG_MS_MIN 3000 /* a stop waits so long for the disk, even if it is in a hurry */
+
 struct signal_thread {
     struct node *node;
     pthread_t thread;
+    _Atomic bool finishes; /* the control thread's loop has ended */
     _Atomic bool ends;
     bool told_to_stop;
     uint64_t leave_until_ms; /* monotonic clock; 0 = the node is not leaving */
@@ -302,14 +305,40 @@ static void end_if_stuck(struct signal_thread *self)
     }
 }
 
+/* The last steps of a stop wait for the data files. They go on while the disk makes progress. */
+static void watch_finish(struct signal_thread *self)
+{
+    struct node *node = self->node;
+    uint64_t seen = 0;
+    uint64_t still_ms = 0;
+    for (bool hurries = false; !atomic_load(&self->ends);) {
+        const bool is_told = signals_wait(WATCHDOG_CONTROL_PERIOD_MS) == SIGNAL_STOP;
+        hurries = hurries || (is_told && self->told_to_stop) ||
+                  atomic_load(&node->disk.skips_last_snapshot);
+        self->told_to_stop = self->told_to_stop || is_told;
+        const uint64_t progress = persistence_progress(node);
+        still_ms = progress != 0 && progress == seen ? still_ms + WATCHDOG_CONTROL_PERIOD_MS : 0;
+        seen = progress;
+        if (still_ms >= DISK_HANG_MS_MIN &&
+            (hurries || still_ms >= (uint64_t)node->config.leave_timeout_s * 1000)) {
+            log_error(
+                &node->log,
+                "the disk of %s (--data-dir) hangs: exiting. The files may lack the last writes",
+                node->config.data_dir);
+            signals_exit(EXIT_RUNTIME_FAILURE);
+        }
+    }
+}
+
 static void *watch_signals(void *context)
 {
     struct signal_thread *self = context;
-    while (!atomic_load(&self->ends)) {
+    while (!atomic_load(&self->finishes)) {
         take_signal(self, signals_wait(WATCHDOG_CONTROL_PERIOD_MS));
         watchdog_watch_control(&self->node->control->watchdog);
         end_if_stuck(self);
     }
+    watch_finish(self);
     return NULL;
 }
 
@@ -358,16 +387,12 @@ static int run_node(struct node *node, enum sequel *sequel)
         node_state_deinit(&state);
         return result;
     }
-    if (pthread_create(&signals.thread, NULL, watch_signals, &signals) != 0) {
+    const bool has_signals = pthread_create(&signals.thread, NULL, watch_signals, &signals) == 0;
+    if (!has_signals) {
         log_error(&node->log, "cannot start a thread");
-        result = TORC_EIO;
-    } else {
-        result = control_run(node->control, &state);
-        node_stop(node);
-        atomic_store(&signals.ends, true);
-        signals_wake(signals.thread);
-        pthread_join(signals.thread, NULL);
     }
+    result = has_signals ? control_run(node->control, &state) : TORC_EIO;
+    atomic_store(&signals.finishes, true);
     node_stop(node);
     http_stop(http);
     view_install_finish(node, &node->control->thread.adapter, node->control->thread.peers_of_view);
@@ -377,6 +402,11 @@ static int run_node(struct node *node, enum sequel *sequel)
     }
     node_state_deinit(&state);
     result = finish(node, result, sequel);
+    if (has_signals) {
+        atomic_store(&signals.ends, true);
+        signals_wake(signals.thread);
+        pthread_join(signals.thread, NULL);
+    }
     *sequel = signals.told_to_stop ? SEQUEL_EXIT : *sequel;
     return result;
 }

@@ -86,6 +86,7 @@ enum feature {
     FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
     FEATURE_CLIENT_LABELS, /* a forwarded request has its client's address and name */
     FEATURE_MARKED_EVENTS, /* torc.messages tells keyspace events from published messages */
+    FEATURE_DISK_HEALTH,   /* torc.disk says which writes the sender's disk takes */
     FEATURE_WATCHER,       /* a farewell with an unknown epoch, for a process that has ended */
     FEATURE_REPLICA_PORTS, /* gossip and the view have them; a script says that it came to one */
     FEATURE_CLIENT_IP,     /* gossip and the view have the address that clients are sent to */
@@ -162,6 +163,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_AGGREGATE_COUNT] = 2,
 
     [FEATURE_SWITCHES_SEEN] = 3,
+    [FEATURE_DISK_HEALTH] = 3,
     [FEATURE_WATCHER] = 3,
     [FEATURE_REPLICA_PORTS] = 3,
     [FEATURE_CLIENT_LABELS] = 3,

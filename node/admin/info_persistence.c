@@ -100,7 +100,9 @@ static void write_disk(struct buf *out, const struct persistence_status *status)
     write_number(out, "disk_failing", status->is_failing);
     if (status->is_failing) {
         buf_append_format(out, "disk_error:%s\r\n",
-                          status->error != 0 ? strerror(status->error) : "Too slow for the writes");
+                          status->hangs        ? "No answer"
+                          : status->error != 0 ? strerror(status->error)
+                                               : "Too slow for the writes");
     }
     write_number(out, "disk_failures", status->failure_count);
     write_number(out, "disk_damaged_files", status->damaged_files);

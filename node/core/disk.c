@@ -76,6 +76,8 @@ void disk_unlock(struct disk *disk)
     const bool is_broken = log->state == DISK_LOG_BROKEN;
     const bool has_just_broken = is_broken && disk->was_open;
     const bool has_advanced = log->done != atomic_load_explicit(&disk->done, memory_order_relaxed);
+    const bool alarms = disk->alarm_at != 0 && log->position >= disk->alarm_at;
+    disk->alarm_at = alarms ? 0 : disk->alarm_at;
     disk->was_open = disk_log_is_open(log);
     disk->holds_acks = disk->holds_acks || (is_awaited && is_broken);
     if (disk->counted != disk_log_memory(log)) {
@@ -92,7 +94,7 @@ void disk_unlock(struct disk *disk)
                           memory_order_relaxed);
     atomic_store_explicit(&disk->stream->backlog_size, log->queued, memory_order_relaxed);
     spin_unlock(&disk->lock);
-    if (has_just_broken) {
+    if (has_just_broken || alarms) {
         disk_wake_control(disk);
     }
     if (is_crowded != was_crowded) {
@@ -225,6 +227,13 @@ uint64_t disk_position(struct disk *disk)
     const uint64_t position = disk->log->position;
     spin_unlock(&disk->lock);
     return position;
+}
+
+void disk_set_alarm(struct disk *disk, uint64_t bytes)
+{
+    spin_lock(&disk->lock);
+    disk->alarm_at = disk->log->position + bytes;
+    spin_unlock(&disk->lock);
 }
 
 uint64_t disk_effect_bytes(struct disk *disk)

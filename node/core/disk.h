@@ -44,6 +44,16 @@ struct task;
 struct worker;
 struct writer;
 
+/* Which writes a node's disk takes: see persistence/disk_health.h. Each value is stricter than the
+ * one before. The values are sent to other nodes. */
+enum disk_takes {
+    DISK_TAKES_ALL = 0,
+    DISK_TAKES_LATER = 1,     /* writes that add data wait a moment */
+    DISK_TAKES_DELETIONS = 2, /* writes that add data are refused, as at the memory limit */
+    DISK_TAKES_FLUSHES = 3,   /* only FLUSHALL and FLUSHDB */
+    DISK_TAKES_NOTHING = 4,
+};
+
 struct disk {
     /* constant */
     struct node *node;
@@ -63,20 +73,23 @@ struct disk {
     bool holds_acks;        /* the files lack earlier writes, so a sync acknowledges nothing */
     uint64_t counted;       /* bytes in ACCOUNT_LOG */
     uint64_t check_at;      /* the position at which the queue is next compared with its bound */
+    uint64_t alarm_at;      /* the position at which the control thread is woken; 0 = none */
     uint64_t crowded_until; /* the queue is crowded until log.done reaches this position */
     uint64_t held_max;      /* while the queue is crowded, more than this breaks the log */
 
     /* any thread */
     _Atomic uint64_t
-        crowded_ms;            /* when the queue became crowded; monotonic clock; 0 = it is free */
-    _Atomic uint64_t done;     /* copy of log.done */
-    _Atomic uint64_t written;  /* bytes of batches that the writer has passed to the files */
-    _Atomic uint32_t awaiters; /* threads in disk_await */
-    _Atomic bool is_used;      /* persistence is on, or has been on in this run */
-    _Atomic bool listens;      /* the log is open or has a queue, or `is_awaited` */
-    _Atomic bool is_awaited;   /* --persist always: replies and acknowledgements wait for syncs */
-    _Atomic bool refuses_writes; /* --persist always, and the disk fails */
-    _Atomic bool is_recovering;  /* no slot is taken over, since files may be about to bring it */
+        crowded_ms;             /* when the queue became crowded; monotonic clock; 0 = it is free */
+    _Atomic uint64_t done;      /* copy of log.done */
+    _Atomic uint64_t written;   /* bytes of batches that the writer has passed to the files */
+    _Atomic uint32_t awaiters;  /* threads in disk_await */
+    _Atomic bool is_used;       /* persistence is on, or has been on in this run */
+    _Atomic bool listens;       /* the log is open or has a queue, or `is_awaited` */
+    _Atomic bool is_awaited;    /* --persist always: replies and acknowledgements wait for syncs */
+    _Atomic uint8_t takes;      /* enum disk_takes */
+    _Atomic bool limits_writes; /* the disk of this node, or of a peer, does not take all writes */
+    _Atomic bool stops_expiry;  /* such a disk could not log that a key has expired */
+    _Atomic bool is_recovering; /* no slot is taken over, since files may be about to bring it */
     _Atomic uint64_t left_out_epoch;  /* the last epoch in which a slot had no owner up */
     _Atomic uint64_t snapshot_wanted; /* a reply waits for a snapshot above this count; 0 = none */
     _Atomic bool wants_kick;          /* a worker is to wake the writer at the end of its round */
@@ -110,6 +123,8 @@ bool disk_stays_crowded(struct disk *disk);
 bool disk_await(struct disk *disk, uint64_t position);
 /* The position after all operations that were offered so far. */
 uint64_t disk_position(struct disk *disk);
+/* Wakes the control thread once so many more bytes have been offered to the log. */
+void disk_set_alarm(struct disk *disk, uint64_t bytes);
 /* The size of all effects that the log has ever queued. */
 uint64_t disk_effect_bytes(struct disk *disk);
 /* `lock` held. Sets the limit of the queue anew, unless a large operation has raised the limit and

@@ -194,7 +194,8 @@ struct node {
      * lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
     /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
-    _Atomic uint64_t pause_until_ms; /* of writes; 0 = not paused */
+    _Atomic uint64_t expiry_pause_until_ms; /* see node_pauses_expiry */
+    _Atomic uint64_t pause_until_ms;        /* of writes; 0 = not paused */
     _Atomic uint64_t pause_all_until_ms;
     _Atomic uint64_t snapshot_cut; /* the cut of the running snapshot; 0 = none */
     struct cuts cuts;
@@ -267,10 +268,11 @@ static inline bool node_has_expiries(const struct node *node)
     return store_has_expiries(node->store) || store_has_expiries(node->incoming_store);
 }
 
-/* True during CLIENT PAUSE of either kind. `now_ms`: wall clock. Any thread. */
-static inline bool node_is_paused(const struct node *node, uint64_t now_ms)
+/* True if reads and the sweep leave expired keys in place: during CLIENT PAUSE of either kind, and
+ * while disk.stops_expiry. `now_ms`: wall clock. Any thread. */
+static inline bool node_pauses_expiry(const struct node *node, uint64_t now_ms)
 {
-    return atomic_load_explicit(&node->pause_until_ms, memory_order_relaxed) > now_ms;
+    return atomic_load_explicit(&node->expiry_pause_until_ms, memory_order_relaxed) > now_ms;
 }
 
 /* True if each of the client's commands is a fence. Only for the worker that owns the session. */

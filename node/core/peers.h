@@ -74,6 +74,7 @@ struct peer {
 
     /* With --persist always, the peer's streams are acknowledged only once the log is synced. */
     _Atomic uint64_t disk_positions[WORKERS_MAX]; /* by stream: the log position to sync */
+    _Atomic uint8_t disk_takes;    /* enum disk_takes; DISK_TAKES_ALL unless the peer is up */
     _Atomic uint32_t long_effects; /* effects that helpers have yet to apply and log */
 
     /* The control thread writes these. NULL = no stream to the peer. */

@@ -159,7 +159,10 @@ uint64_t ack_set_heard(const struct ack_set *set)
 {
     uint64_t heard = 0;
     for (size_t i = 0; i < set->count; i++) {
-        heard += atomic_load_explicit(&ranges_of(set)[i].stream->heard, memory_order_relaxed);
+        const struct ack_range *range = &ranges_of(set)[i];
+        if (atomic_load_explicit(&range->stream->acked, memory_order_relaxed) < range->last) {
+            heard += atomic_load_explicit(&range->stream->heard, memory_order_relaxed);
+        }
     }
     return heard;
 }

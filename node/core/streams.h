@@ -111,8 +111,8 @@ void ack_set_merge(struct ack_set *set, const struct ack_set *from);
  * of the operations. Any thread. */
 enum ack_state ack_set_state(const struct ack_set *set, uint64_t worker_bit);
 
-/* A counter that grows while the set's replicas send acknowledgements. These are cumulative, so any
- * of them is progress towards the set's positions. Any thread. */
+/* A number that changes while the replicas that are still awaited send acknowledgements. These are
+ * cumulative, so any of them is progress towards the set's positions. Any thread. */
 uint64_t ack_set_heard(const struct ack_set *set);
 
 /* Appends an operation. The caller marks the stream dirty and wakes its worker. Slot lock held. 0

@@ -137,7 +137,8 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
 /* A node that rests gets no new expiry times, so one pass over the slots finds the earliest. */
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
-    return node_has_expiries(worker->node) && !node_is_paused(worker->node, worker->now_wall_ms) &&
+    return node_has_expiries(worker->node) &&
+           !node_pauses_expiry(worker->node, worker->now_wall_ms) &&
            !atomic_load_explicit(&worker->node->keeps_expired, memory_order_relaxed) &&
            (!node_rests(worker->node) || worker->swept_at_rest < SLOT_COUNT ||
             worker->sweep_due_ms < worker->now_wall_ms + SWEEP_AHEAD_MS);

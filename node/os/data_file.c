@@ -134,6 +134,21 @@ int data_file_truncate(int fd, uint64_t size)
     return ftruncate(fd, (off_t)size) == 0 ? TORC_OK : TORC_EIO;
 }
 
+int data_file_allocate(int fd, uint64_t offset, uint64_t size)
+{
+    return fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) == 0 ? TORC_OK : TORC_EIO;
+}
+
+uint64_t data_file_trim(const char *path)
+{
+    struct stat file;
+    if (stat(path, &file) != 0) {
+        return 0;
+    }
+    const off_t beyond = (off_t)file.st_blocks * S_BLKSIZE - file.st_size;
+    return beyond > file.st_blksize && truncate(path, file.st_size) == 0 ? (uint64_t)beyond : 0;
+}
+
 void data_file_uncache(int fd)
 {
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);

@@ -35,6 +35,10 @@ int data_file_write(int fd, uint64_t offset, struct bytes data) TORC_MUST_USE;
 /* After a failure, any data written since the last successful sync may be lost. */
 int data_file_sync(int fd) TORC_MUST_USE;
 int data_file_truncate(int fd, uint64_t size) TORC_MUST_USE;
+/* Allocates room for `size` bytes from `offset` on, without changing the file's size. */
+int data_file_allocate(int fd, uint64_t offset, uint64_t size) TORC_MUST_USE;
+/* Frees the room that is allocated beyond the file's end. Returns how many bytes that was. */
+uint64_t data_file_trim(const char *path);
 /* Drops synced pages from the kernel's cache, so that the next read comes from the disk. */
 void data_file_uncache(int fd);
 /* These succeed if there is no such file. */

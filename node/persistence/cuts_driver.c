@@ -76,7 +76,7 @@ static void send_answer(struct persistence_driver *driver)
 {
     const struct cut_part *part = &driver->cuts.part;
     /* BGREWRITEAOF does not wait for a node that cannot rewrite. */
-    const bool can_rewrite = is_up(driver) && !log_driver_is_failing(&driver->log);
+    const bool can_rewrite = is_up(driver) && !disk_fails(driver);
     send_to(driver, (size_t)driver->cuts.leader,
             (struct cut_message){.kind = part->asked.kind == CUT_DRAIN ? CUT_DRAINED : CUT_CLAIMED,
                                  .state = (uint8_t)part->answer,
@@ -96,7 +96,7 @@ static void answer(struct persistence_driver *driver, enum cut_state state)
 
 static enum cut_state not_ready(const struct persistence_driver *driver)
 {
-    return log_driver_is_failing(&driver->log) ? CUT_FAILING : CUT_PREPARING;
+    return disk_fails(driver) ? CUT_FAILING : CUT_PREPARING;
 }
 
 void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struct bytes content)
@@ -240,7 +240,7 @@ static enum cut_state judge(struct persistence_driver *driver)
 {
     const struct cuts_driver *cuts = &driver->cuts;
     struct disk *disk = &driver->node->disk;
-    if (!log_driver_is_established(driver) || cuts->unsynced.cut != 0) {
+    if (!log_driver_is_established(driver) || cuts->unsynced.cut != 0 || driver->health.hangs) {
         return not_ready(driver);
     }
     spin_lock(&disk->lock);
@@ -369,7 +369,7 @@ static void await_sync(struct persistence_driver *driver)
     const struct cuts_driver *cuts = &driver->cuts;
     if (cuts->synced.cut == cuts->part.asked.cut) {
         answer(driver, CUT_READY);
-    } else if (cuts->unsynced.cut != cuts->part.asked.cut) {
+    } else if (cuts->unsynced.cut != cuts->part.asked.cut || driver->health.hangs) {
         answer(driver, not_ready(driver));
     }
 }

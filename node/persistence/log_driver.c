@@ -3,6 +3,7 @@
 #include "node/persistence/files/checkpoint.h"
 #include "node/persistence/persistence_state.h"
 
+#include <errno.h>
 #include <string.h>
 
 #define SYNC_PERIOD_MS 1000 /* also while no cut is made */
@@ -13,6 +14,35 @@
 #ifndef DISK_GENERATION_BYTES_MIN
 #define DISK_GENERATION_BYTES_MIN (32u * 1024 * 1024)
 #endif
+
+static uint64_t beyond(uint64_t value, uint64_t limit)
+{
+    return value > limit ? value - limit : 0;
+}
+
+static uint64_t size_of_keys(const struct persistence_driver *driver)
+{
+    const int64_t memory = node_kept_memory(driver->node);
+    return disk_room_of_keys(memory > 0 ? (uint64_t)memory : 0);
+}
+
+/* What the writer has written since its last report, and what is queued. */
+static uint64_t unreported_bytes(const struct persistence_driver *driver)
+{
+    const struct disk *disk = &driver->node->disk;
+    return atomic_load(&disk->stream->backlog_size) +
+           beyond(atomic_load(&disk->written), driver->log.report.written_bytes);
+}
+
+static void begin_checkpoint(struct persistence_driver *driver, uint32_t from)
+{
+    struct generations *generations = &driver->log.generations;
+    checkpoint_begin(driver->node, from);
+    generations->effects_before = disk_effect_bytes(&driver->node->disk);
+    generations->keys_before = size_of_keys(driver);
+    generations->files_before = driver->log.report.file_bytes + unreported_bytes(driver);
+    generations->has_asked_for_cut = false;
+}
 
 /* ---- the states ---- */
 
@@ -36,7 +66,7 @@ static void enter(struct persistence_driver *driver, enum log_state next)
     assert(may_follow(driver->log.state, next));
     driver->log.state = next;
     if (next == LOG_FILLING || next == LOG_REPAIRING) {
-        checkpoint_begin(driver->node, 0);
+        begin_checkpoint(driver, 0);
     }
 }
 
@@ -98,7 +128,12 @@ static void try_to_open(struct persistence_driver *driver)
         log->opening = disk->log->opening;
     }
     disk_unlock(disk);
+    if (opens && mode_of(driver) == PERSIST_SNAPSHOT && is_up(driver) && driver->has_completed) {
+        log->orders.snapshot = log->report.manifest.last + 1;
+        log_driver_order(driver);
+    }
     if (opens) {
+        log->keeps_room = false;
         enter(driver, log->state == LOG_FAILED ? LOG_REPAIRING : LOG_OPENED);
     }
 }
@@ -122,10 +157,10 @@ static bool has_new_failure(const struct persistence_driver *driver)
     return has_broken || driver->log.report.error_count != driver->log.errors_seen;
 }
 
-static void fail(struct persistence_driver *driver, uint64_t now_ms)
+/* `error` is an errno; 0 = the disk is too slow. */
+static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
 {
     struct log_driver *log = &driver->log;
-    const int error = log->report.error_count != log->errors_seen ? log->report.error : 0;
     if (!log_driver_is_failing(log) || (error != log->error && error != 0)) {
         log_error(&driver->node->log, "cannot write to %s (--data-dir): %s. %s",
                   driver->node->config.data_dir,
@@ -144,6 +179,26 @@ static void fail(struct persistence_driver *driver, uint64_t now_ms)
     log->retry_ms = log->retry_ms == 0 ? RETRY_MS_MIN : 2 * log->retry_ms;
     log->retry_ms = log->retry_ms < RETRY_MS_MAX ? log->retry_ms : RETRY_MS_MAX;
     log->retry_at_ms = now_ms + log->retry_ms;
+}
+
+void log_driver_keep_room(struct persistence_driver *driver, uint64_t now_ms)
+{
+    fail(driver, ENOSPC, now_ms);
+    driver->log.keeps_room = true;
+    log_warning(&driver->node->log,
+                "the rest of the room in %s is kept for a rewrite of all keys. "
+                "Delete keys, or make room",
+                driver->node->config.data_dir);
+    persistence_step_at(driver, driver->log.retry_at_ms);
+}
+
+static bool may_open(const struct persistence_driver *driver, uint64_t now_ms)
+{
+    const struct disk_room room = log_driver_room(driver);
+    return now_ms >= driver->log.retry_at_ms &&
+           (!driver->log.keeps_room || disk_room_is_mendable(&room) ||
+            mode_of(driver) == PERSIST_SNAPSHOT ||
+            (mode_of(driver) == PERSIST_ALWAYS && leaves_slots_out(driver)));
 }
 
 void log_driver_note_claim(struct log_driver *log)
@@ -174,12 +229,12 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
     struct log_driver *log = &driver->log;
     struct node *node = driver->node;
     if (has_new_failure(driver)) {
-        fail(driver, now_ms);
+        fail(driver, log->report.error_count != log->errors_seen ? log->report.error : 0, now_ms);
     }
     if (log_driver_is_open(log) && !wants_log(driver)) {
         close_log(driver, disk_log_close);
         log_driver_order(driver);
-    } else if (!log_driver_is_open(log) && wants_log(driver) && now_ms >= log->retry_at_ms) {
+    } else if (!log_driver_is_open(log) && wants_log(driver) && may_open(driver, now_ms)) {
         try_to_open(driver);
     }
     follow_first_checkpoint(driver);
@@ -201,8 +256,6 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
     if (now_ms < log->retry_at_ms) {
         persistence_step_at(driver, log->retry_at_ms);
     }
-    atomic_store(&node->disk.refuses_writes,
-                 log_driver_is_failing(log) && mode_of(driver) == PERSIST_ALWAYS);
 }
 
 /* ---- the manifest ---- */
@@ -281,6 +334,43 @@ static bool has_outgrown(const struct persistence_driver *driver)
            report->manifest.last >= report->manifest.first + SEGMENTS_MAX;
 }
 
+bool log_driver_rewrites(const struct persistence_driver *driver)
+{
+    const struct log_driver *log = &driver->log;
+    const uint32_t first = log->report.manifest.first;
+    return driver->cuts.synced.opening != log->opening || log->orders.keep_from == 0 ||
+           first < log->orders.keep_from || first < driver->cuts.synced.needs ||
+           first < atomic_load(&driver->node->disk.checkpoint_from);
+}
+
+static uint64_t effects_of_generation(const struct persistence_driver *driver)
+{
+    return disk_effect_bytes(&driver->node->disk) - driver->log.generations.effects_before;
+}
+
+struct disk_room log_driver_room(const struct persistence_driver *driver)
+{
+    const struct generations *generations = &driver->log.generations;
+    const struct writer_report *report = &driver->log.report;
+    const uint64_t keys = size_of_keys(driver);
+    const uint64_t changed = effects_of_generation(driver) + beyond(generations->keys_before, keys);
+    const uint64_t surplus =
+        beyond(report->file_bytes, keys > generations->base_bytes ? keys : generations->base_bytes);
+    const uint64_t unreported = unreported_bytes(driver);
+    return (struct disk_room){.free = beyond(report->room, unreported),
+                              .files = report->file_bytes + unreported,
+                              .keys = keys,
+                              .garbage = changed > surplus ? changed : surplus};
+}
+
+uint64_t log_driver_unwritten(const struct persistence_driver *driver)
+{
+    const uint64_t written =
+        beyond(driver->log.report.file_bytes + unreported_bytes(driver),
+               driver->log.generations.files_before + effects_of_generation(driver));
+    return log_driver_writes_checkpoint(driver) ? beyond(size_of_keys(driver), written) : 0;
+}
+
 static void drop_old_generation(struct persistence_driver *driver)
 {
     const struct own_claim *claim = &driver->cuts.synced;
@@ -294,40 +384,55 @@ static void drop_old_generation(struct persistence_driver *driver)
 
 static void begin_generation(struct persistence_driver *driver)
 {
-    struct generations *generations = &driver->log.generations;
     struct disk *disk = &driver->node->disk;
     assert(has_all_slots(&driver->log));
     spin_lock(&disk->lock);
     const uint32_t segment = ++disk->log->segment;
     spin_unlock(&disk->lock);
     note_rewrite(driver);
-    checkpoint_begin(driver->node, segment);
-    generations->effects_before = disk_effect_bytes(disk);
+    begin_checkpoint(driver, segment);
+}
+
+/* A generation that does not fit would fill the disk, and end the log that still works. */
+static void begin_generation_if_due(struct persistence_driver *driver, const struct disk_room *room)
+{
+    const bool is_asked = driver->cuts.progress.rewrite > driver->log.generations.rewrite;
+    const bool is_due =
+        !log_driver_rewrites(driver) && (has_outgrown(driver) || disk_room_wants_generation(room));
+    if (mode_of(driver) == PERSIST_ALWAYS ? disk_room_has_checkpoint(room)
+                                          : disk_room_has_generation(room)) {
+        if (is_asked || is_due) {
+            begin_generation(driver);
+        }
+    } else if (is_asked) {
+        log_warning(&driver->node->log, "BGREWRITEAOF: %s lacks the room to write all keys again",
+                    driver->node->config.data_dir);
+        driver->log.generations.rewrite = driver->cuts.progress.rewrite;
+    }
 }
 
 static void follow_generations(struct persistence_driver *driver)
 {
     struct log_driver *log = &driver->log;
     struct generations *generations = &log->generations;
-    struct disk *disk = &driver->node->disk;
     drop_old_generation(driver);
     if (!has_all_slots(log) || !checkpoint_is_done(driver->node)) {
         return;
     }
     generations->rewritten = generations->rewrite;
     /* The size of the files counts only once the segments of older generations are gone. */
-    const uint32_t from = atomic_load(&disk->checkpoint_from);
-    const bool is_only_generation =
-        driver->cuts.synced.opening == log->opening && log->orders.keep_from != 0 &&
-        log->report.manifest.first >= log->orders.keep_from && log->report.manifest.first >= from;
-    if (is_only_generation && generations->base_bytes == 0 && from != 0) {
-        const uint64_t effects = disk_effect_bytes(disk) - generations->effects_before;
-        const uint64_t files = log->report.file_bytes;
-        generations->base_bytes = files > effects ? files - effects : 1;
+    if (!log_driver_rewrites(driver) && generations->base_bytes == 0 &&
+        atomic_load(&driver->node->disk.checkpoint_from) != 0) {
+        generations->base_bytes = beyond(log->report.file_bytes, effects_of_generation(driver)) + 1;
     }
-    if (is_up(driver) && (driver->cuts.progress.rewrite > generations->rewrite ||
-                          (is_only_generation && has_outgrown(driver)))) {
-        begin_generation(driver);
+    const struct disk_room room = log_driver_room(driver);
+    if (!generations->has_asked_for_cut && mode_of(driver) > PERSIST_SNAPSHOT &&
+        disk_room_is_tight(&room)) {
+        generations->has_asked_for_cut = true;
+        cuts_driver_want(driver, cuts_now(&driver->node->cuts), false);
+    }
+    if (is_up(driver)) {
+        begin_generation_if_due(driver, &room);
     }
 }
 

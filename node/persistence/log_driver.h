@@ -19,6 +19,7 @@
 #define TORC_NODE_PERSISTENCE_LOG_DRIVER_H
 
 #include "node/persistence/files/writer.h"
+#include "replication/disk/disk_room.h"
 #include "ring/view.h"
 
 struct persistence_driver;
@@ -37,8 +38,10 @@ struct generations {
     uint64_t count;          /* that were begun since the node started */
     uint64_t base_bytes;     /* of the last generation without its effects; 0 = not known */
     uint64_t effects_before; /* disk_effect_bytes when the last generation began */
-    uint64_t rewrite;        /* the count of the last BGREWRITEAOF that this node has begun */
-    uint64_t rewritten;      /* the count of the last BGREWRITEAOF that this node has finished */
+    uint64_t keys_before, files_before; /* as in struct disk_room, at that time */
+    bool has_asked_for_cut;             /* which lets the older generation go */
+    uint64_t rewrite;   /* the count of the last BGREWRITEAOF that this node has begun */
+    uint64_t rewritten; /* the count of the last BGREWRITEAOF that this node has finished */
 };
 
 struct log_driver {
@@ -52,6 +55,7 @@ struct log_driver {
     /* failures */
     int error;           /* the errno that was last logged; 0 = the disk is too slow */
     bool has_lost_files; /* segments were removed, and no cut has been claimed since */
+    bool keeps_room;     /* LOG_FAILED: see log_driver_keep_room */
     uint64_t failure_count;
     uint64_t errors_seen, losses_seen; /* of the counts in `report` */
     uint64_t retry_ms, retry_at_ms;
@@ -80,6 +84,13 @@ bool log_driver_is_established(const struct persistence_driver *driver);
 bool log_driver_is_ready(const struct persistence_driver *driver, uint64_t position);
 /* True while the workers write a checkpoint. */
 bool log_driver_writes_checkpoint(const struct persistence_driver *driver);
+/* True from the beginning of a checkpoint until the files before it are deleted. */
+bool log_driver_rewrites(const struct persistence_driver *driver);
+struct disk_room log_driver_room(const struct persistence_driver *driver);
+/* The bytes that the checkpoint under way has yet to write; an estimate. */
+uint64_t log_driver_unwritten(const struct persistence_driver *driver);
+/* Closes the log as if the disk were full, until a new generation would end the shortage. */
+void log_driver_keep_room(struct persistence_driver *driver, uint64_t now_ms);
 /* See persistence_finish. */
 bool log_driver_finish(struct persistence_driver *driver);
 

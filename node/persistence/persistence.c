@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define PROPOSAL_PERIOD_MS 50
-#define HANGS_LEASES 4 /* a step of the writer that takes so many leases counts as a hung disk */
 
 /* ---- messages ---- */
 
@@ -78,6 +77,8 @@ static void take_messages(struct persistence_driver *driver, bool drops)
         const uint8_t kind = (uint8_t)message->bytes[0];
         if (sender >= 0 && kind == MESSAGE_CUT) {
             cuts_driver_receive(driver, (size_t)sender, content);
+        } else if (sender >= 0 && kind == MESSAGE_CONDITION) {
+            disk_health_receive(driver, (size_t)sender, content);
         } else if (sender >= 0) {
             recovery_driver_receive(driver, (size_t)sender, kind, content);
         }
@@ -142,6 +143,7 @@ static void step(struct persistence_driver *driver)
     }
     if (is_member && atomic_load(&driver->node->disk.is_used)) {
         log_driver_step(driver, now_ms);
+        disk_health_step(driver, now_ms);
         recovery_driver_step(driver, now_ms);
         cuts_driver_step(driver, now_ms);
     }
@@ -171,7 +173,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 static void find_slots(struct persistence_driver *driver)
 {
     const struct view *view = driver->view;
-    driver->is_spare = true;
+    memset(driver->has_last_copy, 0, sizeof(driver->has_last_copy));
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(view, (uint16_t)slot, owners);
@@ -182,7 +184,9 @@ static void find_slots(struct persistence_driver *driver)
         }
         slot_set_put(&driver->owned, slot, owns);
         slot_set_put(&driver->left_out, slot, !is_served);
-        driver->is_spare = driver->is_spare && (!owns || count > 1);
+        if (is_served && count == 1) {
+            driver->has_last_copy[owners[0]] = true;
+        }
         driver->left_out_epoch = is_served ? driver->left_out_epoch : view->epoch;
     }
     atomic_store(&driver->node->disk.left_out_epoch, driver->left_out_epoch);
@@ -251,14 +255,13 @@ bool persistence_may_complete(struct persistence_driver *driver)
 
 bool persistence_steps_down(const struct persistence_driver *driver)
 {
-    if (mode_of(driver) != PERSIST_ALWAYS || !is_up(driver) || !driver->is_spare) {
-        return false;
-    }
-    /* A fresh report, because a writer that hangs wakes nobody. */
-    const uint64_t since_ms = writer_report(driver->node).busy_since_ms;
-    return log_driver_is_failing(&driver->log) ||
-           (since_ms != 0 &&
-            clock_monotonic_ms() > since_ms + HANGS_LEASES * (uint64_t)driver->view->lease_ms);
+    return disk_health_steps_down(driver);
+}
+
+bool persistence_excuses(const struct persistence_driver *driver, const struct node_id *peer)
+{
+    const int index = driver->view == NULL ? -1 : view_find(driver->view, peer);
+    return index >= 0 && disk_health_excuses(driver, (size_t)index);
 }
 
 bool persistence_is_recovering(const struct persistence_driver *driver)

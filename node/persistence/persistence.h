@@ -37,6 +37,7 @@ struct persistence_status {
     bool is_pinned;        /* CONFIG SET has chosen the mode */
     bool is_failing;       /* this node's files do not follow its keys */
     int error;             /* the errno of that failure; 0 = the disk is too slow */
+    bool hangs;            /* the failure is that the disk does not answer */
     bool is_whole;         /* the promise of --persist always holds at this node */
     bool is_writing;       /* this node writes a checkpoint */
     bool is_saving;        /* a snapshot or a BGSAVE is under way in the cluster */
@@ -102,6 +103,9 @@ void persistence_install(struct persistence_driver *driver, const struct view *v
 bool persistence_may_complete(struct persistence_driver *driver);
 /* True if this node's failing disk holds up writes, and the other nodes could do without it. */
 bool persistence_steps_down(const struct persistence_driver *driver);
+/* True if the peer's disk holds up writes, but the peer has the last copy of some slot. It must
+ * stay up, so that reads go on. */
+bool persistence_excuses(const struct persistence_driver *driver, const struct node_id *peer);
 /* True during a recovery from files. The recovery logs what it waits for. */
 bool persistence_is_recovering(const struct persistence_driver *driver);
 /* True if no cut has become durable since slots last moved, so the node must not be removed. */
@@ -120,6 +124,8 @@ void persistence_discard(struct persistence_driver *driver);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);
+/* Any thread. A number that changes while the writer or the loader gets on; 0 = neither is busy. */
+uint64_t persistence_progress(struct node *node);
 /* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the
  * new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);

@@ -237,7 +237,7 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
         request->has_asked_for_cut = true;
         cuts_driver_want(driver, cuts_now(&driver->node->cuts), false);
     }
-    if (driver->cuts.progress.failed > request->count) {
+    if (driver->cuts.progress.failed > request->count || disk_health_blocks_slots(driver)) {
         return refuse(writer, "MISCONF some slots are only on nodes that cannot write to their "
                               "disks: see torc-ring status");
     }

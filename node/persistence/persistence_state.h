@@ -5,7 +5,7 @@
  *      a view   a message   a client   the writer   a checkpoint   the loader   a deadline
  *         └─────────┴──────────┴─────┬──────┴─────────────┴─────────────┴────────────┘
  *                                    ▼ disk_wake_control, or the timer
- *          step: log ──► recovery ──► cuts ──► waiting clients ──► status for INFO
+ *          step: log ──► health ──► recovery ──► cuts ──► waiting clients ──► status for INFO
  *
  * Every event runs all of them. A machine that waits for a time says so with persistence_step_at.
  */
@@ -14,6 +14,7 @@
 
 #include "node/core/node.h"
 #include "node/persistence/cuts_driver.h"
+#include "node/persistence/disk_health.h"
 #include "node/persistence/log_driver.h"
 #include "node/persistence/persistence.h"
 #include "node/persistence/recovery_driver.h"
@@ -41,7 +42,7 @@ struct persistence_driver {
     const struct view *view;         /* retained; NULL until a view has this run of the node */
     int self;                        /* in view->nodes */
     struct slot_set owned, left_out; /* see struct disk_claim */
-    bool is_spare;                   /* each of this node's slots has another owner that is up */
+    bool has_last_copy[NODES_MAX];   /* by view->nodes: it is the only owner of some slot */
     uint64_t first_epoch;            /* the first epoch that has this run of the node */
     uint64_t left_out_epoch;         /* the last epoch in which a slot had no owner up */
     uint64_t moved_epoch;            /* the last epoch in which slots were moving */
@@ -55,6 +56,7 @@ struct persistence_driver {
     uint64_t complete_epoch, complete_position; /* that view needs the log synced up to there */
 
     struct log_driver log;
+    struct disk_health health;
     struct cuts_driver cuts;
     struct recovery_driver recovery;
     struct persist_request *requests; /* clients that wait */
@@ -63,7 +65,12 @@ struct persistence_driver {
 };
 
 /* The first byte of a message in torc.disk. */
-enum disk_message_kind { MESSAGE_CUT = 1, MESSAGE_ASK = 2, MESSAGE_HOLDINGS = 3 };
+enum disk_message_kind {
+    MESSAGE_CUT = 1,
+    MESSAGE_ASK = 2,
+    MESSAGE_HOLDINGS = 3,
+    MESSAGE_CONDITION = 4
+};
 
 static inline bool is_control_thread(const struct persistence_driver *driver)
 {
@@ -85,6 +92,11 @@ static inline bool has_joined(const struct persistence_driver *driver)
 static inline bool leaves_slots_out(const struct persistence_driver *driver)
 {
     return mode_of(driver) != PERSIST_OFF && driver->left_out_epoch == driver->view->epoch;
+}
+/* True if this node's files do not follow its keys. */
+static inline bool disk_fails(const struct persistence_driver *driver)
+{
+    return log_driver_is_failing(&driver->log) || driver->health.hangs;
 }
 /* Returns `cut`, or 0 if the cut may have left out slots that had no owner up. */
 static inline uint64_t of_all_slots(const struct persistence_driver *driver, uint64_t cut)

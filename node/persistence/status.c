@@ -2,6 +2,8 @@
 #include "node/os/clock.h"
 #include "node/persistence/persistence_state.h"
 
+#include <errno.h>
+
 void persistence_count_changes(struct persistence_driver *driver)
 {
     const uint64_t changes = NODE_STAT(driver->node, changes); /* before the counter is read */
@@ -43,14 +45,18 @@ void persistence_publish(struct persistence_driver *driver)
     struct persistence_status status = {
         .mode = (uint8_t)mode,
         .is_pinned = driver->view != NULL && driver->view->persistence.pinned,
-        .is_failing = log_driver_is_failing(log),
-        .error = log_driver_is_failing(log) ? log->error : 0,
+        .is_failing = disk_fails(driver) || driver->health.is_short,
+        .error = log_driver_is_failing(log) ? log->error
+                 : driver->health.is_short  ? ENOSPC
+                                            : 0,
+        .hangs = driver->health.hangs,
         .is_whole = mode == PERSIST_ALWAYS && log_driver_is_established(driver),
         .is_writing = log_driver_writes_checkpoint(driver),
         .is_saving =
             is_on && awaited != 0 && awaited >= progress->saved && awaited >= progress->failed,
         .is_rewriting = is_on && progress->rewrite > progress->rewritten,
-        .save_has_failed = is_on && progress->failed > progress->covered,
+        .save_has_failed =
+            (is_on && progress->failed > progress->covered) || disk_health_blocks_slots(driver),
         .files_are_needed = persistence_files_are_needed(driver),
         .covered_ms = has_cut ? progress->covered_ms : 0,
         .saved_ms = has_cut ? last_save_ms(driver) : 0,
@@ -80,10 +86,21 @@ void persistence_status(struct node *node, struct persistence_status *out)
     }
     const struct writer_report report = writer_report(node);
     out->file_bytes = report.file_bytes;
-    out->written_bytes = report.written_bytes;
+    out->written_bytes = atomic_load(&node->disk.written);
     out->sync_count = report.sync_count;
     out->sync_us = report.sync_us;
     out->busy_ms = report.busy_since_ms == 0 ? 0 : clock_monotonic_ms() - report.busy_since_ms;
     out->queued_bytes = atomic_load(&node->disk.stream->backlog_size);
     out->read_bytes = atomic_load(&driver->recovery.loader.read_bytes);
+}
+
+uint64_t persistence_progress(struct node *node)
+{
+    struct persistence_status status;
+    persistence_status(node, &status);
+    const uint64_t busy_since_ms = writer_report(node).busy_since_ms;
+    const bool loads = status.stage == RECOVERY_READING || status.stage == RECOVERY_LOADING;
+    return busy_since_ms == 0 && !loads
+               ? 0
+               : 1 + busy_since_ms + status.written_bytes + status.read_bytes;
 }

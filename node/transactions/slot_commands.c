@@ -213,8 +213,8 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
-    const bool lacks_replicas =
-        (step->command->flags & COMMAND_WRITE) != 0 && slot_lacks_replicas(worker->node, slot);
+    const bool lacks_replicas = (step->command->flags & COMMAND_WRITE) != 0 &&
+                                slot_lacks_replicas(worker->node, slot, step->command);
     const bool is_used_up = !may_grow(call, step);
     worker->headroom.can_undo = true;
     const enum call_outcome outcome =

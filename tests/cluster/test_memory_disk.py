@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from persisted import MODES, info, kill_all, ok, persisting, start_all
+from persisted import MODES, info, kill_all, ok, persisting, probe, start_all
 from seeds import random_bytes
 from test_memory import MEGABYTE, MEMORY, fill, wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
@@ -50,6 +50,11 @@ def overwrite(node, megabytes):
     return replies - {"b'OK'"}
 
 
+def wait_for_reply(node, *words):
+    with node.raw(limit=60) as raw:
+        return raw.command(*words)
+
+
 def evicted(node):
     return int(parse_info(node.ask("INFO", "stats"))["evicted_keys"])
 
@@ -88,7 +93,8 @@ def test_a_hanging_disk_of_a_replica_costs_no_key(hanging, new_cluster):
 
 @pytest.mark.failover
 def test_with_always_writes_wait_for_a_hanging_disk_within_the_bound(hanging, new_cluster):
-    cluster = persisting(new_cluster, 1, "always", "--memory", MEMORY)
+    """The lease is long, because a disk that has hung for four leases gets no more writes."""
+    cluster = persisting(new_cluster, 1, "always", "--memory", MEMORY, "--lease-ms", 8000)
     node = cluster[0]
     fill(node, KEYS)
     errors = []
@@ -105,6 +111,21 @@ def test_with_always_writes_wait_for_a_hanging_disk_within_the_bound(hanging, ne
     kill_all(cluster)
     start_all(cluster)
     assert ok(node, "DBSIZE") == KEYS + 11
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("mode", MODES)
+def test_save_and_a_stop_end_while_all_disks_hang(hanging, new_cluster, mode):
+    cluster = persisting(new_cluster, 2, mode, "--leave-timeout", 1)
+    with hanging(cluster[0]), hanging(cluster[1]):
+        assert "MISCONF" in str(wait_for_reply(cluster[0], "SAVE"))
+        wait_until(lambda: "cannot write to their disks" in probe(cluster[0], "/safe-to-stop")[1], 30)
+        assert info(cluster[0])["disk_error"] == "No answer"
+        for node in cluster.nodes:
+            node.expected_to_end = True
+            node.process.terminate()
+        assert [node.process.wait(60) for node in cluster.nodes] == [1, 1]
+    assert "hangs: exiting" in cluster[0].log()
 
 
 @contextlib.contextmanager

@@ -346,6 +346,60 @@ def test_with_always_the_others_take_the_slots_of_a_full_disk(small_disk, new_cl
     assert ok(node, "MGET", *range(0, 200, 2)) == [b"%d" % number for number in range(1, 200, 2)]
 
 
+@pytest.fixture
+def small_disks(tmp_path):
+    disks = [SmallDisk(tmp_path / f"disk{number}", "64m") for number in range(3)]
+    yield disks
+    for disk in disks:
+        disk.remove()
+
+
+def on_small_disks(new_cluster, disks, mode):
+    cluster = new_cluster(1, arguments(mode, "--data-dir", disks[0].folder), room=len(disks))
+    for disk in disks[1:]:
+        cluster.add("--data-dir", disk.folder)
+    cluster.wait_formed()
+    wait_until(lambda: cluster[0].ask("SAVE") == b"OK", 30)
+    return cluster
+
+
+def test_with_always_two_full_disks_stop_neither_reads_nor_deletions(small_disks, new_cluster):
+    cluster = on_small_disks(new_cluster, small_disks, "always")
+    node = cluster[0]
+    ok(node, "MSET", *range(200))
+    for full in (1, 2):
+        small_disks[full].fill()
+        wait_until(lambda: info(cluster[full])["disk_failing"] == "1", 30)
+        wait_until(lambda: "cluster_nodes_syncing:0" not in node.ask("CLUSTER", "INFO").decode(), 30)
+    wait_until(lambda: "MISCONF" in str(node.ask("MSET", *range(200))), 30)
+    assert ok(node, "MGET", *range(0, 200, 2)) == [b"%d" % number for number in range(1, 200, 2)]
+    assert [ok(node, "DEL", key) for key in range(0, 100, 2)] == [1] * 50
+    assert probe(node, "/safe-to-stop")[0] == 503
+    kill_all(cluster)
+    for full in (1, 2):
+        small_disks[full].empty()
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == 50
+
+
+@pytest.mark.parametrize("mode", ["everysec", "always"])
+def test_a_disk_that_the_keys_have_filled_heals_when_some_are_deleted(small_disks, new_cluster, mode):
+    cluster = on_small_disks(new_cluster, small_disks[:1], mode)
+    node = cluster[0]
+    count = 0
+    while node.ask("SET", count, b"x" * 100_000) == b"OK" and info(node)["disk_failing"] == "0":
+        count += 1
+        assert count < 640
+    ok(node, "DEL", *range(count // 2, count + 1))
+    wait_until(lambda: info(node)["disk_failing"] == "0", 30)
+    for _ in range(1000):  # more than the disk holds
+        wait_until(lambda: node.ask("SET", 0, b"y" * 100_000) == b"OK", 30)
+    wait_until(lambda: node.ask("SAVE") == b"OK", 30)
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == count // 2 and ok(node, "GET", 0) == b"y" * 100_000
+
+
 def open_sample(new_cluster, archive, folder):
     """Starts a node from that folder of the archive, and compares its keys with those it had."""
     cluster = new_cluster(1, arguments(None))

@@ -261,8 +261,7 @@ static enum key_groups_failure find_obstacle(struct groups_driver *driver, const
     /* If most voters cannot write their state files, no view can end the change. */
     const bool may_lose_votes =
         driver->thread->state_file.failing && view->groups->step == GROUPS_MEASURE;
-    if (may_lose_votes || atomic_load(&node->disk.refuses_writes) ||
-        waits_for_hanging_disk(node, view)) {
+    if (may_lose_votes || disks_refuse_data(node) || waits_for_hanging_disk(node, view)) {
         return GROUPS_NO_DISK;
     }
     if (node_lacks_replicas(node)) {

@@ -258,7 +258,7 @@ static void find_slow(struct voter_report *report, uint64_t now_ms)
         struct peer *peer = peers_at(node->peers, (uint16_t)i);
         const int index = view_find(view, &peer->id);
         if (index >= 0 && !node_id_equal(&peer->id, &node->id) &&
-            ((is_slow(report, peer, now_ms) &&
+            ((is_slow(report, peer, now_ms) && !persistence_excuses(node->persistence, &peer->id) &&
               is_waited_for(node, view->nodes[index].status, peer->index)) ||
              keeps_refusing(report, peer, now_ms)) &&
             report->slow_count < REPORT_SLOW_MAX) {
@@ -293,6 +293,7 @@ void voter_report_view_changed(struct voter_report *report)
     assert(control_thread_is_current(report->thread));
     memset(report->watched, 0xff, sizeof(report->watched));
     report->look_at_ms = 0;
+    report->slow_at_ms = 0; /* the view may have left a slow node with the last copies */
     report->any_ready = false;
     report->moves_at_ms = 0;
     report->ready_since_ms = 0;

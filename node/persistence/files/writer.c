@@ -7,17 +7,14 @@
 #include "node/os/thread.h"
 #include "node/persistence/files/checkpoint.h"
 #include "node/persistence/files/loan.h"
+#include "node/persistence/files/read_back.h"
+#include "node/persistence/files/segment_room.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#ifndef DISK_ROOM_KEPT
-#define DISK_ROOM_KEPT (8u * 1024 * 1024) /* for the node's votes and settings */
-#endif
-#define ROOM_LOOK_BYTES (DISK_ROOM_KEPT / 8)
-#define READ_BACK_BYTES (DISK_SYNC_BYTES / 4) /* in one step */
 #define MARK_PERIOD_MS 100 /* with `always`, since a mark is one more block to write */
 
 /* The segment that is being written. Sizes are in bytes. */
@@ -26,9 +23,8 @@ struct open_segment {
     uint32_t number;
     uint64_t seed;
     uint64_t size, synced;
-    uint64_t marked;     /* the synced size that the file's last mark states */
-    uint64_t uncached;   /* the synced size when the page cache was last dropped */
-    uint64_t room_until; /* the size at which the free room is checked again */
+    uint64_t marked;   /* the synced size that the file's last mark states */
+    uint64_t uncached; /* the synced size when the page cache was last dropped */
     uint64_t marked_ms;
     unsigned mark_count;
 };
@@ -39,14 +35,6 @@ struct closed_segment {
     uint64_t size; /* SIZE_UNKNOWN after a write error */
 };
 #define SIZE_UNKNOWN UINT64_MAX
-
-struct read_back {
-    uint32_t keep_from; /* the first segment to read; 0 = no reading is under way */
-    uint32_t segment;   /* that is being read */
-    uint64_t end;       /* the place up to which to read */
-    struct folder_source files;
-    struct segment_reader reader;
-};
 
 struct writer {
     /* control thread */
@@ -66,7 +54,9 @@ struct writer {
     struct writer_orders following; /* the orders of the present step */
     struct writer_report draft;     /* becomes `report` at the end of the step */
     struct open_segment open;
-    struct buf closed; /* of struct closed_segment, the oldest first */
+    struct segment_room room;
+    uint64_t given_up_at; /* the synced end of the last segment that an error has closed; a place */
+    struct buf closed;    /* of struct closed_segment, the oldest first */
     bool has_written_manifest;
     struct read_back read_back;
     uint32_t oldest;  /* the oldest segment that may still be in the folder */
@@ -83,7 +73,8 @@ static void enter(struct writer *writer, enum writer_state next)
 {
     assert(pthread_equal(writer->self, pthread_self()));
     assert((writer->open.fd >= 0) == (next == WRITER_WRITING || next == WRITER_TRYING));
-    assert(next != WRITER_TRYING || writer->state == WRITER_FAILED);
+    assert(next != WRITER_TRYING || writer->state == WRITER_FAILED ||
+           writer->state == WRITER_NO_SEGMENT);
     assert(next != WRITER_WRITING || writer->state == WRITER_NO_SEGMENT ||
            writer->state == WRITER_TRYING);
     writer->state = next;
@@ -157,6 +148,7 @@ static void drop_segment(struct writer *writer)
 {
     if (writer->open.fd >= 0) {
         data_file_close(writer->open.fd);
+        segment_room_release(&writer->room, writer->open.number);
     }
     writer->open = (struct open_segment){.fd = -1};
     enter(writer, follows_failure(writer) ? WRITER_FAILED : WRITER_NO_SEGMENT);
@@ -175,9 +167,19 @@ static int close_segment(struct writer *writer)
     return TORC_OK;
 }
 
-static int check_room(const struct writer *writer, uint64_t size)
+static int take_room(struct writer *writer, uint64_t size)
 {
-    if (data_folder_room(folder_of(writer)) < DISK_ROOM_KEPT + size) {
+    return segment_room_take(&writer->room, writer->open.fd, writer->open.size, size,
+                             disk_is_awaited(&writer->node->disk));
+}
+
+/* After a failure all keys are written again: do not begin unless they will fit. */
+static int check_room(struct writer *writer, uint32_t segment)
+{
+    const int64_t keys = follows_failure(writer) ? node_kept_memory(writer->node) : 0;
+    segment_room_release(&writer->room,
+                         segment - 1); /* a run that has crashed leaves its reserve */
+    if ((int64_t)segment_room_look(&writer->room) <= keys) {
         errno = ENOSPC;
         return TORC_EIO;
     }
@@ -187,11 +189,8 @@ static int check_room(const struct writer *writer, uint64_t size)
 static int append(struct writer *writer, struct bytes bytes)
 {
     struct open_segment *open = &writer->open;
-    if (open->size + bytes.size > open->room_until) {
-        if (check_room(writer, bytes.size) != TORC_OK) {
-            return TORC_EIO;
-        }
-        open->room_until = open->size + bytes.size + ROOM_LOOK_BYTES;
+    if (take_room(writer, bytes.size) != TORC_OK) {
+        return TORC_EIO;
     }
     const int result = data_file_write(open->fd, open->size, bytes);
     open->size += bytes.size;
@@ -226,17 +225,17 @@ static int begin_segment(struct writer *writer)
     char path[SEGMENT_PATH_SIZE];
     int fd = -1;
     segment_path(folder_of(writer), header.number, path);
-    /* After a failure all keys are written again: do not begin unless they will fit. */
     if (close_segment(writer) != TORC_OK || data_folder_make(folder_of(writer)) != TORC_OK ||
-        check_room(writer, follows_failure(writer) ? node_memory(writer->node) : 0) != TORC_OK ||
-        data_file_create(path, &fd) != TORC_OK) {
+        check_room(writer, header.number) != TORC_OK || data_file_create(path, &fd) != TORC_OK) {
         return TORC_EIO;
     }
     writer->open = (struct open_segment){.fd = fd,
                                          .number = header.number,
                                          .seed = segment_seed(&header),
                                          .marked = SEGMENT_BATCHES_AT};
-    enter(writer, follows_failure(writer) ? WRITER_TRYING : WRITER_WRITING);
+    enter(writer, follows_failure(writer) || header.number == writer->following.snapshot
+                      ? WRITER_TRYING
+                      : WRITER_WRITING);
     struct buf bytes = {0};
     segment_header_encode(&header, &bytes);
     const bool is_there = !bytes.failed && append(writer, buf_bytes(&bytes)) == TORC_OK &&
@@ -258,7 +257,7 @@ static int append_lent(struct writer *writer, const struct disk_batch *batch)
 {
     struct open_segment *open = &writer->open;
     const uint64_t size = disk_batch_size(batch);
-    int result = check_room(writer, size);
+    int result = take_room(writer, size);
     if (result == TORC_OK) {
         result = loan_write(&writer->node->disk, batch,
                             (struct loan_target){open->fd, open->size, open->seed});
@@ -390,10 +389,12 @@ static void give_segment_up(struct writer *writer)
     if (open.fd < 0) {
         return;
     }
+    segment_room_release(&writer->room, open.number);
     const bool is_cut = data_file_truncate(open.fd, open.synced) == TORC_OK;
     writer->draft.file_bytes -= is_cut ? open.size - open.synced : 0;
     drop_segment(writer);
     if (open.number <= writer->draft.manifest.last && is_relied_on) {
+        writer->given_up_at = disk_place(open.number, open.synced);
         watch_closed(writer, open.number, is_cut ? open.synced : SIZE_UNKNOWN);
         return;
     }
@@ -556,34 +557,6 @@ static int follow_on_epoch(struct writer *writer)
                                                      .last = now->last});
 }
 
-/* Reads the next part. True: all is read. */
-static bool read_on(struct read_back *back, int *result)
-{
-    for (uint64_t read = 0; *result == TORC_OK && read < READ_BACK_BYTES;) {
-        struct read_batch batch;
-        if (disk_place(back->segment, back->reader.offset) >= back->end) {
-            return true;
-        }
-        const uint64_t before = back->reader.offset;
-        *result = segment_reader_next(&back->reader, &batch);
-        read += back->reader.offset - before;
-        if (*result == TORC_OK && batch.kind == 0) {
-            *result =
-                back->segment == disk_place_segment(back->end)
-                    ? TORC_ECORRUPT
-                    : segment_reader_open(&back->reader, &back->files.source, ++back->segment);
-        }
-    }
-    return false;
-}
-
-static void end_read_back(struct read_back *back)
-{
-    segment_reader_deinit(&back->reader);
-    folder_source_deinit(&back->files);
-    back->keep_from = 0;
-}
-
 /* Old segments are dropped only when the new generation has been read back from the disk. */
 static int read_back(struct writer *writer)
 {
@@ -592,18 +565,19 @@ static int read_back(struct writer *writer)
     const uint32_t keep_from = writer->following.keep_from;
     int result = TORC_OK;
     if (back->keep_from == 0) {
-        if (keep_from <= next.first || keep_from <= writer->unsound || writer->open.fd < 0) {
-            end_read_back(back);
+        const uint64_t end = writer->open.fd >= 0
+                                 ? disk_place(writer->open.number, writer->open.synced)
+                                 : writer->given_up_at;
+        if (keep_from <= next.first || keep_from <= writer->unsound ||
+            keep_from > disk_place_segment(end)) {
+            read_back_end(back);
             return TORC_OK;
         }
-        back->keep_from = back->segment = keep_from;
-        back->reader.only_checks = true;
-        back->end = disk_place(writer->open.number, writer->open.synced);
-        result = segment_reader_open(&back->reader, &back->files.source, keep_from);
+        result = read_back_begin(back, keep_from, end);
     }
-    if (read_on(back, &result)) {
+    if (read_back_go_on(back, &result)) {
         next.first = back->keep_from;
-        end_read_back(back);
+        read_back_end(back);
         return change_manifest(writer, next);
     }
     if (segment_error_is_damage(result)) {
@@ -647,6 +621,9 @@ static bool matters_to_control(const struct writer_report *before, const struct 
 static void end_step(struct writer *writer)
 {
     struct disk *disk = &writer->node->disk;
+    const bool looks = writer->draft.followed != writer->following.number ||
+                       writer->draft.manifest.first != writer->report.manifest.first;
+    writer->draft.room = looks ? segment_room_look(&writer->room) : writer->room.usable;
     writer->draft.followed = writer->following.number;
     writer->draft.written_bytes = atomic_load(&disk->written);
     writer->draft.is_idle = writer->read_back.keep_from == 0;
@@ -743,6 +720,7 @@ int disk_create(struct node *node)
     if (disk->writer != NULL) {
         disk->writer->node = node;
         disk->writer->open.fd = -1;
+        disk->writer->room.folder = node->config.data_dir;
         pthread_cond_init(&disk->writer->reported, NULL);
         folder_source_init(&disk->writer->read_back.files, node->config.data_dir);
     }
@@ -767,6 +745,7 @@ int disk_open(struct node *node)
             watch_closed(writer, segment, size);
         }
     }
+    writer->draft.room = segment_room_look(&writer->room);
     writer->report = writer->draft;
     writer->report.is_idle = true;
     return result;
@@ -778,7 +757,7 @@ void disk_destroy(struct node *node)
     if (disk->writer != NULL) {
         writer_stop(node);
         assert(disk->writer->open.fd < 0); /* the last step closes the segment, or gives it up */
-        end_read_back(&disk->writer->read_back);
+        read_back_end(&disk->writer->read_back);
         buf_deinit(&disk->writer->closed);
     }
     if (disk->log != NULL) {

@@ -19,8 +19,8 @@
  *               a batch ▼  │                        │
  *                      TRYING ──────────────────────┘
  *
- * Closing a segment leads back to NO_SEGMENT, or from TRYING to FAILED. Deleting all files leads to
- * NO_SEGMENT from any state.
+ * The segment of a snapshot begins in TRYING too. Closing a segment leads back to NO_SEGMENT, or
+ * from TRYING to FAILED. Deleting all files leads to NO_SEGMENT from any state.
  */
 #ifndef TORC_NODE_PERSISTENCE_FILES_WRITER_H
 #define TORC_NODE_PERSISTENCE_FILES_WRITER_H
@@ -52,6 +52,8 @@ struct writer_orders {
     uint64_t on_epoch;  /* files of another epoch are deleted; the log must be closed for that */
     uint32_t keep_from; /* older segments are deleted, once the newer ones have been read back */
     uint32_t damaged_first, damaged_last; /* these segments are set aside, not deleted */
+    uint32_t
+        snapshot; /* this segment is of no use without a claim, so it begins in WRITER_TRYING */
     struct manifest_update update;
 };
 
@@ -65,7 +67,8 @@ struct writer_report {
     uint64_t updated;  /* number of the last manifest update that was applied or dropped */
     uint64_t synced;   /* position in the log */
     uint32_t synced_opening;
-    uint64_t file_bytes;                         /* in the folder */
+    uint64_t file_bytes; /* in the folder */
+    uint64_t room;       /* bytes that the log may still take: see segment_room.h */
     uint64_t written_bytes, sync_count, sync_us; /* since the node started */
     uint64_t busy_since_ms; /* when the present step began; monotonic clock; 0 = no step runs */
 };

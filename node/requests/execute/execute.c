@@ -6,7 +6,6 @@
 
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
 #include "node/commands/messages.h"
 #include "node/core/held_events.h"
 #include "node/core/listener.h"
@@ -135,12 +134,17 @@ static __attribute__((noinline)) void refuse_with_error(struct call *call, const
     reply_error(call->reply, "%s%s", is_exec ? EXEC_ABORTED : "", error);
 }
 
-/* True if it has replied. Scripts, and the slots of a transaction over slots, decide later. */
-static bool refuse_without_replicas(struct call *call)
+/* True if it has replied, or the write must wait. Scripts, and the slots of a transaction over
+ * slots, decide later. */
+static __attribute__((noinline)) bool refuse_without_replicas(const struct slot *slot,
+                                                              struct call *call)
 {
-    /* Stale copies of moved keys are deleted like expired keys, with or without replicas. */
-    if (call->command->handler == torc_group_drop_command &&
-        !atomic_load(&call->worker->node->disk.refuses_writes)) {
+    const struct worker *worker = call->worker;
+    if (!worker->is_helper && slot_awaits_disk_room(worker->node, slot, call->command)) {
+        call->outcome = CALL_BACKLOGGED;
+        return true;
+    }
+    if (!slot_lacks_replicas(worker->node, slot, call->command)) {
         return false;
     }
     call->lacks_replicas = true;
@@ -180,8 +184,8 @@ static inline __attribute__((always_inline)) bool refuse_write(const struct slot
     if (TORC_UNLIKELY(backlog_is_long(call->worker->node, slot)) && stop_for_backlog(slot, call)) {
         return true;
     }
-    return TORC_UNLIKELY(slot_lacks_replicas(call->worker->node, slot)) &&
-           refuse_without_replicas(call);
+    return TORC_UNLIKELY(slot_may_lack_replicas(call->worker->node, slot)) &&
+           refuse_without_replicas(slot, call);
 }
 
 static void stop_without_memory(struct worker *worker)
@@ -400,7 +404,7 @@ static inline __attribute__((always_inline)) void
 prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
 {
     call->must_wait = run.must_wait;
-    if (TORC_UNLIKELY(node_is_paused(worker->node, worker->now_wall_ms))) {
+    if (TORC_UNLIKELY(node_pauses_expiry(worker->node, worker->now_wall_ms))) {
         call->paused = true;
     }
     switch (run.mode) {

@@ -68,7 +68,7 @@ void outcome_doubt_failure(struct buf *out, bool is_repeated)
 
 bool reply_says_unexecuted(struct bytes reply)
 {
-    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
+    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY ", "-MISCONF "};
     const bool is_error = reply.size > 0 && *reply.data == '-';
     for (size_t i = 0; is_error && i < sizeof(codes) / sizeof(*codes); i++) {
         if (bytes_begin_with(reply, bytes_of(codes[i]))) {
@@ -101,8 +101,11 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     /* After such an error a client retries with the same request ID. A node does not retry. */
     const bool is_retried =
         (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
+    /* A disk that refuses writes must not be asked to log each refusal. */
+    const bool spares_disk =
+        call->lacks_replicas && atomic_load(&call->worker->node->disk.limits_writes);
     /* No later command can overtake a blocking one. */
-    if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
+    if (is_retried || spares_disk || (flags & COMMAND_BLOCKING) != 0) {
         return;
     }
     struct buf storage = {0};

@@ -697,6 +697,14 @@ static bool send_again(struct request *request, bool unknown)
                                                                                  : recall(request);
 }
 
+/* A primary that waits for acknowledgements extends the deadline of a forwarded write. If a disk
+ * hangs, each further attempt would time out there too. */
+static bool has_timed_out_twice(const struct request *request)
+{
+    return request->blocked == NULL &&
+           clock_monotonic_ms() >= request->began_ms + 2 * request_timeout_ms(request->worker);
+}
+
 static inline bool take_response(struct request *request, int result, const struct frame *frame)
 {
     const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
@@ -718,6 +726,9 @@ static inline bool take_response(struct request *request, int result, const stru
     if (link_crashed_peer(link, &request->link_request)) {
         request->uncertain = false; /* the asker must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
+    }
+    if (status == RESPONSE_UNCERTAIN && has_timed_out_twice(request)) {
+        return fail(request, unacknowledged);
     }
     return send_again(request, result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
                                    status == RESPONSE_UNCERTAIN);

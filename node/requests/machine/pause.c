@@ -17,12 +17,28 @@ static void extend(_Atomic uint64_t *end_ms, uint64_t until_ms)
     }
 }
 
+static uint64_t end_of_expiry_pause(const struct node *node)
+{
+    return atomic_load(&node->disk.stops_expiry) ? UINT64_MAX : atomic_load(&node->pause_until_ms);
+}
+
+/* The loop repairs what a slower thread has stored. */
+void pause_follow_expiry(struct node *node)
+{
+    for (uint64_t until_ms = end_of_expiry_pause(node);
+         until_ms != atomic_load(&node->expiry_pause_until_ms);
+         until_ms = end_of_expiry_pause(node)) {
+        atomic_store(&node->expiry_pause_until_ms, until_ms);
+    }
+}
+
 void pause_begin(struct node *node, uint64_t until_ms, bool writes_only)
 {
     extend(&node->pause_until_ms, until_ms);
     if (!writes_only) {
         extend(&node->pause_all_until_ms, until_ms);
     }
+    pause_follow_expiry(node);
 }
 
 static void clear(_Atomic uint64_t *end_ms, uint64_t until_ms)
@@ -36,6 +52,7 @@ void pause_end(struct node *node, uint64_t until_ms)
 {
     clear(&node->pause_all_until_ms, until_ms);
     clear(&node->pause_until_ms, until_ms);
+    pause_follow_expiry(node);
 }
 
 /* True until the node has its first view, but for one request timeout at most: after that no view

@@ -34,6 +34,8 @@ static inline uint64_t pause_left_ms(const struct node *node, bool writes)
 void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
 /* Ends the pauses that would expire by `until_ms`. Any thread. */
 void pause_end(struct node *node, uint64_t until_ms);
+/* Call it after a change of disk.stops_expiry: see node_pauses_expiry. Any thread. */
+void pause_follow_expiry(struct node *node);
 
 /* Returns the command whose flags decide whether a pause holds this script call. While writes are
  * paused, a script with the flag `no-writes` counts as EVAL_RO, EVALSHA_RO or FCALL_RO, so that it

@@ -10,7 +10,7 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
 # So that a few writes fill batches and generations, and meet a checkpoint.
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
-                           CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
+                           DISK_RESERVE=32768u CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
 set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
 set_source_files_properties(${top}/node/transactions/coordinator.c PROPERTIES

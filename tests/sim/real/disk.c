@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/core/node.h"
 #include "node/os/data_file.h"
+#include "node/persistence/files/segment_room.h"
 #include "replication/disk/disk_log.h"
 
 #include <assert.h>
@@ -28,6 +29,7 @@ struct change {
 
 struct content {
     struct buf cached, stored;
+    size_t allocated;       /* the file takes so much room, even if it is shorter */
     struct change *changes; /* the oldest first */
 };
 
@@ -57,7 +59,9 @@ static struct drive {
 
     uint64_t fault_count;
     uint64_t stalled_until;
-    uint64_t room;
+    bool seems_to_hang;
+    uint64_t capacity;
+    uint64_t limit; /* the capacity that another program leaves; NEVER = all */
     double write_failures, sync_failures; /* chances */
 
     struct content *damaged; /* NULL = none is */
@@ -73,7 +77,8 @@ static struct descriptor {
 void disks_init(void)
 {
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
-        disks[i].room = USUAL_ROOM;
+        disks[i].capacity = USUAL_ROOM;
+        disks[i].limit = NEVER;
         disks[i].sync_time_max = chance(0.7) ? MS : 15 * MS;
     }
 }
@@ -215,6 +220,37 @@ static void write_folder_back(struct drive *disk, uint64_t number, double share)
     }
 }
 
+/* ---- room ---- */
+
+static size_t room_taken(const struct content *content)
+{
+    const size_t size = buf_size(&content->cached);
+    return size > content->allocated ? size : content->allocated;
+}
+
+static uint64_t used_of(const struct drive *disk)
+{
+    uint64_t used = 0;
+    for (size_t i = 0; i < disk->cached.count; i++) {
+        used += room_taken(disk->cached.entries[i].content);
+    }
+    return used;
+}
+
+static uint64_t room_of(const struct drive *disk)
+{
+    const uint64_t capacity = disk->limit < disk->capacity ? disk->limit : disk->capacity;
+    const uint64_t used = used_of(disk);
+    return capacity > used ? capacity - used : 0;
+}
+
+void disk_set_capacity(const struct host *host, uint64_t bytes)
+{
+    trace("the disk of %s has %llu bytes", host->name, (unsigned long long)bytes);
+    disks[host->index].capacity = bytes;
+    disks[host->index].fault_count++;
+}
+
 /* ---- faults ---- */
 
 static double draw_share(void)
@@ -245,7 +281,7 @@ static void mend(void *context, uint64_t number)
     struct drive *disk = context;
     if (number == disk->fault_count) {
         host_at((unsigned)(disk - disks))->disk_full = false;
-        disk->room = USUAL_ROOM;
+        disk->limit = NEVER;
         disk->write_failures = disk->sync_failures = 0;
     }
 }
@@ -261,7 +297,7 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
     case DISK_IS_FULL:
         /* The state directory may be on it too. A node does not start so. */
         host_at(host->index)->disk_full = chance(0.5) && host->node->view != NULL;
-        disk->room = draw(0, 1) * draw(0, 4 * DISK_ROOM_KEPT);
+        disk->limit = used_of(disk) + draw(0, 1) * draw(0, 4 * DISK_ROOM_KEPT);
         break;
     case DISK_FAILS_WRITES: disk->write_failures = chance(0.5) ? 1 : 0.2; break;
     default: disk->sync_failures = chance(0.5) ? 1 : 0.2; break;
@@ -269,11 +305,16 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
     world_after(time, mend, disk, ++disk->fault_count);
 }
 
+void disk_note_frozen_writer(const struct host *host)
+{
+    disks[host->index].seems_to_hang = true;
+}
+
 bool disks_have_misbehaved(void)
 {
     bool any = false;
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
-        any = any || disks[i].fault_count > 0;
+        any = any || disks[i].fault_count > 0 || disks[i].seems_to_hang;
     }
     return any;
 }
@@ -427,7 +468,7 @@ REPLACE(int, data_folder_sync, const char *folder)
 REPLACE(uint64_t, data_folder_room, const char *folder)
 {
     (void)folder;
-    return own_disk()->room;
+    return room_of(own_disk());
 }
 
 REPLACE(int, data_file_create, const char *path, int *fd)
@@ -437,7 +478,7 @@ REPLACE(int, data_file_create, const char *path, int *fd)
     if (find(&disk->cached, path) != NULL) {
         return failure(EEXIST);
     }
-    if (disk->room == 0) {
+    if (room_of(disk) == 0) {
         return failure(ENOSPC);
     }
     struct content *content = world_allocate(sizeof(*content));
@@ -492,14 +533,12 @@ REPLACE(int, data_file_read, int fd, uint64_t offset, char *out, size_t size)
 static void write_to_cache(struct drive *disk, struct content *content, size_t offset,
                            struct bytes data)
 {
-    const size_t before = buf_size(&content->cached);
     put(&content->cached, offset, data.data, data.size);
     const size_t size = buf_size(&content->cached);
     const size_t begin = offset / SECTOR * SECTOR;
     const size_t end = (offset + data.size + SECTOR - 1) / SECTOR * SECTOR;
     struct change *change = add_change(disk, content, begin, (end < size ? end : size) - begin);
     memcpy(change->data, buf_head(&content->cached) + begin, change->size);
-    disk->room -= size - before;
 }
 
 REPLACE(int, data_file_write, int fd, uint64_t offset, struct bytes data)
@@ -507,7 +546,7 @@ REPLACE(int, data_file_write, int fd, uint64_t offset, struct bytes data)
     while (data.size > 0) {
         struct drive *disk = take_time(100);
         struct content *content = content_of(fd);
-        const uint64_t limit = buf_size(&content->cached) + disk->room;
+        const uint64_t limit = room_taken(content) + room_of(disk);
         if (!descriptors[fd].writes) {
             return failure(EBADF);
         }
@@ -539,9 +578,32 @@ REPLACE(int, data_file_truncate, int fd, uint64_t size)
     if (!descriptors[fd].writes || chance(disk->write_failures)) {
         return failure(descriptors[fd].writes ? EIO : EINVAL);
     }
+    content->allocated = 0;
     resize(&content->cached, size);
     add_change(disk, content, size, 0)->truncates = true;
     return TORC_OK;
+}
+
+REPLACE(int, data_file_allocate, int fd, uint64_t offset, uint64_t size)
+{
+    const struct drive *disk = take_time(100);
+    struct content *content = content_of(fd);
+    if (offset + size > room_taken(content) + room_of(disk)) {
+        return failure(ENOSPC);
+    }
+    content->allocated = offset + size;
+    return TORC_OK;
+}
+
+REPLACE(uint64_t, data_file_trim, const char *path)
+{
+    const struct entry *entry = find(&take_time(100)->cached, path);
+    if (entry == NULL) {
+        return 0;
+    }
+    const size_t beyond = room_taken(entry->content) - buf_size(&entry->content->cached);
+    entry->content->allocated = 0;
+    return beyond;
 }
 
 REPLACE(void, data_file_uncache, int fd)

@@ -18,6 +18,10 @@ enum disk_fault { DISK_STALLS, DISK_IS_FULL, DISK_FAILS_WRITES, DISK_FAILS_SYNCS
 
 /* It lasts for so long from now. */
 void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t time);
+/* Also counts as misbehaving. */
+void disk_set_capacity(const struct host *host, uint64_t bytes);
+/* The host's writer is frozen, which looks like a disk that hangs. */
+void disk_note_frozen_writer(const struct host *host);
 bool disks_have_misbehaved(void);
 
 /* Flips a bit in the part of a file that is marked as synced. Later damage looks like a torn end.

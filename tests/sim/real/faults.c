@@ -5,6 +5,7 @@
 #include "ring/quorum.h"
 #include "ring/view.h"
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -128,6 +129,9 @@ static void stall_thread(struct host *host)
     }
     const uint64_t time = duration() + (chance(0.3) ? STUCK_AFTER : 0);
     trace("fault: it is %s, for %.0f ms", chosen->name, (double)time / MS);
+    if (scenario.persist == PERSIST_ALWAYS) {
+        disk_note_frozen_writer(host);
+    }
     fiber_freeze(chosen, time);
     fiber_sleep(time);
 }
@@ -180,6 +184,15 @@ static void trouble_data_disk(struct host *host)
     const uint64_t time = duration();
     disk_misbehave(host, (enum disk_fault)draw_index(DISK_FAULTS), time);
     fiber_sleep(time);
+}
+
+static void trouble_many_disks(struct host *host)
+{
+    (void)host;
+    const bool is_alone = may_lose_a_node();
+    a_node_may_die = a_node_may_die || is_alone;
+    full_disks_happen(is_alone);
+    a_node_may_die = a_node_may_die && !is_alone;
 }
 
 static void take_over(struct host *host)
@@ -298,6 +311,7 @@ static const struct fault {
               {"a thread stalls", stall_thread, 3, false},
               {"full disk", fill_disk, 1, false},
               {"bad disk", trouble_data_disk, 6, false},
+              {"several bad disks", trouble_many_disks, 8, false},
               {"CLUSTER FAILOVER", take_over, 2, false},
               {"isolation", isolate, 3, false},
               {"cut link", cut_link, 2, false},
@@ -312,10 +326,14 @@ static void *let_one_happen(void *argument)
     for (const struct fault *at = faults; at < faults + COUNT_OF(faults); at++) {
         if ((!at->loses_memory || may_lose_a_node()) &&
             (at->happen != fail_allocation || scenario.allocations_fail) &&
-            ((at->happen != trouble_data_disk && at->happen != black_out) ||
+            ((at->happen != trouble_data_disk && at->happen != trouble_many_disks &&
+              at->happen != black_out) ||
              scenario.persist != PERSIST_OFF)) {
-            weights += at->weight;
-            chosen = draw_index(weights) < at->weight ? at : chosen;
+            const unsigned weight =
+                at->weight *
+                (at->happen == trouble_many_disks && scenario.disks_fail_together ? 20 : 1);
+            weights += weight;
+            chosen = draw_index(weights) < weight ? at : chosen;
         }
     }
     struct host *host = scenario_any_host();
@@ -333,7 +351,8 @@ void faults_disturb(struct host *host)
     do {
         chosen = &faults[draw_index(COUNT_OF(faults))];
     } while (chosen->loses_memory || chosen->happen == join || chosen->happen == fill_disk ||
-             chosen->happen == trouble_data_disk || chosen->happen == stall_thread);
+             chosen->happen == trouble_data_disk || chosen->happen == trouble_many_disks ||
+             chosen->happen == stall_thread);
     trace("fault: %s, at %s", chosen->name, host->name);
     chosen->happen(host);
     trace("fault ends: %s, at %s", chosen->name, host->name);

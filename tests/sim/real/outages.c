@@ -256,7 +256,14 @@ static struct fiber *begin_trouble(struct client *client)
         trace("fault: a node joins");
         scenario_start_node(host_at(scenario.node_count++));
     } else if (choice < 5 && world_now() > outages.disk_ill_until[host->index]) {
-        trouble_disk(host, (enum disk_fault)draw_index(DISK_FAULTS), draw(MS, 6 * LEASE));
+        const enum disk_fault fault = (enum disk_fault)draw_index(DISK_FAULTS);
+        const uint64_t time = draw(MS, 6 * LEASE);
+        for (unsigned i = 0, all = chance(0.3); i < scenario.node_count; i++) {
+            if (host_at(i) == host ||
+                (all && host_runs(host_at(i)) && world_now() > outages.disk_ill_until[i])) {
+                trouble_disk(host_at(i), fault, time);
+            }
+        }
     } else if (choice < 7) {
         end_nodes(false);
         if (chance(0.6)) {

@@ -52,6 +52,9 @@ enum {
     LOAD_KEEPS_ALL,    /* a load evicts the keys that do not fit --memory */
     THINNING_UNNOTED,  /* a copy of which a load has evicted keys gets another standing */
     THINNED_CHAINED,   /* such a copy is written anew, so that the evicted keys do not return */
+    LAST_COPY_ACCUSED, /* a node with the last copy of a slot stays up while its disk hangs */
+    NO_RESERVE,        /* the log keeps a reserve for the writes under way when the disk fills */
+    ROOM_UNKEPT,       /* the log leaves the room for a new generation */
     STOP_MARK_STAYS,   /* the mark of an orderly stop is removed before the node serves */
     DECIDE_EARLY,      /* a transaction is decided only when all its slots have voted */
     DECIDE_UNHELD,     /* a transaction that has lost its home slot is not decided */

@@ -3,8 +3,11 @@
 #include "node/core/worker.h"
 #include "node/persistence/files/folder.h"
 #include "node/persistence/files/load_eviction.h"
+#include "node/persistence/files/segment_room.h"
+#include "node/persistence/persistence.h"
 #include "node/replicas/publish.h"
 #include "replication/copy_disk.h"
+#include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
@@ -106,4 +109,26 @@ REPLACE(int, manifest_write, const struct config *config, const struct manifest 
         written.whole = WHOLE_BY_STOP;
     }
     return __real_manifest_write(config, &written);
+}
+
+bool __real_persistence_excuses(const struct persistence_driver *driver,
+                                const struct node_id *peer);
+REPLACE(bool, persistence_excuses, const struct persistence_driver *driver,
+        const struct node_id *peer)
+{
+    return !is_planted(LAST_COPY_ACCUSED) && __real_persistence_excuses(driver, peer);
+}
+
+int __real_segment_room_take(struct segment_room *room, int fd, uint64_t offset, uint64_t size,
+                             bool reserves);
+REPLACE(int, segment_room_take, struct segment_room *room, int fd, uint64_t offset, uint64_t size,
+        bool reserves)
+{
+    return __real_segment_room_take(room, fd, offset, size, reserves && !is_planted(NO_RESERVE));
+}
+
+bool __real_disk_room_is_short(const struct disk_room *room, bool was_short);
+REPLACE(bool, disk_room_is_short, const struct disk_room *room, bool was_short)
+{
+    return !is_planted(ROOM_UNKEPT) && __real_disk_room_is_short(room, was_short);
 }

@@ -224,7 +224,8 @@ static void work(struct client *client)
         groups_add_the_rest(client);
     }
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
-        chosen[i] = chance(workloads[i]->share);
+        chosen[i] = chance(workloads[i]->share) ||
+                    (scenario.disks_fail_together && workloads[i] == &exports_workload);
         if (chosen[i]) {
             trace("workload: %s", workloads[i]->name);
             workloads[i]->start(client);

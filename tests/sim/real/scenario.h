@@ -32,10 +32,11 @@ struct scenario {
     bool is_calm;       /* no faults: every error is a failure */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
     enum persist_mode persist;
-    bool has_scripts;   /* of journals.h */
-    bool has_groups;    /* see groups.h */
-    bool has_sentinels; /* the nodes open their Sentinel ports */
-    double vanishing;   /* chance that a client drops its connection in a request */
+    bool has_scripts;         /* of journals.h */
+    bool has_groups;          /* see groups.h */
+    bool has_sentinels;       /* the nodes open their Sentinel ports */
+    double vanishing;         /* chance that a client drops its connection in a request */
+    bool disks_fail_together; /* is the usual fault, and exports run; only a script sets it */
     char options[512];
 };
 

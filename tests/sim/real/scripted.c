@@ -6,6 +6,7 @@
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
@@ -555,6 +556,13 @@ static void with_persistence(void)
     scenario.persist = chance(0.6) ? PERSIST_ALWAYS : (enum persist_mode)draw(1, PERSIST_EVERYSEC);
 }
 
+static void with_disks_that_fail_together(void)
+{
+    with_persistence();
+    scenario.has_groups = chance(0.5);
+    scenario.disks_fail_together = true;
+}
+
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"full-memory-on-disks", memory_set_up_disks, NULL},
@@ -642,6 +650,13 @@ const struct script scripts[] = {
     {"group-is-refused", with_three_nodes, group_holds_nothing_if_refused},
     {"group-loses-a-replica", with_three_nodes, group_holds_until_a_replica_dies},
     {"persistence", with_persistence, NULL},
+    {"disks-together", with_disks_that_fail_together, NULL},
+    {"disks-filled-by-others", full_disks_set_up_always, full_disks_of_other_programs},
+    {"disks-that-hang", full_disks_set_up_always, full_disks_that_break},
+    {"disks-filled-by-keys", full_disks_set_up_logs, full_disks_of_too_many_keys},
+    {"disks-filled-by-overwrites", full_disks_set_up_logs, full_disks_of_overwrites},
+    {"disk-filled-by-a-snapshot", full_disks_set_up_snapshots, full_disks_of_a_snapshot},
+    {"disks-hang-under-waiters", full_disks_set_up_any_mode, full_disks_hang_under_waiters},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
     {"outages-and-modes", outages_set_up_changing_modes, outages_play},
