@@ -147,6 +147,8 @@ const char *object_type_name(const struct object *object); /* as TYPE: "string",
 const char *object_encoding_name(const struct object *object);
 struct bytes object_key(const struct object *object);
 size_t object_memory(const struct object *object); /* all bytes that it uses, key included */
+/* About object_memory, for the budget of a walk. Much cheaper for a small object. */
+size_t object_weight(const struct object *object);
 /* Estimates the most bytes that `count` of the value's `total` members take. The estimate allows
  * for one member that is far larger than the average. */
 size_t object_members_memory(const struct object *object, size_t count, size_t total);
@@ -246,7 +248,7 @@ uint64_t keyspace_scan(struct keyspace *keys, uint64_t cursor, size_t budget,
                        keyspace_visitor *visit, void *context);
 /* For the members of a container: members of a set, or fields of a hash with their values. */
 typedef void member_visitor(void *context, struct bytes member, struct bytes value);
-/* The same with a budget in bytes (object_memory), which the last object may exceed. */
+/* The same with a budget in bytes (object_weight), which the last object may exceed. */
 uint64_t keyspace_scan_bytes(struct keyspace *keys, uint64_t cursor, size_t budget,
                              keyspace_visitor *visit, void *context);
 /* Calls `visit` for up to `budget` expired objects. The visitor may delete the object that it gets,

@@ -7,7 +7,7 @@
 
 bool object_is_big(const struct object *object)
 {
-    return object_memory(object) >= PIECE_OBJECT_MIN;
+    return object_weight(object) >= PIECE_OBJECT_MIN;
 }
 
 size_t object_elements_within(const struct object *object, size_t budget)

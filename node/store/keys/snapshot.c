@@ -163,7 +163,7 @@ static void survey_object(void *context, const struct object *object)
 {
     struct survey *survey = context;
     const struct bytes key = object_key(object);
-    survey->bytes += object_memory(object);
+    survey->bytes += object_weight(object);
     if (survey->big == NULL && object_is_big(object) &&
         is_pending(survey->snapshot, key, key_hash(key))) {
         survey->big = object;

@@ -318,6 +318,16 @@ size_t object_memory(const struct object *object)
     return memory;
 }
 
+size_t object_weight(const struct object *object)
+{
+    /* To ask the allocator for a block's size would cost a cache miss. */
+    if (object_width(object) != WIDTH_KEY8_VALUE8 || object_is_outside(object)) {
+        return object_memory(object);
+    }
+    return OBJECT_HEAD_SIZE + object_lengths_size(WIDTH_KEY8_VALUE8) + object_key_size(object) +
+           object_value(object).size;
+}
+
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE])
 {
     if (!object_is_stored_integer(object)) {

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/store/allocate.h"
 
+#define SCAN_BURST 32        /* objects that a scan prefetches together */
 #define RANDOM_TRIES_MAX 512 /* three or four do; so many fail only where hashes were chosen to */
 
 void table_init(struct table *table)
@@ -88,6 +89,26 @@ struct scan {
     void *context;
 };
 
+/* Prefetches the objects of the next entries, and returns where it has stopped. A prefetch blocks
+ * the instructions after it until its page walk has ended, so only a burst of them overlaps. */
+static size_t prefetch_burst(const struct segment *segment, size_t at, size_t most)
+{
+    const char *objects[SCAN_BURST];
+    size_t count = 0;
+    most = most > 0 && most < SCAN_BURST ? most : SCAN_BURST;
+    for (; at < segment->capacity && count < most; at++) {
+        objects[count] = (const char *)segment_object(segment, at);
+        count += objects[count] != NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        __builtin_prefetch(objects[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        __builtin_prefetch((const void *)((uintptr_t)objects[i] + CACHE_LINE));
+    }
+    return at;
+}
+
 /* Visits the objects of a segment whose hash is not before `hash`, and all of one tag or none.
  * Returns the first hash that was not visited, 0 if there is none. */
 static uint64_t scan_segment(const struct segment *segment, uint64_t hash, struct scan *scan)
@@ -95,8 +116,11 @@ static uint64_t scan_segment(const struct segment *segment, uint64_t hash, struc
     const uint64_t *entries = segment_entries(segment);
     uint64_t first_tag = segment_tag(segment, hash);
     uint64_t last_tag = first_tag;
-    for (size_t at = segment_home(segment, first_tag); at < segment->capacity; at++) {
-        segment_prefetch_ahead(segment, at);
+    size_t prefetched = segment_home(segment, first_tag);
+    for (size_t at = prefetched; at < segment->capacity; at++) {
+        if (at == prefetched) {
+            prefetched = prefetch_burst(segment, at, scan->budget - scan->used);
+        }
         uint64_t tag = entry_tag(entries[at]);
         if (entries[at] == 0 || tag < first_tag) {
             continue;
@@ -106,7 +130,7 @@ static uint64_t scan_segment(const struct segment *segment, uint64_t hash, struc
         }
         const struct object *object = entry_object(entries[at]);
         scan->visit(scan->context, object);
-        scan->used += scan->bytes ? object_memory(object) : 1;
+        scan->used += scan->bytes ? object_weight(object) : 1;
         last_tag = tag;
     }
     return segment_end_hash(segment, hash);

@@ -289,7 +289,7 @@ START_TEST(a_budget_bounds_a_range)
     struct digest_place next = keyspace_digest_end(a, (struct digest_place){0}, 16 * 1024);
     keyspace_digest_range(a, (struct digest_place){0}, next, &found);
     ck_assert(!is_end(next));
-    ck_assert_uint_le(found.count, 16 * 1024 / object_memory(find_number(a, 0)) + 4);
+    ck_assert_uint_le(found.count, 16 * 1024 / object_weight(find_number(a, 0)) + 4);
     ck_assert_uint_ge(found.count, 64);
     set_text(a, "large", (struct bytes){(char[100000]){0}, 100000}, 0);
     ck_assert_uint_eq(compare(a, a, 64 * 1024), 0);
