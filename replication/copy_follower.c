@@ -116,6 +116,20 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
     return COPY_APPLIED;
 }
 
+static enum copy_verdict receive_pack(const struct copy *copy, const struct copy_host *host,
+                                      const struct op *op)
+{
+    struct copy_key key = {.database = (uint16_t)op->sequence};
+    struct bytes left = op->payload;
+    for (uint64_t i = 0; i < op_key_count(op); i++) {
+        if (op_unpack_key(&left, &key.key, &key.expire_at_ms, &key.dump) != TORC_OK ||
+            !host->incoming_key(host->context, copy->index, &key)) {
+            return COPY_BROKEN;
+        }
+    }
+    return left.size == 0 ? COPY_APPLIED : COPY_BROKEN;
+}
+
 static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *host,
                                      const struct op *op)
 {
@@ -133,6 +147,9 @@ static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *
     }
     if (op->sequence >= DATABASES_MAX) {
         return COPY_BROKEN;
+    }
+    if (op->kind == OP_REFILL_KEYS) {
+        return receive_pack(copy, host, op);
     }
     if (op->kind == OP_REFILL_DROP) {
         key.key = op->payload;

@@ -15,6 +15,7 @@
 #include "base/codec.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_reads.h"
+#include "ring/feature_level.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -26,6 +27,9 @@
 #endif
 #define COPY_TOLD_MAX 1024u
 #define COPY_WHOLE_STEP (64u * 1024) /* bytes sent between two checks for room in the stream */
+/* A larger key travels alone: its header hardly counts, and packing would copy it once more. */
+#define PACKED_KEY_SIZE_MAX 2048u
+#define PACK_SIZE_FULL (14u * 1024) /* with the last key, a pack fits into 16 KiB */
 /* With more keys, or a longer one, all keys of the slot count as unfinished. */
 #define HASHED_KEYS_MAX 32u
 #define HASHED_SIZE_MAX 1024u
@@ -80,6 +84,61 @@ static void send_key(void *context, const struct copy_key *key)
                             .more = {key->dump}});
     feed->sent = true;
     feed->size = key->dump.size;
+}
+
+/* The small keys of a scan, which share an operation. */
+struct pack {
+    struct feed *feed;
+    struct buf payload;
+    uint64_t key_count;
+    uint16_t database;
+};
+
+static void send_pack(struct pack *pack)
+{
+    const struct feed *feed = pack->feed;
+    if (pack->payload.failed) {
+        abort(); /* a copy with a key missing would look whole */
+    }
+    if (pack->key_count > 0) {
+        copy_append(feed->host, feed->copy, feed->member,
+                    (struct op){.kind = OP_REFILL_KEYS,
+                                .epoch = pack->key_count,
+                                .sequence = pack->database,
+                                .payload = buf_bytes(&pack->payload)});
+        buf_reset(&pack->payload, SIZE_MAX);
+        pack->key_count = 0;
+    }
+}
+
+/* A scan visits each key once, so a key that travels alone may overtake the pack. */
+static void pack_key(void *context, const struct copy_key *key)
+{
+    struct pack *pack = context;
+    if (key->big || key->key.size + key->dump.size > PACKED_KEY_SIZE_MAX) {
+        send_key(pack->feed, key);
+        return;
+    }
+    if (key->database != pack->database || buf_size(&pack->payload) >= PACK_SIZE_FULL) {
+        send_pack(pack);
+    }
+    pack->database = key->database;
+    pack->key_count++;
+    op_pack_key(&pack->payload, key->key, key->expire_at_ms, key->dump);
+}
+
+/* Sends the next keys of the slot. */
+static void send_scanned(struct feed *feed, size_t budget)
+{
+    const struct copy_host *host = feed->host;
+    struct copy_member *member = feed->member;
+    struct pack pack = {.feed = feed};
+    const bool packs = level_has(feed->copy->level, FEATURE_PACKED_KEYS);
+    member->cursor = host->data_scan(host->context, feed->copy->index, member->cursor, budget,
+                                     packs ? pack_key : send_key, packs ? (void *)&pack : feed);
+    member->scanned = member->cursor == 0;
+    send_pack(&pack);
+    buf_deinit(&pack.payload);
 }
 
 /* For a key that was being sent in pieces, and is no longer big. */
@@ -363,9 +422,7 @@ void copy_refill(const struct copy_host *host, const struct copy *copy, struct c
     if (item != NULL) {
         refill_piece(host, copy, member, item, budget);
     } else if (!member->scanned) {
-        member->cursor =
-            host->data_scan(host->context, copy->index, member->cursor, budget, send_key, &feed);
-        member->scanned = member->cursor == 0;
+        send_scanned(&feed, budget);
     }
     if (member->scanned && pieces_next(member->pieces) == NULL) {
         outcomes_each(copy->outcomes, send_outcome, &feed);

@@ -66,6 +66,7 @@ static inline int decode(struct bytes input, struct op *out, size_t *consumed, b
     out->sequence = read_u64(&reader);
     const bool is_known =
         (out->kind >= OP_EFFECT && out->kind <= (is_stored ? OP_CATCH_UP : OP_READS)) ||
+        out->kind == OP_REFILL_KEYS ||
         (is_stored && (out->kind == OP_STORED_GONE || out->kind == OP_STORED_RESUME));
     if (!is_known || out->slot >= SLOT_COUNT) {
         return TORC_ECORRUPT;
@@ -105,6 +106,67 @@ int op_decode_refill_key(struct bytes payload, struct bytes *key, uint64_t *expi
     *expire_at_ms = read_u64(&reader);
     *dump = read_bytes32(&reader, BUS_FRAME_SIZE_MAX);
     return reader_finish(&reader);
+}
+
+/* A varint has seven bits in each byte, the lowest first. The top bit says that more follow. */
+#define VARINT_SIZE_MAX 5
+#define VARINT_MORE 0x80u
+
+static char *put_varint(char *at, size_t number)
+{
+    for (; number >= VARINT_MORE; number >>= 7) {
+        *at++ = (char)(number | VARINT_MORE);
+    }
+    *at++ = (char)number;
+    return at;
+}
+
+static inline uint64_t read_varint(struct reader *reader)
+{
+    uint64_t number = 0;
+    for (unsigned i = 0; i < VARINT_SIZE_MAX; i++) {
+        const uint8_t byte = read_u8(reader);
+        number |= (uint64_t)(byte & ~VARINT_MORE) << (7 * i);
+        if (byte < VARINT_MORE) {
+            return number;
+        }
+    }
+    reader->failed = true;
+    return 0;
+}
+
+static char *put_bytes(char *at, struct bytes bytes)
+{
+    return bytes.size == 0 ? at : mempcpy(at, bytes.data, bytes.size);
+}
+
+void op_pack_key(struct buf *out, struct bytes key, uint64_t expire_at_ms, struct bytes dump)
+{
+    const uint64_t expiry = htole64(expire_at_ms);
+    const size_t most = VARINT_SIZE_MAX + key.size + sizeof(expiry) + VARINT_SIZE_MAX + dump.size;
+    if (buf_reserve(out, most) != TORC_OK) {
+        return;
+    }
+    char *at = put_bytes(put_varint(buf_tail(out), 2 * key.size + (expire_at_ms != 0)), key);
+    if (expire_at_ms != 0) {
+        at = mempcpy(at, &expiry, sizeof(expiry));
+    }
+    at = put_bytes(put_varint(at, dump.size), dump);
+    buf_commit(out, (size_t)(at - buf_tail(out)));
+}
+
+int op_unpack_key(struct bytes *payload, struct bytes *key, uint64_t *expire_at_ms,
+                  struct bytes *dump)
+{
+    struct reader reader;
+    reader_init(&reader, *payload);
+    const uint64_t head = read_varint(&reader);
+    *key = (struct bytes){(const char *)reader_take(&reader, head / 2), head / 2};
+    *expire_at_ms = head % 2 != 0 ? read_u64(&reader) : 0;
+    dump->size = read_varint(&reader);
+    dump->data = (const char *)reader_take(&reader, dump->size);
+    *payload = (struct bytes){(const char *)reader.at, reader_left(&reader)};
+    return reader.failed || key->size > REQUEST_BULK_SIZE_MAX ? TORC_ECORRUPT : TORC_OK;
 }
 
 static void write_place(struct buf *out, struct op_place place)

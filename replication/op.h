@@ -39,6 +39,8 @@ enum op_kind {
     OP_REFILL_STEP = 12,   /* payload: a stored OP_STEP_PREPARE or OP_STEP_DECIDE; level 1 */
     OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
     OP_READS = 14, /* allows or forbids the receiver to serve reads: see copy_reads.h; level 2 */
+    /* Payload: packed keys, see op_pack_key. epoch: how many; sequence: their database. Level 3. */
+    OP_REFILL_KEYS = 15,
     /* only in data files */
     OP_STORED_GONE = 64, /* the node has dropped its copy */
     /* The copy continues from an earlier state in the files, given by the place `epoch` and the
@@ -128,6 +130,18 @@ void op_encode_refill_key(struct buf *out, struct bytes key, uint64_t expire_at_
 /* Decodes such a payload. *key and *dump are borrowed from it. 0 or TORC_ECORRUPT. */
 int op_decode_refill_key(struct bytes payload, struct bytes *key, uint64_t *expire_at_ms,
                          struct bytes *dump) TORC_MUST_USE;
+
+/* Appends one key to the payload of OP_REFILL_KEYS. Key and dump have less than 1 GiB each. */
+void op_pack_key(struct buf *out, struct bytes key, uint64_t expire_at_ms, struct bytes dump);
+/* Takes the first key off such a payload. *key and *dump are borrowed. 0 or TORC_ECORRUPT. */
+int op_unpack_key(struct bytes *payload, struct bytes *key, uint64_t *expire_at_ms,
+                  struct bytes *dump) TORC_MUST_USE;
+
+/* How many whole keys the operation brings. */
+static inline uint64_t op_key_count(const struct op *op)
+{
+    return op->kind == OP_REFILL_KEYS ? op->epoch : op->kind == OP_REFILL_KEY;
+}
 
 /* A position within a slot's data: a scan cursor over the keys, and a scan cursor over the elements
  * of their values. Both are below 2^48; the bits above the key cursor hold the database. See

@@ -92,6 +92,8 @@ enum feature {
     FEATURE_CLIENT_IP,     /* gossip and the view have the address that clients are sent to */
     FEATURE_GROUP_CHECKS,  /* key groups: a removal is measured, more failures, `unsaved` */
     FEATURE_REST_GROUP,    /* a key group can take all keys that are in no other group */
+    FEATURE_PACKED_KEYS,   /* OP_REFILL_KEYS, and version 2 of the data files */
+    FEATURE_EXPORT_PACE,   /* the reply to torc.export.read says how soon to read again */
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
     FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
     FEATURE_NODE_STEPS,    /* one request has a transaction's steps, or commit, for several slots */
@@ -171,6 +173,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_CLIENT_IP] = 3,
     [FEATURE_GROUP_CHECKS] = 3,
     [FEATURE_REST_GROUP] = 3,
+    [FEATURE_PACKED_KEYS] = 3,
+    [FEATURE_EXPORT_PACE] = 3,
     [FEATURE_THINNING] = 3,
     [FEATURE_EXPORT_SURVEY] = 3,
     [FEATURE_NODE_STEPS] = 3,

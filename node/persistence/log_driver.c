@@ -11,6 +11,11 @@
 #define RETRY_MS_MAX 8000
 /* Each start adds a segment; beyond so many, a new generation replaces them. */
 #define SEGMENTS_MAX 16
+/* The manual asks for room of four times the keys' memory. The rest of that room is for the writes
+ * that come between the end of a checkpoint and the deletion of the old segments. */
+#define FILES_PER_MEMORY 3.67
+#define CHECKPOINT_WITH_EFFECTS (7.0 / 6) /* see EFFECT_FACTOR in files/checkpoint.c */
+#define SWELLING_ASSUMED 1.6 /* a checkpoint's size by the keys' memory, until one is measured */
 #ifndef DISK_GENERATION_BYTES_MIN
 #define DISK_GENERATION_BYTES_MIN (32u * 1024 * 1024)
 #endif
@@ -323,12 +328,21 @@ bool log_driver_is_ready(const struct persistence_driver *driver, uint64_t posit
 
 /* ---- generations ---- */
 
+/* Each checkpoint writes all keys, so the log grows for as long as the next checkpoint still fits
+ * beside it. */
 static bool has_outgrown(const struct persistence_driver *driver)
 {
     const struct writer_report *report = &driver->log.report;
-    const uint64_t by_memory = node_memory(driver->node) * 9 / 5;
+    const struct generations *last = &driver->log.generations;
+    const double memory = (double)node_memory(driver->node);
     /* Some values take more room in the files than in memory. */
-    const uint64_t by_files = driver->log.generations.base_bytes * 7 / 5;
+    const double swelling = last->base_bytes == 0 ? SWELLING_ASSUMED
+                            : last->base_bytes <= last->base_memory
+                                ? 1
+                                : (double)last->base_bytes / (double)last->base_memory;
+    const double room = memory * (FILES_PER_MEMORY - swelling * CHECKPOINT_WITH_EFFECTS);
+    const uint64_t by_memory = room > 0 ? (uint64_t)room : 0;
+    const uint64_t by_files = last->base_bytes * 7 / 5;
     return report->file_bytes >
                DISK_GENERATION_BYTES_MIN + (by_memory > by_files ? by_memory : by_files) ||
            report->manifest.last >= report->manifest.first + SEGMENTS_MAX;
@@ -424,6 +438,7 @@ static void follow_generations(struct persistence_driver *driver)
     if (!log_driver_rewrites(driver) && generations->base_bytes == 0 &&
         atomic_load(&driver->node->disk.checkpoint_from) != 0) {
         generations->base_bytes = beyond(log->report.file_bytes, effects_of_generation(driver)) + 1;
+        generations->base_memory = node_memory(driver->node) + 1;
     }
     const struct disk_room room = log_driver_room(driver);
     if (!generations->has_asked_for_cut && mode_of(driver) > PERSIST_SNAPSHOT &&
@@ -504,6 +519,11 @@ void log_driver_follow_mode(struct persistence_driver *driver, const struct view
     }
     if (next->on_epoch != log->report.manifest.on_epoch) {
         log_driver_order(driver);
+    }
+    if (level_has(view->level, FEATURE_PACKED_KEYS)) {
+        spin_lock(&node->disk.lock);
+        disk_log_allow_packing(node->disk.log);
+        disk_unlock(&node->disk);
     }
     /* Before the slots get the view, so that the log gets the first refill and what is loaded. */
     if (log->state == LOG_CLOSED && changes && persistence_is_on(next)) {

@@ -37,6 +37,7 @@ enum log_state {
 struct generations {
     uint64_t count;          /* that were begun since the node started */
     uint64_t base_bytes;     /* of the last generation without its effects; 0 = not known */
+    uint64_t base_memory;    /* of the keys, when base_bytes was measured */
     uint64_t effects_before; /* disk_effect_bytes when the last generation began */
     uint64_t keys_before, files_before; /* as in struct disk_room, at that time */
     bool has_asked_for_cut;             /* which lets the older generation go */

@@ -72,7 +72,7 @@ static void append_whole(struct copy_adapter *adapter, struct replica_stream *st
 {
     struct node *node = adapter->node;
     adapter->appended_bytes += op_size(op);
-    adapter->appended_keys += op->kind == OP_REFILL_KEY;
+    adapter->appended_keys += op_key_count(op);
     if (replica_stream_append(stream, op, position) != TORC_OK) {
         /* The effect was executed but cannot be sent. If the node went on, the copies would
          * differ. */

@@ -82,8 +82,8 @@ static void report_file(struct check *check, uint32_t segment)
 static void count_op(void *context, const struct op *op)
 {
     struct check *check = context;
-    check->keys += op->kind == OP_REFILL_KEY ||
-                   (op->kind == OP_REFILL_PIECE && (op->flags & OP_FLAG_FIRST) != 0);
+    check->keys +=
+        op_key_count(op) + (op->kind == OP_REFILL_PIECE && (op->flags & OP_FLAG_FIRST) != 0);
     check->writes += op->kind == OP_EFFECT;
 }
 

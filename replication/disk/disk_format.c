@@ -49,7 +49,7 @@ void segment_header_encode(const struct segment_header *header, struct buf *out)
     char *start = buf_tail(out);
     memset(start, 0, SEGMENT_BATCHES_AT);
     buf_append(out, MAGIC, MAGIC_SIZE);
-    write_u32(out, SEGMENT_VERSION);
+    write_u32(out, header->version);
     write_u32(out, header->number);
     write_u64(out, header->on_epoch);
     buf_append(out, header->cluster_id.bytes, NODE_ID_SIZE);
@@ -72,7 +72,8 @@ int segment_header_decode(struct bytes input, struct segment_header *header, uin
     }
     struct reader reader;
     reader_init(&reader, (struct bytes){input.data + MAGIC_SIZE, CHECKED_SIZE - MAGIC_SIZE});
-    if (read_u32(&reader) != SEGMENT_VERSION) {
+    header->version = read_u32(&reader);
+    if (header->version < SEGMENT_PLAIN || header->version > SEGMENT_VERSION_LAST) {
         return TORC_EVERSION;
     }
     header->number = read_u32(&reader);

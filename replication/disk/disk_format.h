@@ -19,7 +19,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SEGMENT_VERSION 1
 #define SEGMENT_SECTOR_SIZE 512 /* the header and each mark have their own */
 #define SEGMENT_BATCHES_AT 4096
 #define SEGMENT_MARK_SIZE 16
@@ -40,11 +39,19 @@ static inline uint64_t disk_place_offset(uint64_t place)
     return place & ((UINT64_C(1) << 40) - 1);
 }
 
+/* A release refuses to start with a segment of a version that it does not know. */
+enum segment_version {
+    SEGMENT_PLAIN = 1,
+    SEGMENT_PACKED = 2, /* may have OP_REFILL_KEYS; feature level 3 */
+    SEGMENT_VERSION_LAST = SEGMENT_PACKED,
+};
+
 struct segment_header {
     struct node_id cluster_id;
     struct node_id node_id;
     uint64_t on_epoch; /* see struct persistence */
     uint32_t number;   /* 1 is the first */
+    uint32_t version;  /* enum segment_version */
 };
 
 /* Appends all that comes before the batches. */

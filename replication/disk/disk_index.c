@@ -90,7 +90,7 @@ static int note_op(struct disk_index *index, const struct op *op, uint64_t place
         expect(index, op->epoch);
         add_anchor(index, op, place, ANCHOR_RESUME, (struct disk_target){op->epoch, op->sequence});
     } else {
-        index->key_count += op->kind == OP_REFILL_KEY || op->kind == OP_REFILL_PIECE;
+        index->key_count += op_key_count(op) + (op->kind == OP_REFILL_PIECE);
     }
     return TORC_OK;
 }

@@ -38,7 +38,7 @@ struct disk_index {
     uint32_t first, last; /* segments */
     uint64_t end;         /* the place after everything */
     uint64_t bytes;       /* of good batches */
-    uint64_t key_count;   /* operations of full copies that bring keys */
+    uint64_t key_count;   /* keys, and pieces of keys, in full copies */
     uint64_t effect_count;
     struct buf damages; /* struct disk_damage each */
     size_t claim_count;

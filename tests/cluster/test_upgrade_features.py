@@ -2,14 +2,15 @@
 upgrade, between any two nodes. So do persistence and key groups. test_upgrade.py has faults and tools."""
 
 import itertools
+import subprocess
 
 import pytest
 
-from persisted import MODES, Bank, contents, fill, kill_all, ok, persisting, start_all
+from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level, released
 from server_dumps import recorded, value_of
-from torc_cluster import encode, key_for, slot_of, wait_until
+from torc_cluster import PATIENCE, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 
@@ -244,9 +245,16 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         ok(node, "SAVE")
         bank.wait_transfers(30)
         kill_all(cluster)
+        # An older release must be able to read the files until the last node has the new one.
+        newest = max(data[8] for path in data_files(node) if len(data := path.read_bytes()) > 8)
+        assert newest == (2 if step == 3 else 1)
         start_all(cluster)
         bank.check(None if mode == "always" else saved)
         assert written.items() <= contents(node).items()
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
+    kill_all(cluster)
+    checked = subprocess.run([old.node, "--check-data", cluster[0].state_dir], capture_output=True, text=True,
+                             timeout=10 * PATIENCE, check=False)
+    assert checked.returncode != 0 and "was written by a later version" in checked.stdout

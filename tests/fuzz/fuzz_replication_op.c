@@ -30,6 +30,22 @@ static void check_refill_key(struct bytes payload)
     }
 }
 
+/* A size may come in more bytes than it needs, so the keys are compared, and not their bytes. */
+static void check_packed_keys(struct bytes payload)
+{
+    struct bytes key, dump, same_key, same_dump;
+    uint64_t expire_at_ms, same_expire_at_ms;
+    while (op_unpack_key(&payload, &key, &expire_at_ms, &dump) == TORC_OK) {
+        struct buf out = {0};
+        op_pack_key(&out, key, expire_at_ms, dump);
+        struct bytes packed = buf_bytes(&out);
+        const int result = op_unpack_key(&packed, &same_key, &same_expire_at_ms, &same_dump);
+        assert(result == TORC_OK && packed.size == 0 && expire_at_ms == same_expire_at_ms);
+        assert(bytes_equal(key, same_key) && bytes_equal(dump, same_dump));
+        buf_deinit(&out);
+    }
+}
+
 static void check_range(struct bytes payload)
 {
     uint64_t run;
@@ -94,6 +110,7 @@ static size_t read_ops(struct bytes input, size_t used, size_t limit, struct str
             assert(result == TORC_OK);
             assert(position == used);
             check_refill_key(op.payload);
+            check_packed_keys(op.payload);
             check_range(op.payload);
             check_step(op.payload);
         }
@@ -118,6 +135,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(end == whole_end);
     }
     check_refill_key(input);
+    check_packed_keys(input);
     check_range(input);
     check_step(input);
     return 0;

@@ -58,6 +58,7 @@ static void take_step(struct script *script, char verb, uint8_t first, uint8_t s
     struct memory_files *files = &script->files;
     switch (verb) {
     case '[': add_op(script, OP_REFILL_BEGIN, first, second); break;
+    case 'p': add_op(script, OP_REFILL_KEYS, first, second); break;
     case 'k': add_op(script, OP_REFILL_KEY, first, second); break;
     case ']': add_op(script, OP_REFILL_END, first, second); break;
     case 'g': add_op(script, OP_STORED_GONE, first, second); break;

@@ -214,14 +214,14 @@ static int remove_stray(struct writer *writer)
     return TORC_OK;
 }
 
-static int begin_segment(struct writer *writer)
+static int begin_segment(struct writer *writer, enum segment_version version)
 {
     if (writer->stray != 0 && remove_stray(writer) != TORC_OK) {
         return TORC_EIO;
     }
     struct manifest next = writer->draft.manifest;
     const struct segment_header header = {writer->following.cluster_id, writer->node->id,
-                                          next.on_epoch, ++next.last};
+                                          next.on_epoch, ++next.last, version};
     char path[SEGMENT_PATH_SIZE];
     int fd = -1;
     segment_path(folder_of(writer), header.number, path);
@@ -271,7 +271,7 @@ static int write_batch(struct writer *writer, struct disk_batch *batch)
 {
     struct open_segment *open = &writer->open;
     while (writer->draft.manifest.last < batch->segment) {
-        if (begin_segment(writer) != TORC_OK) {
+        if (begin_segment(writer, batch->version) != TORC_OK) {
             return TORC_EIO;
         }
     }

@@ -525,6 +525,61 @@ START_TEST(test_refill_of_a_member)
 }
 END_TEST
 
+static enum copy_verdict receive_pack(struct op op, uint64_t key_count)
+{
+    op.view_epoch = slot->copy.epoch;
+    op.epoch = key_count;
+    return copy_receive(&slot->copy, adapter, &op, fake_peer(fake, 1), 1, slot->copy.epoch);
+}
+
+/* The node receives its own refill. */
+START_TEST(test_small_keys_are_packed_from_level_3_on)
+{
+    static char large[3000];
+    struct buf sent = {0};
+    struct op op;
+    size_t size = 0;
+    size_t packs = 0;
+    size_t singles = 0;
+    lead();
+    slot->copy.level = (uint16_t)_i;
+    memset(large, 'x', sizeof(large) - 1);
+    fake_set(fake, SLOT, "large", large, 0);
+    for (unsigned i = 0; i < 4 * KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "key%u", i);
+        fake_set(fake, SLOT, key, "value", i == 5 ? EXPIRES_MS : 0);
+    }
+    while (slot->copy.stage != COPY_SERVING) {
+        copy_step(&slot->copy, adapter, SIZE_MAX);
+    }
+    while (fake_next_op(fake_stream(fake, 1), &op)) {
+        packs += op.kind == OP_REFILL_KEYS;
+        singles += op.kind == OP_REFILL_KEY;
+        if (op_key_count(&op) > 0) {
+            op_encode(&sent, &op);
+        }
+    }
+    ck_assert_uint_eq(packs, _i == 3 ? 4 : 0);
+    ck_assert_uint_eq(singles, _i == 3 ? 1 : 4 * KEYS + 1);
+
+    follow();
+    ck_assert_int_eq(receive(OP_REFILL_BEGIN, 0, (struct bytes){NULL, 0}), COPY_APPLIED);
+    for (; op_decode(buf_bytes(&sent), &op, &size) == TORC_OK; buf_consume(&sent, size)) {
+        ck_assert_int_eq(receive_pack(op, op.epoch), COPY_APPLIED);
+        if (op.kind == OP_REFILL_KEYS) {
+            ck_assert_int_eq(receive_pack(op, op.epoch - 1), COPY_BROKEN);
+            ck_assert_int_eq(receive_pack(op, op.epoch + 1), COPY_BROKEN);
+        }
+    }
+    ck_assert_uint_eq(keyspace_count(slot->incoming), 4 * KEYS + 1);
+    ck_assert_str_eq(fake_get(slot->incoming, "key77"), "value");
+    ck_assert_uint_eq(expiry_of(slot->incoming, bytes_of("key5")), EXPIRES_MS);
+    ck_assert_uint_eq(expiry_of(slot->incoming, bytes_of("key6")), 0);
+    buf_deinit(&sent);
+}
+END_TEST
+
 /* Sets a key in a database, and tells the members. */
 static void write_in(unsigned database, const char *name, const char *value)
 {
@@ -600,6 +655,7 @@ int main(void)
     tcase_add_test(tests, test_several_effects_on_a_stream_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);
+    tcase_add_loop_test(tests, test_small_keys_are_packed_from_level_3_on, 2, 4);
     tcase_add_test(tests, test_bits_change_during_a_refill);
     tcase_add_test(tests, test_refill_that_begins_anew_or_ends_early);
     tcase_add_test(tests, test_refill_with_damaged_keys);

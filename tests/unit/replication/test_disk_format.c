@@ -131,7 +131,7 @@ END_TEST
 START_TEST(a_later_version_is_not_taken_for_damage)
 {
     char *header = buf_head(&files.segments[1]);
-    header[8] = SEGMENT_VERSION + 1;
+    header[8] = SEGMENT_VERSION_LAST + 1;
     const uint64_t sum = htole64(XXH3_64bits(header, 128));
     memcpy(header + 128, &sum, sizeof(sum));
     ck_assert_int_eq(read_all(1), TORC_EVERSION);

@@ -138,7 +138,7 @@ START_TEST(test_several)
 }
 END_TEST
 
-#define KIND_LAST OP_READS
+#define KIND_LAST OP_REFILL_KEYS
 
 static int decode_with(size_t at, uint8_t value)
 {
@@ -206,6 +206,35 @@ START_TEST(test_refill_key)
     buf_append(&out, "x", 1);
     ck_assert_int_eq(op_decode_refill_key(buf_bytes(&out), &key, &expire_at_ms, &dump),
                      TORC_ECORRUPT);
+    buf_deinit(&out);
+}
+END_TEST
+
+START_TEST(test_packed_keys)
+{
+    static const char large[300] = "large";
+    struct buf out = {0};
+    struct bytes key;
+    struct bytes dump;
+    uint64_t expire_at_ms = 1;
+    op_pack_key(&out, BYTES_LITERAL("k"), 0, BYTES_LITERAL("dump"));
+    ck_assert(bytes_equal(buf_bytes(&out), BYTES_LITERAL("\2k\4dump")));
+    op_pack_key(&out, (struct bytes){NULL, 0}, 0x0807060504030201,
+                (struct bytes){large, sizeof(large)});
+    struct bytes left = buf_bytes(&out);
+    ck_assert_int_eq(op_unpack_key(&left, &key, &expire_at_ms, &dump), TORC_OK);
+    ck_assert(bytes_equal(key, BYTES_LITERAL("k")) && bytes_equal(dump, BYTES_LITERAL("dump")));
+    ck_assert_uint_eq(expire_at_ms, 0);
+    ck_assert_mem_eq(left.data, "\1\1\2\3\4\5\6\7\10\254\2large", 16);
+    for (size_t size = 0; size < left.size; size++) {
+        struct bytes cut = {left.data, size};
+        ck_assert_int_eq(op_unpack_key(&cut, &key, &expire_at_ms, &dump), TORC_ECORRUPT);
+    }
+    ck_assert_int_eq(op_unpack_key(&left, &key, &expire_at_ms, &dump), TORC_OK);
+    ck_assert(key.size == 0 && dump.size == sizeof(large) && left.size == 0);
+    ck_assert_uint_eq(expire_at_ms, 0x0807060504030201);
+    left = BYTES_LITERAL("\200\200\200\200\200\0\0"); /* a size of six bytes */
+    ck_assert_int_eq(op_unpack_key(&left, &key, &expire_at_ms, &dump), TORC_ECORRUPT);
     buf_deinit(&out);
 }
 END_TEST
@@ -317,6 +346,7 @@ int main(void)
     tcase_add_test(tests, test_refused);
     tcase_add_test(tests, test_size_limit);
     tcase_add_test(tests, test_refill_key);
+    tcase_add_test(tests, test_packed_keys);
     tcase_add_test(tests, test_refill_key_empty);
     tcase_add_test(tests, test_check);
     tcase_add_test(tests, test_check_places);

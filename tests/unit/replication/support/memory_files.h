@@ -22,7 +22,8 @@ struct memory_files {
 
 static inline struct segment_header memory_header(uint32_t segment)
 {
-    return (struct segment_header){{{1}}, {{2}}, .on_epoch = 3, .number = segment};
+    return (struct segment_header){
+        {{1}}, {{2}}, .on_epoch = 3, .number = segment, .version = SEGMENT_PACKED};
 }
 
 static inline uint64_t memory_seed(uint32_t segment)
