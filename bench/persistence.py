@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What persistence costs one node, beside other servers with the same appendfsync.
 
-Each server has one worker, and its files are in TMPDIR, which must be on a real
+By default each server has one worker, and its files are in TMPDIR, which must be on a real
 disk. Keys have 10 bytes. Values have 64, or 1 KB for the checkpoint. CPU and
 memory include those of forked children. The other servers start from an RDB
 file, and Torc from its snapshot; both find them in the page cache.
@@ -36,8 +36,9 @@ def start_release(program: str, mode: str) -> Server:
     return servers.start_release(program, *log, cores=servers.ALL_CORES)
 
 
-def start_torc(mode: str) -> Server:
-    server = servers.start_torc("--persist", mode, "--data-dir", "data", cores=servers.ALL_CORES)
+def start_torc(mode: str, threads: int = 1) -> Server:
+    server = servers.start_torc("--persist", mode, "--data-dir", "data", "--threads", threads,
+                                cores=servers.ALL_CORES)
     wait_serves(server)
     return server
 
@@ -177,7 +178,7 @@ PARTS = {part.__name__: part for part in (cpu, always, checkpoint, restart)}
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     starts: dict[str, Start] = {name: functools.partial(start_release, program)
                                 for name, program in options.releases.items()}
-    starts["Torc"] = start_torc
+    starts["Torc"] = functools.partial(start_torc, threads=options.threads)
     report.table("persistence, one node", starts)
     for part in options.parts:
         seen = harness.take_turns(options.rounds, {name: functools.partial(PARTS[part], options, start)
@@ -195,6 +196,7 @@ if __name__ == "__main__":
     benchmark.size("megabytes", "of data in the checkpoint", 4000, 500, 2)
     benchmark.size("rate", "writes a second during it", 10_000, 10_000, 1000)
     benchmark.size("restart-keys", "keys to start with; and a tenth of them", 10_000_000, 2_000_000, 2000)
+    benchmark.size("threads", "of Torc; so many also load its files, at most four", 1, 1, 1)
     benchmark.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), metavar="PART",
                            help=f"of {', '.join(PARTS)} (all)")
     benchmark.peers(servers.VALKEY)

@@ -138,9 +138,6 @@ bool copy_load(struct copy *copy, const struct copy_host *host, const struct op 
         copy->effect_epoch = op->epoch;
         copy->sequence = op->sequence;
     }
-    if (verdict != COPY_APPLIED) {
-        copy_end_load(copy, host, false);
-    }
     return verdict == COPY_APPLIED;
 }
 

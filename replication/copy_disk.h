@@ -23,8 +23,8 @@ void copy_end_checkpoint(struct copy *copy);
 /* Empties the copy before it is loaded. A view or a refill may end the loading. False: the
  * primary has filled the copy first, so nothing is to be loaded. */
 bool copy_begin_load(struct copy *copy, const struct copy_host *host) TORC_MUST_USE;
-/* Applies an operation of the slot's chain. False: the operation cannot be applied, and the loading
- * has ended. */
+/* Applies an operation of the slot's chain. False: it cannot be applied, and the caller must end
+ * the loading; or the host has refused an effect, and will submit it again. */
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op) TORC_MUST_USE;
 /* Empties a copy that is loading, so that its chain can be applied from the beginning. */
 void copy_restart_load(struct copy *copy, const struct copy_host *host);

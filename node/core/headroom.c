@@ -182,7 +182,8 @@ void headroom_call(struct call *call)
         return;
     }
     const struct command *outer = activity_enter(&thread->activity, call->command, NULL);
-    if (TORC_UNLIKELY(thread->is_helper)) {
+    /* A load that may defer a large copy does so as a worker would. */
+    if (TORC_UNLIKELY(thread->is_helper) && !(thread->headroom.loads && call->may_defer)) {
         call_on_helper(call);
     } else {
         call_handler(call);

@@ -7,6 +7,7 @@
 #include "node/os/signals.h"
 #include "node/os/thread.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -15,6 +16,7 @@ struct helpers {
     unsigned started;
     pthread_mutex_t lock;
     pthread_cond_t posted;
+    pthread_cond_t returned;    /* a shared task has run */
     struct task *first, **last; /* lock; waiting to be run */
     uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
     bool waiting[2];            /* lock; a task with `waits` is running; by task->in_transaction */
@@ -56,12 +58,14 @@ struct helpers *helpers_create(struct worker **workers)
     }
     pthread_mutex_init(&helpers->lock, NULL);
     pthread_cond_init(&helpers->posted, NULL);
+    pthread_cond_init(&helpers->returned, NULL);
     return helpers;
 }
 
 void helpers_destroy(struct helpers *helpers)
 {
     if (helpers != NULL) {
+        pthread_cond_destroy(&helpers->returned);
         pthread_cond_destroy(&helpers->posted);
         pthread_mutex_destroy(&helpers->lock);
         free(helpers);
@@ -148,10 +152,16 @@ static void *help(void *context)
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
         event_queue_add(self);
-        mailbox_post(&worker->tasks_done, &task->mail);
-        worker_wake(worker);
+        if (worker != NULL) {
+            mailbox_post(&worker->tasks_done, &task->mail);
+            worker_wake(worker);
+        }
         progress = atomic_exchange(&self->activity.progress, 0);
         pthread_mutex_lock(&helpers->lock);
+        if (worker == NULL) {
+            task->is_out = false;
+            pthread_cond_broadcast(&helpers->returned);
+        }
         helpers->busy[index] = SLOT_COUNT;
         *waiting = *waiting && !waits;
         helpers->endless -= endless;
@@ -204,16 +214,46 @@ bool helpers_are_free(struct helpers *helpers)
     return any;
 }
 
-void helpers_post(struct worker *worker, struct task *task)
+static void post(struct helpers *helpers, struct task *task)
 {
-    struct helpers *helpers = worker->node->helpers;
-    task->worker = worker;
     task->posted_ms = clock_monotonic_ms();
     task->next = NULL;
     pthread_mutex_lock(&helpers->lock);
     *helpers->last = task;
     helpers->last = &task->next;
     pthread_cond_signal(&helpers->posted);
+    pthread_mutex_unlock(&helpers->lock);
+}
+
+void helpers_post(struct worker *worker, struct task *task)
+{
+    task->worker = worker;
+    post(worker->node->helpers, task);
+}
+
+void helpers_share(const struct worker *helper, struct task *task)
+{
+    assert(helper->is_helper);
+    assert(!task->is_out);
+    task->worker = NULL;
+    task->is_out = true;
+    post(helper->node->helpers, task);
+}
+
+void helpers_take_back(const struct worker *helper, struct task *task)
+{
+    struct helpers *helpers = helper->node->helpers;
+    pthread_mutex_lock(&helpers->lock);
+    struct task **at = &helpers->first;
+    while (*at != NULL && *at != task) {
+        at = &(*at)->next;
+    }
+    if (*at != NULL) {
+        take_out(helpers, at)->is_out = false;
+    }
+    while (task->is_out) {
+        pthread_cond_wait(&helpers->returned, &helpers->lock);
+    }
     pthread_mutex_unlock(&helpers->lock);
 }
 

@@ -33,8 +33,9 @@ struct task {
     void (*done)(struct task *task); /* takes the task over */
     bool refused;                    /* for `done`: the task was not run; see helpers_refuse */
     /* private to helpers.c */
-    struct worker *worker;
-    uint64_t posted_ms; /* monotonic clock */
+    struct worker *worker; /* NULL: see helpers_share */
+    bool is_out;           /* a shared task waits or runs */
+    uint64_t posted_ms;    /* monotonic clock */
     struct task *next;
     struct mail mail;
 };
@@ -56,6 +57,11 @@ void helpers_stop(struct helpers *helpers);
 bool helpers_are_free(struct helpers *helpers);
 /* The task belongs to the helpers until it is done. */
 void helpers_post(struct worker *worker, struct task *task);
+/* For a helper: offers a part of its work to another helper. No helper may be free, so the caller
+ * must be able to do that part too. `done` is not called. */
+void helpers_share(const struct worker *helper, struct task *task);
+/* Ends helpers_share: cancels the task if it has not begun, or waits until it has run. */
+void helpers_take_back(const struct worker *helper, struct task *task);
 /* Has the worker call task->done in the next round of its loop, without a helper, so that other
  * clients are served first. A caller on another thread must wake the worker. */
 void helpers_yield(struct worker *worker, struct task *task);

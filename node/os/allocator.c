@@ -71,7 +71,15 @@ bool allocator_stats(struct allocator_stats *stats)
     return known;
 }
 
-void allocator_resume_after_fork(void)
+void allocator_pause_background(void)
+{
+    bool wanted = false;
+    if (mallctl != NULL) {
+        (void)mallctl("background_thread", NULL, NULL, &wanted, sizeof(wanted));
+    }
+}
+
+void allocator_resume_background(void)
 {
     bool wanted = false;
     size_t size = sizeof(wanted);

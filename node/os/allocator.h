@@ -29,9 +29,11 @@ uint64_t allocator_block_size(uint64_t size);
 /* Returns the blocks in this thread's cache to their pages. Cached blocks may keep a page from
  * being freed. */
 void allocator_flush_thread(void);
-/* For a forked child that goes on as the node: starts the allocator's background thread, which a
- * fork switches off. */
-void allocator_resume_after_fork(void);
+/* Ends the allocator's background thread, and waits for that. While that thread gives pages back,
+ * allocator_purge returns at once, although many freed pages may still be resident. */
+void allocator_pause_background(void);
+/* Starts that thread again, after allocator_pause_background or a fork. */
+void allocator_resume_background(void);
 /* Zeroed memory for a large table that is all in use, in huge pages where the system has them: they
  * save a TLB miss on each random access. For free(); NULL if there is no memory. */
 void *allocator_huge_table(size_t size);

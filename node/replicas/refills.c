@@ -15,7 +15,8 @@
 #define ROUND_BYTES (256u * 1024) /* about half a millisecond; then clients have their turn */
 #define ROUND_IDLE_MAX 512        /* slots in a row with nothing to send; also half a millisecond */
 
-#define LOOK_US 10000        /* between checks of slots that wait for something other than bytes */
+#define LOOK_US 10000 /* between checks of slots that wait for something other than bytes */
+#define LOOK_WHILE_LOADING_US 200000
 #define RATE_BURST_US 100000 /* unused allowance of the rate is saved up for so long */
 #define UNBOUNDED 1e18       /* bytes; the allowance without a rate */
 
@@ -369,7 +370,9 @@ void refills_step(struct worker *worker)
     }
     if (now_us >= refills->look_at_us || atomic_load(&worker->view_came)) {
         look_at(worker, &refills->waiting);
-        refills->look_at_us = now_us + LOOK_US;
+        /* While the node loads its files all slots wait, and the loader needs their locks. */
+        const bool loads = atomic_load(&worker->node->disk.is_recovering);
+        refills->look_at_us = now_us + (loads ? LOOK_WHILE_LOADING_US : LOOK_US);
         looks = true;
     }
     if (looks || worker->acks_arrived) {

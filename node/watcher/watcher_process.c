@@ -97,7 +97,7 @@ static pid_t fork_watcher(const struct watcher *watcher, int argc, char **argv)
         /* Otherwise Ctrl-C would reach the node twice, and the second signal means: stop at
          * once. */
         (void)setpgid(0, 0);
-        allocator_resume_after_fork();
+        allocator_resume_background();
         return self;
     }
     take_own_name(argc, argv);

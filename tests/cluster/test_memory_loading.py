@@ -236,3 +236,39 @@ def test_a_large_value_is_loaded_within_the_limit(new_cluster, mode):
     restart(cluster, kill_all, 110 * MIB)
     assert_within(node, 110 * MIB)
     assert ok(node, "STRLEN", "large") == 50 * MIB and present(node, names) == set(names)
+
+
+def use_four_threads(node):
+    node.arguments[node.arguments.index("--threads") + 1] = "4"
+
+
+@pytest.mark.parametrize("tag", ["", "{one}"], ids=["many-slots", "one-slot"])
+def test_several_threads_apply_the_writes_of_a_slot_in_order(new_cluster, tag):
+    """Every 2000th transaction has a command that the threads leave to the loader, between two others."""
+    cluster = persisting(new_cluster, 1, "everysec")
+    node, names = cluster[0], [f"{tag}list:{number}" for number in range(50)]
+    send_well(node, (("SET", f"{tag}small:{number}", b"v" * 100) for number in range(10_000)))
+    ok(node, "BGREWRITEAOF")
+    for first in range(0, 20_000, 2000):
+        send_well(node, (("RPUSH", names[number % 50], number) for number in range(first, first + 2000)))
+        name = f"{tag or f'{{{first}}}'}large"
+        send_well(node, [("MULTI",), ("INCR", f"{name}:count"), ("SETRANGE", name, 2 * MIB, "x"),
+                         ("DEL", name), ("INCR", f"{name}:count"), ("EXEC",)])
+    written = send(node, (("LRANGE", name, 0, -1) for name in names)), ok(node, "DBSIZE")
+    counts = ok(node, "KEYS", "*large:count")
+    use_four_threads(node)
+    restart(cluster, kill_all, 0)
+    assert (send(node, (("LRANGE", name, 0, -1) for name in names)), ok(node, "DBSIZE")) == written
+    assert sum(map(int, ok(node, "MGET", *counts))) == 20
+
+
+def test_threads_do_not_make_huge_values_at_the_same_time(new_cluster):
+    """The values never existed together, and their commands lie side by side in the log."""
+    cluster = persisting(new_cluster, 1, "everysec", "--eviction", "none")
+    node = cluster[0]
+    for number in range(8):
+        send_well(node, [("SET", number, "x"), ("SETRANGE", number, 50 * MIB, "x"), ("DEL", number)])
+    use_four_threads(node)
+    restart(cluster, kill_all, 110 * MIB)
+    assert_within(node, 110 * MIB)
+    assert "pass 2" not in node.log()

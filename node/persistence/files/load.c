@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/persistence/files/load_eviction.h"
+#include "node/persistence/files/load_lanes.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/store/keys/databases.h"
 #include "replication/copy_disk.h"
@@ -16,6 +17,7 @@
 #define PASS_SHARE_MIN 32       /* of --memory: a pass may always load so much */
 #define DEFERRED_SHARE 4        /* of the active bytes: what a pass gives up when memory is short */
 #define OUTSIDE_SHARE 32        /* of --memory: the most that load.outside grows by itself */
+#define LANES_SHARE 32          /* of --memory: with less room than this, one thread loads */
 #define NEEDED_FACTOR 1.05      /* a running node also needs buffers */
 #define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
 
@@ -24,8 +26,10 @@ enum slot_stage { SLOT_PENDING, SLOT_ACTIVE, SLOT_LOADED, SLOT_COUNTED };
 struct slot_load {
     uint64_t bytes; /* of its keys, after the last operation that was applied */
     uint64_t peak;  /* the most that the slot has taken, with the operation that was applied */
+    size_t applied; /* commands of the next effect that a lane has applied */
     uint16_t index;
     uint8_t stage; /* enum slot_stage */
+    bool is_unfit; /* an operation could not be applied */
 };
 
 struct load {
@@ -38,6 +42,8 @@ struct load {
     struct slot_load slots[SLOT_COUNT];    /* in the order in which they get their turn */
     uint16_t places[SLOT_COUNT];           /* by slot: its index in `slots` */
     size_t slot_count;
+    /* NULL = only this thread loads. Other threads change nothing here but the item of a slot. */
+    struct load_lanes *lanes;
 
     bool may_exceed; /* keys that do not fit are loaded anyway, and evicted when the node serves */
     bool exceeds;    /* the load has given up the limit */
@@ -76,6 +82,7 @@ static struct slot *lock_loading(const struct load *load, uint16_t index)
 static void enter(struct load *load, struct slot_load *item, enum slot_stage next)
 {
     item->stage = (uint8_t)next;
+    item->applied = 0;
     load->active[item->index] =
         next == SLOT_ACTIVE ? load->targets[item->index] : (struct disk_target){0};
 }
@@ -246,37 +253,107 @@ static bool before_read(void *context, size_t size)
     struct load *load = context;
     const uint64_t large = size > DISK_READ_SIZE ? size : 0;
     enter_large_read(load, 0); /* the reader has freed the previous large operation */
-    make_room(load, large);
+    if (load->lanes != NULL && large > 0) {
+        load_lanes_drain(load->lanes);
+    }
+    if (load->lanes == NULL || large > 0) { /* no slot may be emptied beside the lanes */
+        make_room(load, large);
+    }
     enter_large_read(load, large);
     load->grown += large;
     return loader_note_read(load->loader, load->helper, size) && !load->is_too_big;
 }
 
-static void load_op(void *context, const struct op *op)
+/* Any helper. Adds to *grown. False: the effect is large, and `may_defer` has left it unfinished.
+ */
+static bool apply_op(struct load *load, struct worker *thread, const struct op *op, bool may_defer,
+                     uint64_t *grown)
 {
-    struct load *load = context;
     struct slot_load *item = &load->slots[load->places[op->slot]];
-    make_room(load, op->payload.size);
+    struct copy_adapter *adapter = thread->adapter;
     if (item->stage != SLOT_ACTIVE) {
-        return;
+        return true;
     }
-    struct slot *slot = load_lock_slot(load->helper, op->slot);
+    struct slot *slot = load_lock_slot(thread, op->slot);
     /* An effect may take long, however short it is. */
-    const bool is_long = op->kind == OP_EFFECT || op->payload.size >= REQUEST_LARGE;
+    const bool is_long = (op->kind == OP_EFFECT && !may_defer) || op->payload.size >= REQUEST_LARGE;
     if (is_long) {
         slot_is_long(slot);
     }
-    if (slot->copy.is_loading && !copy_load(&slot->copy, &load->helper->adapter->copies, op)) {
-        slot_set_put(&load->loader->unfit, op->slot, true);
+    adapter->may_defer = may_defer;
+    adapter->skipped = item->applied;
+    if (slot->copy.is_loading && !copy_load(&slot->copy, &adapter->copies, op) &&
+        !adapter->deferred) {
+        copy_end_load(&slot->copy, &adapter->copies, false);
+        item->is_unfit = true;
     }
+    const bool is_deferred = adapter->deferred;
+    item->applied = is_deferred ? adapter->applied : 0;
+    adapter->may_defer = adapter->deferred = false;
+    adapter->skipped = 0;
     const uint64_t bytes =
         slot->copy.is_loading ? databases_memory(slot_keys(slot)) + databases_memory(slot->incoming)
                               : 0;
     is_long ? slot_unlock_long(slot) : slot_unlock(slot);
     const uint64_t taken = bytes + (op->payload.size > DISK_READ_SIZE ? op->payload.size : 0);
-    load->grown += op_size(op) + (bytes > item->bytes ? bytes - item->bytes : 0);
+    *grown += op_size(op) + (bytes > item->bytes ? bytes - item->bytes : 0);
     item->bytes = bytes;
     item->peak = taken > item->peak ? taken : item->peak;
+    return !is_deferred;
+}
+
+static void apply_alone(void *context, const struct op *op)
+{
+    struct load *load = context;
+    make_room(load, op->payload.size);
+    (void)apply_op(load, load->helper, op, false, &load->grown);
+}
+
+/* A short command can make a huge value. The lanes leave such a command to apply_alone, or several
+ * threads could each add such a value before the memory is measured. */
+static bool apply_in_lane(void *context, struct worker *thread, const struct op *op,
+                          uint64_t *grown)
+{
+    return op->kind != OP_REFILL_EFFECT && apply_op(context, thread, op, true, grown);
+}
+
+static bool has_room_for_lanes(struct load *load)
+{
+    const int64_t limit = mark_of(load, MARK_LIMIT);
+    return limit == INT64_MAX ||
+           has_room(load, MARK_LIMIT, (uint64_t)limit / LANES_SHARE + load_lanes_memory());
+}
+
+static bool lanes_may_go_on(void *context, uint64_t grown)
+{
+    struct load *load = context;
+    load->grown += grown;
+    return (int64_t)load->grown < mark_of(load, MARK_LIMIT) / MEASURE_SHARE ||
+           has_room_for_lanes(load);
+}
+
+static void begin_lanes(struct load *load)
+{
+    const struct lanes_owner owner = {load, apply_in_lane, apply_alone, lanes_may_go_on,
+                                      (uint64_t)mark_of(load, MARK_LIMIT) / MEASURE_SHARE};
+    assert(load->lanes == NULL);
+    load->lanes = has_room_for_lanes(load) ? load_lanes_create(load->helper, &owner) : NULL;
+}
+
+static void end_lanes(struct load *load)
+{
+    load_lanes_destroy(load->lanes);
+    load->lanes = NULL;
+}
+
+static void load_op(void *context, const struct op *op)
+{
+    struct load *load = context;
+    if (load->lanes == NULL) {
+        apply_alone(load, op);
+    } else if (!load_lanes_add(load->lanes, op)) {
+        end_lanes(load);
+    }
 }
 
 /* Activates the first pending slots whose known peaks fit into `room`, and at least one. */
@@ -294,8 +371,15 @@ static int run_pass(struct load *load, double room)
     }
     atomic_store(&load->loader->read_bytes, 0);
     atomic_fetch_add(&load->loader->pass, 1);
+    begin_lanes(load);
     const int result =
         disk_index_visit(load->loader->index, &load->files.source, load->active, load_op, load);
+    end_lanes(load);
+    for (size_t i = 0; i < load->slot_count; i++) {
+        if (load->slots[i].is_unfit) {
+            slot_set_put(&load->loader->unfit, load->slots[i].index, true);
+        }
+    }
     enter_large_read(load, 0);
     return load->is_too_big                     ? TORC_ETOOBIG
            : atomic_load(&load->node->stopping) ? TORC_ECLOSED
@@ -334,7 +418,7 @@ static int64_t measure_outside(int64_t resident)
 }
 
 /* The resident size without freed memory, for which no key may be evicted. A purge does not wait
- * for the allocator's own thread, so freed pages may still be resident. */
+ * for a worker that is purging too, so freed pages may still be resident. */
 static int64_t measure_at_rest(struct load *load)
 {
     const int64_t freeing = (int64_t)node_freeing(load->node);
@@ -515,6 +599,7 @@ int load_targets(struct loader *loader, struct worker *helper,
     load_init(load, loader, helper, targets);
     choose_eviction(load);
     ledger_enter(load->node, ACCOUNT_LOADING, own_bytes);
+    allocator_pause_background();
     load->outside = measure_outside(measure(load));
     int result = run_pass(load, INFINITY);
     if (result == TORC_OK && !has_room(load, MARK_FULL, 0)) {
@@ -524,6 +609,7 @@ int load_targets(struct loader *loader, struct worker *helper,
         result = survey(load);
         result = result == TORC_OK ? fill(load) : result;
     }
+    allocator_resume_background();
     loader->evicted_keys = load->eviction.evicted_keys;
     ledger_enter(load->node, ACCOUNT_LOADING, -own_bytes);
     folder_source_deinit(&load->files);

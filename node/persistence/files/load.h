@@ -10,6 +10,8 @@
  *   filling  Each pass loads as many slots as there is room for, and then thins them. The slots
  *            that shrink most come first, while there is most room.
  *
+ * Other helpers take part in a pass until memory is about to run short (load_lanes.h).
+ *
  * A pass keeps at least one slot active, so a slot that alone exceeds the limit is loaded anyway.
  */
 #ifndef TORC_NODE_PERSISTENCE_FILES_LOAD_H
