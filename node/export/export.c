@@ -32,7 +32,8 @@
 #define BEGIN_PAUSE_MS 100       /* between two attempts, at most */
 #define IDLE_PAUSE_MS 1          /* after a round without records, or while the client lags */
 #define BUSY_PAUSE_MS 1          /* after each round, while clients need the processors too */
-#define BUSY_FOR_MS 20           /* the node counts as busy for so long after a request */
+#define DELAY_FACTOR 8           /* further pause, by the time that the round has spent in queues */
+#define DELAY_PAUSE_MS_MAX 4
 #define ALIVE_MS (SNAPSHOT_IDLE_MS / 10)
 #define STALL_LIMIT_MS 60000 /* as Redis's repl-timeout */
 #define NUMBERS_MAX 5        /* arguments of a request to a node */
@@ -71,9 +72,10 @@ struct export
     uint16_t version;     /* the lowest RDB version that has all that was surveyed */
     bool has_advanced;    /* the survey of some node, in this round */
     uint64_t crc;
-    uint64_t size;                           /* of the file so far */
-    uint64_t started_ms, asked_ms, moved_ms; /* monotonic clock */
-    uint64_t activity, active_ms; /* a counter of the node's other work, and when it last grew */
+    uint64_t size;                              /* of the file so far */
+    uint64_t started_ms, asked_ms, moved_ms;    /* monotonic clock */
+    enum snapshot_pace pace;                    /* the most pressing of the round under way */
+    uint64_t round_began_us, quickest_round_us; /* of reading; 0 = none yet */
     char mark[RDB_SYNC_MARK_SIZE + 1];
     char failure[FAILURE_SIZE]; /* the first error of this attempt; "" = none */
     bool is_permanent;          /* the failure would also end another attempt */
@@ -136,16 +138,25 @@ static void ask(struct export *export, struct source *source, const char *comman
 }
 
 /* False if `reply` is not a valid reply to torc.export.read. */
-static bool take_records(struct source *source, struct bytes reply)
+static bool take_records(struct export *export, struct source *source, struct bytes reply)
 {
     struct bytes records;
-    if (*reply.data != '*' || element_number(reply, &reply) != 2 || *reply.data != ':') {
+    const bool has_pace = level_has(export->view->level, FEATURE_EXPORT_PACE);
+    if (*reply.data != '*' || element_number(reply, &reply) != 2 + has_pace || *reply.data != ':') {
         return false;
     }
     const int64_t progress = element_number(reply, &reply);
-    if (progress < SNAPSHOT_MORE || progress > SNAPSHOT_DONE || !reply_read_bulk(reply, &records)) {
+    int64_t pace = !has_pace            ? SNAPSHOT_FREE
+                   : *reply.data == ':' ? element_number(reply, &reply)
+                                        : -1;
+    if (progress < SNAPSHOT_MORE || progress > SNAPSHOT_DONE || pace < SNAPSHOT_FREE ||
+        pace > SNAPSHOT_URGENT || !reply_read_bulk(reply, &records)) {
         return false;
     }
+    if (!has_pace && records.size >= READ_SIZE / 2) {
+        pace = SNAPSHOT_URGENT; /* more than one step of the scan, so records queue up */
+    }
+    export->pace = pace > export->pace ? (enum snapshot_pace)pace : export->pace;
     source->progress = (enum snapshot_progress)progress;
     source->offset += records.size;
     buf_append(&source->records, records.data, records.size);
@@ -174,7 +185,7 @@ static bool take_result(struct export *export, struct source *source, struct byt
     switch (export->stage) {
     case STAGE_BEGIN: return bytes_equal(reply, BYTES_LITERAL("+OK\r\n"));
     case STAGE_SURVEY: return take_survey(export, source, reply);
-    case STAGE_READ: return take_records(source, reply);
+    case STAGE_READ: return take_records(export, source, reply);
     }
     return false;
 }
@@ -406,20 +417,20 @@ static void survey_on(struct export *export)
 
 /* ---- reading ---- */
 
-/* True if this node has served requests lately. The other nodes are then likely to be busy too. */
-static bool has_clients_at_work(struct export *export)
+/* The pause after a round that has made progress. The requests of a round wait in the same queues
+ * as those of clients. So a round that takes longer than the quickest one shows that clients wait
+ * too, and the export backs off, as LEDBAT does. */
+static uint64_t choose_pause_ms(struct export *export)
 {
-    const struct node *node = export->join.worker->node;
-    const uint64_t now_ms = clock_monotonic_ms();
-    uint64_t activity = 0;
-    for (unsigned i = 0; i < node->worker_count; i++) {
-        const struct worker_stats *stats = &node->workers[i]->stats;
-        activity += stat_read(&stats->bytes_in) + stat_read(&stats->commands_from_peers) +
-                    stat_read(&stats->effects_applied);
+    const uint64_t took_us = clock_monotonic_us() - export->round_began_us + 1;
+    if (export->pace != SNAPSHOT_BUSY) {
+        return 0;
     }
-    export->active_ms = activity != export->activity ? now_ms : export->active_ms;
-    export->activity = activity;
-    return now_ms < export->active_ms + BUSY_FOR_MS;
+    if (export->quickest_round_us == 0 || took_us < export->quickest_round_us) {
+        export->quickest_round_us = took_us;
+    }
+    const uint64_t more_ms = (took_us - export->quickest_round_us) * DELAY_FACTOR / 1000;
+    return BUSY_PAUSE_MS + (more_ms < DELAY_PAUSE_MS_MAX ? more_ms : DELAY_PAUSE_MS_MAX);
 }
 
 static void after_read(void *owner)
@@ -427,7 +438,6 @@ static void after_read(void *owner)
     struct export *export = owner;
     const uint64_t size = export->size;
     bool is_whole = true;
-    bool is_behind = false; /* records queue up at a node, and take its memory */
     if (export->failure[0] != '\0') {
         finish(export);
         return;
@@ -436,7 +446,6 @@ static void after_read(void *owner)
     const size_t first = export->within == NULL ? 0 : (size_t)(export->within - export->sources);
     for (size_t i = 0; i < export->source_count; i++) {
         struct source *source = &export->sources[(first + i) % export->source_count];
-        is_behind = is_behind || buf_size(&source->records) >= READ_SIZE / 2;
         send_records(export, source);
         is_whole = is_whole && source->progress == SNAPSHOT_DONE && buf_size(&source->records) == 0;
     }
@@ -445,7 +454,7 @@ static void after_read(void *owner)
     } else if (export->size == size) {
         pause_for(export, IDLE_PAUSE_MS);
     } else {
-        pause_for(export, !is_behind && has_clients_at_work(export) ? BUSY_PAUSE_MS : 0);
+        pause_for(export, choose_pause_ms(export));
     }
 }
 
@@ -468,6 +477,8 @@ static void read_on(struct export *export)
         return;
     }
     export->asked_ms = now_ms;
+    export->round_began_us = clock_monotonic_us();
+    export->pace = snapshot_pace(export->join.worker->node);
     export->join.done = after_read;
     for (size_t i = 0; i < export->source_count; i++) {
         struct source *source = &export->sources[i];

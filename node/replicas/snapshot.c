@@ -17,6 +17,9 @@
 /* Of keys and values in one scan step: about 50 microseconds. */
 #define SNAPSHOT_STEP_BYTES (16u * 1024)
 #endif
+#define QUICK_STEP_BYTES (4 * SNAPSHOT_STEP_BYTES) /* unless the pace is SNAPSHOT_BUSY */
+#define BUSY_FOR_MS 20              /* the node counts as busy for so long after a request */
+#define URGENT_SHARE 4              /* of its room: a snapshot that takes more is in a hurry */
 #define PIECE_BYTES (30u * 1024)    /* of a big value: nearly fills a buffer of a power of two */
 #define SLOT_STEP_BYTES 32          /* what visiting a slot costs of the step's budget */
 #define SURVEY_STEP_COUNT 1024      /* slots and keys that one step of the survey looks at */
@@ -58,6 +61,7 @@ struct snapshot {
     struct survey_place surveyed;
     uint16_t version; /* the lowest RDB version that has all keys saved or surveyed so far */
     bool was_read;
+    uint64_t activity, active_ms; /* a counter of the node's other work, and when it last grew */
     /* any thread */
     _Atomic bool has_remains; /* slots may still hold state of a snapshot that has ended */
 };
@@ -116,16 +120,20 @@ static void stop(struct node *node, uint64_t cut, const char *failure)
 }
 
 /* Nothing is evicted or refused for a snapshot: it gets what is free, and part of the overshoot. */
-static bool has_room(const struct node *node)
+static uint64_t room_of(const struct node *node)
 {
     const uint64_t limit = ledger_mark(node, MARK_LIMIT);
     const uint64_t data = node_memory(node);
-    const uint64_t wanted = ledger_balance(&node->ledger, ACCOUNT_SNAPSHOT);
     if (limit == 0) {
-        return wanted <= UNLIMITED_BYTES_MIN || wanted <= data;
+        return data > UNLIMITED_BYTES_MIN ? data : UNLIMITED_BYTES_MIN;
     }
     const int64_t free = ledger_free(node);
-    return wanted <= limit / 100 * OVERSHOOT_SHARE_PERCENT + (uint64_t)(free > 0 ? free : 0);
+    return limit / 100 * OVERSHOOT_SHARE_PERCENT + (uint64_t)(free > 0 ? free : 0);
+}
+
+static bool has_room(const struct node *node)
+{
+    return ledger_balance(&node->ledger, ACCOUNT_SNAPSHOT) <= room_of(node);
 }
 
 /* Unlocks after a change of the queue. False: the snapshot has failed. */
@@ -207,7 +215,7 @@ static bool save(struct snapshot_sink *sink, struct keyspace *keys, const struct
     struct slot_snapshot *part = (struct slot_snapshot *)sink;
     const bool is_scanned = part->scanned_keys == keys &&
                             bytes_equal(buf_bytes(&part->scanned_key), object_key(object));
-    const size_t size = object_memory(object);
+    const size_t size = object_weight(object);
     if (size > part->stall_left) {
         stop(part->node, part->cut, TOO_LARGE);
         return false;
@@ -412,10 +420,9 @@ static bool is_primary(const struct node *node, const struct view *view, uint32_
 
 /* Returns the slot at which to continue. `view` is the view in which the snapshot began. */
 static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms,
-                     const struct view *view, uint32_t slot, struct answer *answer)
+                     const struct view *view, uint32_t slot, size_t budget, struct answer *answer)
 {
     struct node *node = worker->node;
-    size_t budget = SNAPSHOT_STEP_BYTES;
     while (slot < SLOT_COUNT && budget > 0 &&
            (!is_primary(node, view, slot) ||
             scan_slot(worker, &node->slots[slot], terms, &budget, answer))) {
@@ -608,6 +615,36 @@ const char *snapshot_survey(struct worker *worker, uint64_t id, struct snapshot_
     return NULL;
 }
 
+/* Grows with each request of a client, also through another node, but not with the reader's. */
+static uint64_t count_activity(const struct node *node)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const struct worker_stats *stats = &node->workers[i]->stats;
+        sum += stat_read(&stats->bytes_in) + stat_read(&stats->hits) + stat_read(&stats->misses) +
+               stat_read(&stats->changes) + stat_read(&stats->effects_applied);
+    }
+    return sum;
+}
+
+enum snapshot_pace snapshot_pace(struct node *node)
+{
+    struct snapshot *snapshot = node->snapshot;
+    const uint64_t now_ms = clock_monotonic_ms();
+    const uint64_t activity = count_activity(node);
+    const bool is_tight =
+        ledger_balance(&node->ledger, ACCOUNT_SNAPSHOT) > room_of(node) / URGENT_SHARE;
+    spin_lock(&snapshot->lock);
+    snapshot->active_ms = activity != snapshot->activity ? now_ms : snapshot->active_ms;
+    snapshot->activity = activity;
+    const bool is_busy = now_ms < snapshot->active_ms + BUSY_FOR_MS;
+    const bool is_behind = snapshot->queue.size >= QUEUED_ENOUGH / 2;
+    spin_unlock(&snapshot->lock);
+    return is_tight || (is_busy && is_behind) ? SNAPSHOT_URGENT
+           : is_busy                          ? SNAPSHOT_BUSY
+                                              : SNAPSHOT_FREE;
+}
+
 enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
                                      struct answer *answer)
 {
@@ -628,7 +665,12 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     uint32_t slot = snapshot->next_slot;
     spin_unlock(&snapshot->lock);
 
-    slot = scans ? scan(worker, &terms, view, slot, answer) : slot;
+    read->pace = snapshot_pace(node);
+    read->tells_pace = level_has(view->level, FEATURE_EXPORT_PACE);
+    /* An older reader would take a large reply for a sign of urgency. */
+    const size_t budget =
+        read->tells_pace && read->pace != SNAPSHOT_BUSY ? QUICK_STEP_BYTES : SNAPSHOT_STEP_BYTES;
+    slot = scans ? scan(worker, &terms, view, slot, budget, answer) : slot;
     answer_guard(answer, worker->term);
     const bool has_moved =
         is_overtaken(node, view, terms.reader, SLOT_COUNT); /* the scan checks its slots */

@@ -9,8 +9,9 @@
  *      a slot passes the cut ─┬─► a key is about to change ─┬─► queue ──► the reader
  *                             └─► the reader's scan ────────┘
  *
- * A snapshot never delays a client or evicts a key. Instead it fails if memory runs short, or if a
- * slot moves away before it is saved.
+ * The scan's steps are short while the node has clients, and the reader pauses between them: see
+ * enum snapshot_pace. A snapshot never delays a client or evicts a key. Instead it fails if memory
+ * runs short, or if a slot moves away before it is saved.
  */
 #ifndef TORC_NODE_REPLICAS_SNAPSHOT_H
 #define TORC_NODE_REPLICAS_SNAPSHOT_H
@@ -57,11 +58,22 @@ enum snapshot_progress {
     SNAPSHOT_DONE = 2,
     SNAPSHOT_FAILED = 3,
 };
+/* How soon a node wants to be read again. These values are part of the protocol too. */
+enum snapshot_pace {
+    SNAPSHOT_FREE = 0,   /* the node has no clients, so it does not mind */
+    SNAPSHOT_BUSY = 1,   /* after a pause: the node has served clients a moment ago */
+    SNAPSHOT_URGENT = 2, /* at once: records queue up, or the snapshot's memory may run out */
+};
+/* The pace that this node's clients and memory ask for now. */
+enum snapshot_pace snapshot_pace(struct node *node);
+
 struct snapshot_read {
     uint64_t id;
     uint64_t offset; /* bytes that the reader has got so far */
     size_t size_max; /* 0 only says that the reader is alive */
     struct buf bytes;
+    enum snapshot_pace pace;
+    bool tells_pace;   /* the reader understands `pace` */
     const char *error; /* with SNAPSHOT_FAILED; static */
 };
 /* Advances the node's counter to the cut, scans a little further, and appends records to

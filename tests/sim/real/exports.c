@@ -265,3 +265,82 @@ void export_under_load(struct client *client)
     scenario_end_load(client);
     check(client);
 }
+
+/* ---- the pace ---- */
+
+#define PACED_KEYS 600
+#define FULL_KEYS 3100
+#define FULL_LIMIT (1100L << 10)
+#define LONG_NAME 300 /* so that each changed key costs the snapshot much memory */
+
+static uint64_t time_export(struct client *client)
+{
+    client_connect_to(client, host_at(0));
+    fiber_sleep(50 * MS); /* so that earlier requests no longer count as load */
+    const uint64_t began = world_now();
+    if (!export_once(client, false)) {
+        fail("exports", "an export fails, with no fault");
+    }
+    trace("the export took %llu ms", (unsigned long long)((world_now() - began) / MS));
+    return world_now() - began;
+}
+
+/* The collecting node learns nothing of this client. */
+static void ping_another_node(struct client *client)
+{
+    for (client_connect_to(client, host_at(1)); scenario.phase == PHASE_LOAD; fiber_sleep(MS)) {
+        must(client, client_call(client, "PING"));
+    }
+}
+
+void export_by_the_load(struct client *client)
+{
+    for (unsigned i = 0; i < PACED_KEYS; i++) {
+        must(client, client_call(client, "SET paced:%u #250", i));
+    }
+    const uint64_t idle = time_export(client);
+    scenario_add_listener("pinger", ping_another_node)->is_steady = true;
+    const uint64_t busy = time_export(client);
+    /* With one key in each step, a node needs about PACED_KEYS / 3 steps, and as many pauses. */
+    if (busy < PACED_KEYS / 4 * MS || busy < 3 * idle) {
+        fail("exports", "an export takes %llu ms beside a client, and %llu ms alone",
+             (unsigned long long)(busy / MS), (unsigned long long)(idle / MS));
+    }
+    scenario_end_load(client);
+}
+
+void export_set_up_full_node(void)
+{
+    scenario = (struct scenario){.node_count = 1, .copies = 1, .threads = 2, .is_calm = true};
+    APPEND(scenario.options, "--memory %ld ", FULL_LIMIT);
+}
+
+static void set_long_name(struct client *client, unsigned key)
+{
+    must(client, client_call(client, "SET %0*u 1", LONG_NAME, key));
+}
+
+static void overwrite_all_the_time(struct client *client)
+{
+    for (client_connect(client); scenario.phase == PHASE_LOAD; fiber_sleep(MS / 2)) {
+        set_long_name(client, draw_index(FULL_KEYS));
+    }
+}
+
+/* At the gentle pace, the names of the changed keys could outgrow the memory for snapshots. */
+void export_at_a_full_node(struct client *client)
+{
+    for (unsigned key = 0; key < FULL_KEYS; key++) {
+        set_long_name(client, key);
+    }
+    scenario_add_listener("writer", overwrite_all_the_time)->is_steady = true;
+    const uint64_t tight = time_export(client);
+    client_connect(client);
+    must(client, client_call(client, "CONFIG SET memory 0"));
+    const uint64_t roomy = time_export(client);
+    if (tight > roomy * 4 / 5) {
+        fail("exports", "an export takes %llu ms at a full node, and %llu ms without a limit",
+             (unsigned long long)(tight / MS), (unsigned long long)(roomy / MS));
+    }
+    scenario_end_load(client);
+}

@@ -5,5 +5,8 @@
 #include "tests/sim/real/client.h"
 
 void export_under_load(struct client *client);
+void export_by_the_load(struct client *client);
+void export_set_up_full_node(void);
+void export_at_a_full_node(struct client *client);
 
 #endif

@@ -108,6 +108,7 @@ const struct planted_fault planted_faults[] = {
     [LAST_COPY_ACCUSED] = {"last-copy-accused", "disks-that-hang"},
     [NO_RESERVE] = {"no-reserve", "disks-filled-by-others"},
     [ROOM_UNKEPT] = {"room-unkept", "disks-filled-by-keys"},
+    [LOAD_UNTOLD] = {"load-untold", "export-by-the-load"},
     [QUEUE_UNBOUNDED] = {"queue-unbounded", "memory-beside-a-hanging-disk"},
     [BACKLOG_UNBOUNDED] = {"backlog-unbounded", "memory-beside-a-slow-replica"},
     [FAULTS] = {NULL, NULL}};

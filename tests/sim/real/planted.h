@@ -86,6 +86,7 @@ enum {
     FAREWELL_ANY_RUN,  /* a watcher's farewell counts only for the run that it names */
     FAREWELL_STALE,    /* a watcher's farewell names no epoch */
     DEATHS_APART,      /* with persistence, nodes that die together go down in one view */
+    LOAD_UNTOLD,       /* a node tells the exporting node that it has clients */
     QUEUE_UNBOUNDED,   /* the log's queue stays within what the ledger allows */
     BACKLOG_UNBOUNDED, /* writes wait for a replica whose backlog has outgrown its bound */
     FAULTS

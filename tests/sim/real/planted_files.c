@@ -1,4 +1,4 @@
-/* The planted faults of persistence: see planted.h. */
+/* The planted faults of persistence and of exports: see planted.h. */
 #include "base/error.h"
 #include "node/core/worker.h"
 #include "node/persistence/files/folder.h"
@@ -6,6 +6,7 @@
 #include "node/persistence/files/segment_room.h"
 #include "node/persistence/persistence.h"
 #include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
 #include "replication/copy_disk.h"
 #include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
@@ -131,4 +132,14 @@ bool __real_disk_room_is_short(const struct disk_room *room, bool was_short);
 REPLACE(bool, disk_room_is_short, const struct disk_room *room, bool was_short)
 {
     return !is_planted(ROOM_UNKEPT) && __real_disk_room_is_short(room, was_short);
+}
+
+enum snapshot_progress __real_snapshot_read(struct worker *worker, struct snapshot_read *read,
+                                            struct answer *answer);
+REPLACE(enum snapshot_progress, snapshot_read, struct worker *worker, struct snapshot_read *read,
+        struct answer *answer)
+{
+    const enum snapshot_progress progress = __real_snapshot_read(worker, read, answer);
+    read->pace = is_planted(LOAD_UNTOLD) ? SNAPSHOT_FREE : read->pace;
+    return progress;
 }

@@ -638,6 +638,8 @@ const struct script scripts[] = {
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
+    {"export-by-the-load", with_three_nodes_and_no_fault, export_by_the_load},
+    {"export-at-a-full-node", export_set_up_full_node, export_at_a_full_node},
     {"failing-allocations", with_failing_allocations, NULL},
     {"key-groups", with_key_groups, NULL},
     {"group-beside-all-keys", with_three_nodes_and_no_fault, groups_beside_all_keys},
