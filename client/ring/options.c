@@ -473,32 +473,33 @@ static bool set_import_option(struct import_request *out, int code, const char *
     }
 }
 
+static const struct option long_options[] = {
+    {"server", required_argument, NULL, 's'},
+    {"by", required_argument, NULL, 'b'},
+    {"for", required_argument, NULL, 'f'},
+    {"json", no_argument, NULL, 'j'},
+    {"yes", no_argument, NULL, 'y'},
+    {"watch", no_argument, NULL, 'w'},
+    {"keep", no_argument, NULL, 'k'},
+    {"rest", no_argument, NULL, 'r'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'v'},
+    {"replace", no_argument, NULL, 'R'},
+    {"flush", no_argument, NULL, 'E'},
+    {"dry-run", no_argument, NULL, 'D'},
+    {"follow", no_argument, NULL, 'F'},
+    {"switch", no_argument, NULL, 'S'},
+    {"source-master", required_argument, NULL, 'M'},
+    {"source-password-file", required_argument, NULL, 'P'},
+    {"source-ca", required_argument, NULL, 'A'},
+    {"source-cert", required_argument, NULL, 'C'},
+    {"source-key", required_argument, NULL, 'K'},
+    LOGIN_OPTION_ROWS,
+    {NULL, 0, NULL, 0},
+};
+
 int ring_options_parse(struct ring_options *out, int argc, char **argv, char error[RING_ERROR_SIZE])
 {
-    static const struct option long_options[] = {
-        {"server", required_argument, NULL, 's'},
-        {"by", required_argument, NULL, 'b'},
-        {"for", required_argument, NULL, 'f'},
-        {"json", no_argument, NULL, 'j'},
-        {"yes", no_argument, NULL, 'y'},
-        {"watch", no_argument, NULL, 'w'},
-        {"keep", no_argument, NULL, 'k'},
-        {"rest", no_argument, NULL, 'r'},
-        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},
-        {"replace", no_argument, NULL, 'R'},
-        {"flush", no_argument, NULL, 'E'},
-        {"dry-run", no_argument, NULL, 'D'},
-        {"follow", no_argument, NULL, 'F'},
-        {"switch", no_argument, NULL, 'S'},
-        {"source-master", required_argument, NULL, 'M'},
-        {"source-password-file", required_argument, NULL, 'P'},
-        {"source-ca", required_argument, NULL, 'A'},
-        {"source-cert", required_argument, NULL, 'C'},
-        {"source-key", required_argument, NULL, 'K'},
-        LOGIN_OPTION_ROWS,
-        {NULL, 0, NULL, 0},
-    };
     struct words words = {.count = 0};
     const char *accepted = NULL; /* the last good word: getopt stays behind it within "-xy" */
     *out = (struct ring_options){.verb = RING_STATUS, .login = LOGIN_DEFAULTS};

@@ -7,6 +7,8 @@
 #define VIEWS_SECONDS 0.3
 #define SCANNED_KEYS_PER_SECOND 3e6 /* by each node; they scan at the same time */
 #define COPIED_KEYS_PER_SECOND 2e5
+#define SPREAD_KEYS_PER_SECOND 1e5 /* keys for different slots need a request each */
+#define HOLD_SECONDS_MAX 30        /* with the default --proxy-timeout-ms */
 #define COPIED_BYTES_PER_SECOND 1e8
 
 /* How long requests for the moving keys wait; negative = unknown. */
@@ -20,10 +22,12 @@ static double wait_seconds(const struct group_plan *plan)
     const double scan = group_proposal_removes(plan->proposal)
                             ? 0
                             : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
-    return !plan->is_measured
-               ? -1
-               : VIEWS_SECONDS + scan + (double)plan->moved.keys / COPIED_KEYS_PER_SECOND +
-                     (double)plan->moved.bytes / COPIED_BYTES_PER_SECOND;
+    const double keys_per_second = key_groups_target_slot(plan->next) == GROUPS_OWN_SLOTS
+                                       ? SPREAD_KEYS_PER_SECOND
+                                       : COPIED_KEYS_PER_SECOND;
+    return !plan->is_measured ? -1
+                              : VIEWS_SECONDS + scan + (double)plan->moved.keys / keys_per_second +
+                                    (double)plan->moved.bytes / COPIED_BYTES_PER_SECOND;
 }
 
 static bool is_member(const struct group_prefix *prefix, const char *name)
@@ -158,6 +162,9 @@ static void render_wait(struct buf *out, const struct group_plan *plan)
                       "These are %s keys, with %s bytes. Requests for them wait for about %s.\n"
                       "Commands on all keys, such as DBSIZE, wait about twice as long.\n",
                       keys, bytes, duration);
+    if (wait_seconds(plan) > HOLD_SECONDS_MAX) {
+        buf_append_text(out, "After 6 times --proxy-timeout-ms, they get TRYAGAIN instead.\n");
+    }
 }
 
 /* A prefix of the planned group, as it will be once the change has begun. */

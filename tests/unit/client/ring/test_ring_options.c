@@ -203,6 +203,9 @@ START_TEST(groups)
     ck_assert_uint_eq(options.group.prefix_count, 0);
     REFUSE("group: too few arguments; accepted: group add", "-s", "a:1", "group");
     REFUSE("group: too few", "-s", "a:1", "group", "add", "jobs");
+    REFUSE("group: too few", "-s", "a:1", "group", "add", "--rest");
+    REFUSE("--rest: only with group add", "-s", "a:1", "group", "remove", "jobs", "--rest");
+    REFUSE("--rest: only with group add", "-s", "a:1", "status", "--rest");
     REFUSE("group: too many", "-s", "a:1", "group", "remove", "jobs", "a:");
     REFUSE("group: unknown action 'drop'", "-s", "a:1", "group", "drop", "jobs");
     REFUSE("--keep: only with group add", "-s", "a:1", "group", "remove", "jobs", "--keep");
