@@ -14,7 +14,6 @@
 
 static struct {
     const char *change;         /* the request under test */
-    int64_t key_count;          /* of the cluster */
     uint64_t get_max, size_max; /* the longest waits */
 } run;
 
@@ -38,7 +37,7 @@ static void count_keys(struct client *client)
 {
     const uint64_t began = world_now();
     const struct reply *reply = client_call(client, "DBSIZE");
-    if (outcome_of(client, reply) == OUTCOME_DONE && reply->number != run.key_count) {
+    if (outcome_of(client, reply) == OUTCOME_DONE && reply->number != KEYS) {
         fail("groups", "DBSIZE counts %lld keys", (long long)reply->number);
     }
     run.size_max = longer(run.size_max, began);
@@ -61,7 +60,6 @@ static void prepare(struct client *client)
     for (unsigned i = 0; i < KEYS; i++) {
         must(client, client_call(client, "SET job:%u %u", i, i + 1));
     }
-    run.key_count += KEYS;
     run.change = chance(0.5) ? "TORC.GROUP ADD jobs PREFIXES job:" : "TORC.GROUP ADD jobs REST";
     if (chance(0.5)) {
         must(client, client_call(client, "%s", run.change));
@@ -216,28 +214,30 @@ void group_holds_set_up_snapshots(void)
         (struct scenario){.node_count = 3, .copies = 2, .threads = 2, .persist = PERSIST_SNAPSHOT};
 }
 
-/* The keys were once held while the nodes wrote all other keys too. */
+/* The keys were once held while the nodes wrote all keys, which a closed log must begin with. Now
+ * the logs are opened before, and stay open however long the copy takes. */
 void group_holds_beside_a_snapshot(struct client *client)
 {
     client_connect_to(client, host_at(0));
     must(client, client_call(client, "CONFIG SET snapshot-every 0"));
-    for (unsigned i = 0; i < 4; i++) {
-        must(client, client_call(client, "TORC.GROUP ADD pad%u PREFIXES pad:%u", i, i));
-    }
-    for (run.key_count = 0; run.key_count < 4000; run.key_count++) {
-        must(client,
-             client_call(client, "SET pad:%u:%u #3000", draw_index(4), (unsigned)run.key_count));
-    }
     prepare(client);
-    const uint64_t began = world_now();
-    must(client, client_call(client, "SAVE"));
-    const uint64_t snapshot_time = world_now() - began;
-    fiber_sleep(SECOND);
-    start_readers();
-    must(client, client_call(client, "%s", run.change));
-    fiber_sleep(100 * MS);
-    expect_within("GET", run.get_max, snapshot_time);
-    scenario.phase = PHASE_SETTLING;
+    for (unsigned i = scenario.node_count; i-- > 0;) {
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "CONFIG SET proxy-timeout-ms 60000"));
+    }
+    for (unsigned i = scenario.node_count; i-- > 0;) { /* short enough for a change to wait */
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "CLIENT PAUSE 2500 WRITE"));
+    }
+    begin_change(client, GROUPS_DRAIN);
+    for (; key_groups_hold_keys(groups_at(0)); fiber_sleep(MS)) {
+        for (unsigned i = 0; i < scenario.node_count; i++) {
+            if (!atomic_load(&host_at(i)->node->disk.listens)) {
+                fail("groups", "the log of %s is closed while keys are held", host_at(i)->name);
+            }
+        }
+    }
+    must(client, client_read(client));
     cycle_power(client, 0);
     check_keys(client);
 }
@@ -265,7 +265,7 @@ void group_holds_nothing_if_refused(struct client *client)
     check_keys(client);
 }
 
-/* The change is undone, and its copies are deleted although the slots take no writes. */
+/* The change ends, and the stale copies are deleted although the slots take no writes. */
 void group_holds_until_a_replica_dies(struct client *client)
 {
     prepare(client);
@@ -273,7 +273,10 @@ void group_holds_until_a_replica_dies(struct client *client)
     begin_change(client, GROUPS_COPY);
     const uint64_t began = world_now();
     host_kill(host_at(2), true);
-    expect_undone(client_read(client), "min-replicas-to-write");
+    const struct reply *reply = client_read(client);
+    if (reply == NULL || reply->type == REPLY_FAILURE) { /* or the replica had got all keys */
+        expect_undone(reply, "min-replicas-to-write");
+    }
     if (must(client, client_call(client, "DBSIZE"))->number != KEYS) {
         fail("groups", "copies of the keys are left");
     }

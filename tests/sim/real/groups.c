@@ -57,7 +57,7 @@ static void queue_addition(struct client *client, const struct group *group)
 
 static bool is_undone(const struct reply *reply)
 {
-    return reply != NULL && strstr(reply->text, "the change was undone") != NULL &&
+    return reply != NULL && strstr(reply->text, "no key has moved") != NULL &&
            (!scenario.is_calm || scenario.memory_is_limited);
 }
 
