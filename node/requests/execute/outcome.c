@@ -101,11 +101,14 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     /* After such an error a client retries with the same request ID. A node does not retry. */
     const bool is_retried =
         (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
-    /* A disk that refuses writes must not be asked to log each refusal. */
-    const bool spares_disk =
-        call->lacks_replicas && atomic_load(&call->worker->node->disk.limits_writes);
     /* No later command can overtake a blocking one. */
-    if (is_retried || spares_disk || (flags & COMMAND_BLOCKING) != 0) {
+    if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
+        return;
+    }
+    /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
+     * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
+    if (call->lacks_replicas && atomic_load(&call->worker->node->disk.limits_writes)) {
+        (void)!outcomes_note(&slot->copy.outcomes, execution->write_name, reply);
         return;
     }
     struct buf storage = {0};

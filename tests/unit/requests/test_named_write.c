@@ -128,6 +128,27 @@ static void acknowledge_all(void)
     requests_check_acks(worker);
 }
 
+/* Otherwise the retry would be executed after the later write, once the disk has room again. */
+START_TEST(test_a_refusal_for_a_full_disk_is_remembered)
+{
+    static const char full[] = "-MISCONF persist is always, and a node's disk is full: make room "
+                               "on it, or delete keys\r\n";
+    lead(NODE_DOWN);
+    const uint64_t sequence = slot()->copy.sequence;
+    atomic_store(&fake->node.disk.takes, DISK_TAKES_DELETIONS);
+    atomic_store(&fake->node.disk.limits_writes, true);
+    ask(1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, full);
+    ck_assert_uint_eq(slot()->copy.sequence, sequence); /* nothing for the disk */
+    atomic_store(&fake->node.disk.takes, DISK_TAKES_ALL);
+    atomic_store(&fake->node.disk.limits_writes, false);
+    ask(2, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, ":1\r\n");
+    ask(1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, full);
+}
+END_TEST
+
 START_TEST(test_asked_twice_is_made_once)
 {
     lead(NODE_DOWN);
@@ -519,6 +540,7 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_asked_twice_is_made_once);
+    tcase_add_test(tests, test_a_refusal_for_a_full_disk_is_remembered);
     tcase_add_test(tests, test_one_effect_goes_to_the_members);
     tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
     tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
