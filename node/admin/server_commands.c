@@ -5,6 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/os/clock.h"
+#include "node/persistence/persistence.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
 
@@ -83,6 +84,15 @@ void server_help_command(struct call *call)
     command_reply_help(call, worker_node(call->worker)->commands);
 }
 
+/* True if a stop would lose keys that should be on disk, as far as that is known now. */
+static bool would_lose_keys(struct node *node)
+{
+    struct persistence_status status;
+    persistence_status(node, &status);
+    return status.mode != PERSIST_OFF && status.mode != PERSIST_ALWAYS && status.is_failing &&
+           status.has_last_copy;
+}
+
 void shutdown_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
@@ -109,6 +119,12 @@ void shutdown_command(struct call *call)
         reply_error(call->reply, atomic_load(&node->stopping) || atomic_load(&node->leaving)
                                      ? "ERR The shutdown has begun and cannot be aborted"
                                      : "ERR No shutdown in progress.");
+        return;
+    }
+    if (saves && !now && would_lose_keys(node)) {
+        reply_error(call->reply,
+                    "ERR Errors trying to SHUTDOWN: this node has the only copy of some keys, and "
+                    "cannot write to its disk. Repair the disk, or send SHUTDOWN NOSAVE");
         return;
     }
     atomic_store(&node->disk.skips_last_snapshot, !saves);

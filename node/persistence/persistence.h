@@ -38,6 +38,7 @@ struct persistence_status {
     bool is_failing;       /* this node's files do not follow its keys */
     int error;             /* the errno of that failure; 0 = the disk is too slow */
     bool hangs;            /* the failure is that the disk does not answer */
+    bool has_last_copy;    /* this node is the only owner of some slot */
     bool is_whole;         /* the promise of --persist always holds at this node */
     bool is_writing;       /* this node writes a checkpoint */
     bool is_saving;        /* a snapshot or a BGSAVE is under way in the cluster */

@@ -49,6 +49,8 @@ void persistence_publish(struct persistence_driver *driver)
         .error = log_driver_is_failing(log) ? log->error
                  : driver->health.is_short  ? ENOSPC
                                             : 0,
+        .has_last_copy =
+            driver->view != NULL && driver->self >= 0 && driver->has_last_copy[driver->self],
         .hangs = driver->health.hangs,
         .is_whole = mode == PERSIST_ALWAYS && log_driver_is_established(driver),
         .is_writing = log_driver_writes_checkpoint(driver),

@@ -128,6 +128,15 @@ def test_save_and_a_stop_end_while_all_disks_hang(hanging, new_cluster, mode):
     assert "hangs: exiting" in cluster[0].log()
 
 
+def test_shutdown_keeps_a_lone_node_whose_disk_fails(hanging, new_cluster):
+    node = persisting(new_cluster, 1, "everysec")[0]
+    with hanging(node):
+        ok(node, "SET", "key", "unsaved")
+        wait_until(lambda: info(node)["disk_failing"] == "1", 60)
+        assert "Errors trying to SHUTDOWN" in str(wait_for_reply(node, "SHUTDOWN"))
+        assert ok(node, "GET", "key") == b"unsaved"
+
+
 @contextlib.contextmanager
 def behind_a_paused_replica(new_cluster):
     """A primary that has been written to until it refuses, while no reply waits for its replica."""
