@@ -128,6 +128,7 @@ def test_save_and_a_stop_end_while_all_disks_hang(hanging, new_cluster, mode):
     assert "hangs: exiting" in cluster[0].log()
 
 
+@pytest.mark.failover  # a disk counts as hung after four leases
 def test_shutdown_keeps_a_lone_node_whose_disk_fails(hanging, new_cluster):
     node = persisting(new_cluster, 1, "everysec")[0]
     with hanging(node):
