@@ -99,7 +99,7 @@ def measure_transactions(options: harness.Options, report: Report, stack: contex
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
-    for labels, table in ((LOADS, measure_commands), (TRANSACTIONS, measure_transactions)):
+    for labels, table in ((list(LOADS), measure_commands), (list(TRANSACTIONS), measure_transactions)):
         if any(map(report.wants, labels)):
             with contextlib.ExitStack() as stack:
                 table(options, report, stack)
