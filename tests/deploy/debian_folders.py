@@ -73,7 +73,9 @@ def build(release, *options):
         if release == NATIVE:
             run(ROOT / "tools/make_packages.sh", BUILD, f"{stage}/packages", limit=LONG_S)
             options += ("--build-context", f"build={stage}")
-        buildah("build", "--pull-never", "--layers", "--file", DEPLOY / "Dockerfile",
+        else:
+            options += ("--layers",)  # not with a build context: buildah's cache ignores changes in it
+        buildah("build", "--pull-never", "--file", DEPLOY / "Dockerfile",
                 "--ignorefile", DEPLOY / "Dockerfile.dockerignore", "--build-arg", f"DEBIAN={release}",
                 "--build-arg", "CFLAGS=-O0 -w", *options, ROOT)
 

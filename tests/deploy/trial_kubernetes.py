@@ -269,7 +269,7 @@ def test_a_container_ends_with_its_node(release):
                        capture_output=True, timeout=LIMIT_S, check=False)
 
     release.install()
-    assert "torc_watcher_process_id:1" in release.ask("INFO", "server", pod=1).split()
+    assert "watcher_process_id:1" in release.ask("INFO", "server", pod=1).split()
     with checking_writers() as end_phase:
         slots = json.loads(release.ring("slots", "--json", *range(30)))
         key = next(each["key"] for each in slots if each["primary"]["host"].startswith("torc-1."))
