@@ -1,8 +1,9 @@
 #include "node/requests/execute/min_replicas.h"
 
 #include "node/commands/command.h"
-#include "node/commands/handlers.h"
 #include "node/core/peers.h"
+
+#include <string.h>
 
 static enum disk_takes stricter(enum disk_takes takes, const struct node *node, uint16_t peer)
 {
@@ -49,7 +50,7 @@ bool slot_lacks_replicas(const struct node *node, const struct slot *slot,
                          const struct command *command)
 {
     /* Stale copies of moved keys are deleted like expired keys, with or without replicas. */
-    if (slot_is_under_min_replicas(node, slot) && command->handler != torc_group_drop_command) {
+    if (slot_is_under_min_replicas(node, slot) && strcmp(command->name, "torc.group.drop") != 0) {
         return true;
     }
     return atomic_load_explicit(&node->disk.limits_writes, memory_order_relaxed) &&
