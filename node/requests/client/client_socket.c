@@ -241,6 +241,13 @@ static bool drain_or_close(struct connection *connection)
     return true;
 }
 
+/* Corked output does not begin to count as unread, because the client had no chance to read it. */
+static bool unread_has_changed(const struct connection *connection)
+{
+    const uint64_t counted = stat_read(&connection->session.output_bytes);
+    return buf_size(&connection->out) != counted && (counted > 0 || !cork_holds(connection));
+}
+
 static bool on_sent(void *context, ssize_t size)
 {
     struct connection *connection = context;
@@ -262,8 +269,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     cork_note_sent(connection);
     if (no_memory || is_finished(connection) ||
-        (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
-         !cork_holds(connection) && !unread_note(connection))) {
+        (TORC_UNLIKELY(unread_has_changed(connection)) && !unread_note(connection))) {
         connection_close(connection);
         return false;
     }

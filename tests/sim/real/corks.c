@@ -3,8 +3,11 @@
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
+#include <string.h>
+
 #define KEYS 30 /* so that some are at each node */
 #define PIPELINES 40
+#define LARGE_SIZE 400000 /* more than some sockets take at once */
 #define NEAR (2 * MS)
 #define FAR (60 * MS)
 #define AT_NEXT_TICK (25 * MS)
@@ -32,6 +35,27 @@ static uint64_t time_first_reply(struct client *client)
     return time;
 }
 
+/* The node once counted a large reply as unread until the rest of its pipeline was answered. Under
+ * memory pressure it then stopped reading those very replies from its peers. */
+static void check_unread_bytes(struct client *client)
+{
+    struct client observer = {.name = "observer", .is_steady = true};
+    client_connect_to(&observer, client->host);
+    client_queue(client, "ECHO #%u", LARGE_SIZE);
+    for (unsigned i = 0; i < KEYS; i++) {
+        client_queue(client, "GET key:%u", i);
+    }
+    must(client, client_read(client));
+    const char *info = must(&observer, client_call(&observer, "INFO clients"))->text;
+    if (strstr(info, "clients_output_bytes:0\r") == NULL) {
+        fail("corks", "a reply that was read counts as unread");
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        must(client, client_read(client));
+    }
+    client_close(&observer);
+}
+
 void corks_hold_replies_briefly(struct client *client)
 {
     unsigned together = 0;
@@ -49,5 +73,6 @@ void corks_hold_replies_briefly(struct client *client)
             fail("corks", "a slow peer delays an earlier reply by %.0f ms", (double)time / MS);
         }
     }
+    check_unread_bytes(client);
     delay_peers(client, 0);
 }
