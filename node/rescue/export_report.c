@@ -92,7 +92,7 @@ static bool report_keys(const struct rdb_output *output)
     const bool has_guessed = counts->doubtful_keys > 0;
     if (has_guessed) {
         printf("%-9s %" PRIu64 " keys were moving to or from a key group. Nothing tells which way, "
-                               "so the file has the group's copies\n",
+               "so the file has the group's copies\n",
                "doubtful", counts->doubtful_keys);
     }
     if (counts->stale_keys > 0) {
