@@ -244,16 +244,17 @@ uint64_t disk_effect_bytes(struct disk *disk)
     return bytes;
 }
 
-void disk_want_snapshot(struct disk *disk, struct ack_set *acks)
+void disk_want_snapshot(struct node *node, struct answer *answer)
 {
-    if (atomic_load(&disk->node->config.persist) != PERSIST_SNAPSHOT) {
+    struct disk *disk = &node->disk;
+    if (atomic_load(&node->config.persist) != PERSIST_SNAPSHOT) {
         return;
     }
-    const uint64_t count = cuts_now(&disk->node->cuts);
+    const uint64_t count = cuts_now(&node->cuts);
     uint64_t seen = atomic_load(&disk->snapshot_wanted);
     while (seen < count && !atomic_compare_exchange_weak(&disk->snapshot_wanted, &seen, count)) {
     }
-    ack_set_add(acks, disk->snapshots, count + 1, count + 1);
+    ack_set_add(&answer->acks, disk->snapshots, count + 1, count + 1);
     disk_wake_control(disk);
 }
 

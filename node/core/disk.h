@@ -38,6 +38,7 @@
 /* The log breaks if the writer keeps others waiting for so long. */
 #define DISK_PATIENCE_MS 1000
 
+struct answer;
 struct checkpoint;
 struct node;
 struct task;
@@ -134,7 +135,7 @@ void disk_limit_queue(struct disk *disk);
 void disk_unlock(struct disk *disk);
 /* For FLUSHALL, in the mode `snapshot`: asks for a snapshot with all that this node has seen, and
  * has the reply wait for it. A snapshot that fails ends the wait too, as in Redis. */
-void disk_want_snapshot(struct disk *disk, struct ack_set *acks);
+void disk_want_snapshot(struct node *node, struct answer *answer);
 /* Wakes the workers that wait for an acknowledgement of the stream. */
 void disk_wake_waiting(struct disk *disk, struct replica_stream *stream);
 /* Wakes the writer. `lock` is not held. */

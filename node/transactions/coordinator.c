@@ -268,7 +268,7 @@ static void end(struct coordinator *self, bool executed)
     self->request = NULL;
     set_stage(self, STAGE_OVER);
     if (executed && self->flushes_all) {
-        disk_want_snapshot(&self->worker->node->disk, &request->answer.acks);
+        disk_want_snapshot(self->worker->node, &request->answer);
     }
     request_returned(request, executed);
     /* Without lock queues, slots that still await the commit would refuse the next transaction. */

@@ -312,7 +312,7 @@ static void flush(struct call *call, bool all)
     }
     listeners_flushed_all(worker_node(call->worker), call->worker);
     if (complete && all) {
-        disk_want_snapshot(&worker_node(call->worker)->disk, &call->answer->acks);
+        disk_want_snapshot(worker_node(call->worker), call->answer);
     }
     if (complete) {
         reply_ok(call->reply);
