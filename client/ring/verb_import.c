@@ -203,16 +203,19 @@ static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 }
 
 /* An import stops at the first eviction that it notices, but the evicted keys are gone by then. The
- * memory is only an estimate, so the operator may go ahead. */
+ * memory is only an estimate, so the operator may go ahead. A script is stopped only if the source
+ * is sure not to fit: some values take far less than the estimate. */
 static enum exit_code confirm_evictions(struct import *import, uint64_t keys)
 {
     const struct session *session = import->transfer.session;
     const double room_bytes =
         import->request->replace ? import->memory.empty_bytes : import->memory.free_bytes;
-    if (keys == 0 || (double)import->plan.memory_bytes <= room_bytes) {
+    const bool is_script = !session->options->yes && isatty(STDIN_FILENO) != 1;
+    const uint64_t bytes = is_script ? import->plan.data_bytes : import->plan.memory_bytes;
+    if (keys == 0 || (double)bytes <= room_bytes) {
         return EXIT_WELL;
     }
-    if (!session->options->yes && isatty(STDIN_FILENO) != 1) {
+    if (is_script) {
         return session_refuse(EXIT_REFUSED,
                               "the source does not fit beside the cluster's %" PRIu64
                               " keys, which might be evicted, so nothing is changed; add a node, "

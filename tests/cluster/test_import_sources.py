@@ -264,6 +264,28 @@ def test_flush_keeps_the_keys_if_one_value_cannot_fit(source, new_cluster):
     assert code == UNFINISHED and "the largest value has 24.0M bytes" in out and "OOM" in err
 
 
+def exported_sets(new_cluster, path, count, members):
+    """A small cluster with sets of integers, which its export at `path` has in their plain form."""
+    cluster = new_cluster(1, ["--memory", "48mb"])
+    with cluster[0].raw() as raw:
+        for number in range(count):
+            assert raw.command("SADD", number, *range(members)) == members
+    assert run(cluster, "export", path)[0] == 0
+    return cluster
+
+
+def test_a_backup_of_small_collections_replaces_its_own_keys(new_cluster, tmp_path):
+    cluster = exported_sets(new_cluster, tmp_path / "backup.rdb", 15000, 128)
+    assert run(cluster, "import", tmp_path / "backup.rdb", "--flush", "--yes")[0] == 0
+    assert cluster[0].ask("DBSIZE") == 15000
+
+
+def test_a_script_imports_what_fits_although_the_estimate_is_higher(new_cluster, tmp_path):
+    cluster = exported_sets(new_cluster, tmp_path / "backup.rdb", 4000, 500)
+    code, out, _ = run(cluster, "import", tmp_path / "backup.rdb", "--replace")
+    assert "which is too little" in out and code == 0
+
+
 def test_the_memory_of_a_node_without_slots_does_not_count(source, new_cluster):
     target = new_cluster(1, ["--memory", "40mb"], room=2)
     target.add("--weight", 0, "--memory", "1gb")
