@@ -204,7 +204,7 @@ OPTIONS = ("--server --json --help --version "
     ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check group import "
                    "compare export"),
     ("torc-ring group ", "add list remove"),
-    ("torc-ring group add jobs rq: --", OPTIONS + " --keep --yes"),
+    ("torc-ring group add jobs rq: --", OPTIONS + " --keep --rest --yes"),
     ("torc-ring import /dev/nul", "/dev/null"),
     ("torc-ring import x --sw", "--switch"),
     ("torc-ring compare --source-ca /dev/nul", "/dev/null"),

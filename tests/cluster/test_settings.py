@@ -272,7 +272,7 @@ def test_a_damaged_file_stops_the_node_with_its_name(damage):
         path = pathlib.Path(node.state_dir) / "settings.state"
         path.write_bytes(damage(path.read_bytes()))
         code, text = run_node("--port", node.port, "--state-dir", node.state_dir)
-        assert code == 1 and str(path) in text and "remove it" in text
+        assert code == 1 and str(path) in text and "Remove it" in text
         path.unlink()
 
 

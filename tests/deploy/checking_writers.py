@@ -18,6 +18,7 @@ import redis.sentinel
 
 SERVICE, PASSWORD = sys.argv[1:]
 TIMEOUTS = {"socket_timeout": 3, "socket_connect_timeout": 1}
+CLIENT_COUNT, RENEWAL_PERIOD = 6, 49  # of each kind; writes
 CLIENTS = {
     "plain": lambda: redis.Redis(SERVICE, 7001, password=PASSWORD, **TIMEOUTS),
     "sentinel": lambda: redis.sentinel.Sentinel(
@@ -39,9 +40,9 @@ class Writer(threading.Thread):
         clients = {}  # several, and renewed in turn, so that all pods have connections
         while True:
             time.sleep(0.02)
-            turn = self.acknowledged % 6
+            turn = self.acknowledged % CLIENT_COUNT
             try:
-                if turn not in clients or self.acknowledged % 49 == 0:
+                if turn not in clients or self.acknowledged % RENEWAL_PERIOD == 0:
                     clients[turn] = CLIENTS[self.name]()
                 clients[turn].set(f"{self.name}:{self.acknowledged}", self.acknowledged)
             except Exception as error:  # an application makes a new client, whatever the library throws
@@ -60,10 +61,10 @@ class Writer(threading.Thread):
                    for number, value in zip(numbers, client.mget(f"{self.name}:{each}" for each in numbers)))
 
     def report(self):
-        """Waits for one more write, which ends a stall that is under way."""
-        count = self.acknowledged
+        """Waits until all clients are renewed. An old one may yet stall at the address of a deleted pod."""
+        count = self.acknowledged + CLIENT_COUNT * RENEWAL_PERIOD
         deadline = time.monotonic() + 120
-        while self.acknowledged == count:
+        while self.acknowledged <= count:
             assert time.monotonic() < deadline, f"{self.name} cannot write: {self.errors}"
             time.sleep(0.1)
         report = {"stall_s": round(self.stall_s, 1), "errors": sorted(self.errors), "written": count + 1}
