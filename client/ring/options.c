@@ -11,9 +11,7 @@
 
 #define ACCEPTED_OPTIONS                                                                           \
     "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
-    "--dry-run, "                                                                                  \
-    "--follow, "                                                                                   \
-    "--switch, --for WHOM, --source-*, --user, --password[-file], "                                \
+    "--dry-run, --follow, --switch, --for WHOM, --source-*, --user, --password[-file], "           \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, group, "    \

@@ -24,9 +24,7 @@
 #define PROPOSE_PERIOD_MS 200
 #define BEGIN_LIMIT_MS 10000
 #define RECENT_MS (3 * REQUEST_REPEAT_LIMIT_MS) /* see group_prefix.recent */
-#define STEP_LIMIT_MS                                                                              \
-    600000 /* for which a client waits for a step that scans or copies all keys                    \
-            */
+#define STEP_LIMIT_MS 600000 /* a client waits so long for a step that scans or copies all keys */
 #define LOOK_PERIOD_MS 100
 #define SHORT_PAUSE_PART 20 /* of a request timeout: a change waits for so short a CLIENT PAUSE */
 #define SLOW_DISK_MS 1000   /* a cut waits so long for a slow disk, if others can replace it */

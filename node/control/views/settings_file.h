@@ -16,8 +16,7 @@
 #define SETTINGS_PATH_SIZE 1200
 #define SETTINGS_LOST_REMEDY                                                                       \
     "Remove it: the node keeps its keys, and takes the settings from the other nodes. A lone "     \
-    "node "                                                                                        \
-    "loses its functions, and the users, passwords and options that commands have set"
+    "node loses its functions, and the users, passwords and options that commands have set"
 
 struct settings_file {
     char path[SETTINGS_PATH_SIZE];
