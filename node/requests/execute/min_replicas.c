@@ -72,7 +72,8 @@ bool disks_refuse_data(const struct node *node)
 /* The disks of all nodes count, so that no node flushes its part while another one refuses. */
 bool node_lacks_replicas(struct node *node)
 {
-    bool lacks = all_nodes_take(node) == DISK_TAKES_NOTHING;
+    bool lacks =
+        atomic_load(&node->disk.limits_writes) && all_nodes_take(node) == DISK_TAKES_NOTHING;
     if (atomic_load_explicit(&node->config.min_replicas, memory_order_relaxed) == 0) {
         return lacks;
     }
