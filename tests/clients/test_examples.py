@@ -42,6 +42,7 @@ BARRED = {
     "./dev test": True,
     "./dev lint": True,
     "torc-ring -s 10.0.0.1:7001 import redis://old": True,
+    "torc-node --config redis.conf": True,
     "ninja -C build sim_cluster": True,
     "ninja -C build sim_real": True,
 }
