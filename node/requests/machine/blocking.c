@@ -53,7 +53,9 @@ int blocking_of_client(struct request *request, const struct bytes *argv, size_t
     uint64_t timeout_ms = 0;
     const char *wrong =
         timeout_of(request->command, argv, argc, request->worker->now_wall_ms, &timeout_ms);
-    return attach(request, now_ms, timeout_ms == 0 && wrong == NULL ? 0 : now_ms + timeout_ms);
+    /* `now_ms` is rounded down, and a timeout must not end early. */
+    const uint64_t until_ms = now_ms + timeout_ms + (timeout_ms > 0);
+    return attach(request, now_ms, timeout_ms == 0 && wrong == NULL ? 0 : until_ms);
 }
 
 int blocking_of_peer(struct request *request, const struct wait_terms *terms)
