@@ -119,6 +119,7 @@ static int read_key(struct rdb_file *file, struct rdb_walk *walk, struct rdb_rec
         result = rdb_templates_resolve(&file->templates, walk, &out->type, &out->value);
     } else {
         out->value = rdb_walk_value(walk, type);
+        out->value_kind = walk->kind;
     }
     out->foreign = walk->foreign;
     out->expanded = walk->expanded;
@@ -216,6 +217,7 @@ bool rdb_record_of_dump(struct bytes dump, struct rdb_record *out)
     out->value_kind = rdb_kind_of(type);
     if (out->value_kind != RDB_KIND_UNKNOWN) {
         (void)rdb_walk_value(&walk, type);
+        out->value_kind = walk.kind;
     }
     out->foreign = walk.foreign || out->value_kind == RDB_KIND_UNKNOWN;
     out->expanded = walk.expanded + out->name.size;

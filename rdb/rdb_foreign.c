@@ -1,26 +1,29 @@
 #include "rdb/rdb_foreign.h"
 
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_module.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_type.h"
 
 #include <stdio.h>
+#include <string.h>
 
-#define MODULE_NAME_SIZE 9
-
-/* A module's value begins with an id: a name of nine characters of 6 bits, and 10 bits of version.
- */
 static void name_module(struct reader *in, char out[RDB_FOREIGN_SIZE])
 {
-    static const char characters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    char name[MODULE_NAME_SIZE + 1] = "";
-    const uint64_t id = rdb_read_length(in);
-    for (unsigned i = 0; i < MODULE_NAME_SIZE; i++) {
-        name[i] = characters[id >> (64 - 6 * (i + 1)) & 0x3f];
+    const struct rdb_module_id id = rdb_module_unpack_id(rdb_read_length(in));
+    if (in->failed) {
+        snprintf(out, RDB_FOREIGN_SIZE, "Torc has no modules, and so no values of type unknown");
+    } else if (rdb_module_name_is_known(id.name)) {
+        snprintf(out, RDB_FOREIGN_SIZE, "Torc cannot store this value of type %s, in encoding %u",
+                 id.name, id.encoding);
+    } else if (strcmp(id.name, "MBbloom--") == 0 || strcmp(id.name, "bloomfltr") == 0) {
+        snprintf(out, RDB_FOREIGN_SIZE,
+                 "Torc's Bloom filters use another hash than those of type %s; add the items again",
+                 id.name);
+    } else {
+        snprintf(out, RDB_FOREIGN_SIZE, "Torc has no modules, and so no values of type %s",
+                 id.name);
     }
-    snprintf(out, RDB_FOREIGN_SIZE, "Torc has no modules, and so no values of type %s",
-             in->failed ? "unknown" : name);
 }
 
 /* Why Torc cannot store a value of this type; NULL if this release does not know the type. */

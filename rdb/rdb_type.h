@@ -14,7 +14,8 @@
 #define RDB_VERSION_OF_REDIS_7_4 12 /* adds hash fields that expire */
 #define RDB_VERSION_OF_VALKEY 80    /* the same for Valkey 9.0, which wrote version 11 before */
 
-#define RDB_VALKEY 0x100 /* added here to the types that only Valkey has */
+/* Several types share a type byte. The enum tells them apart by its higher bits. */
+#define RDB_VALKEY 0x100 /* added to the types that only Valkey has */
 
 enum rdb_type {
     RDB_STRING = 0,
@@ -51,6 +52,10 @@ enum rdb_type {
     RDB_TEMPLATE_STRINGS_REFERENCE = 32,
     RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
+    /* The values of modules that Torc has: see rdb_module.h. */
+    RDB_JSON_TEXT = 0x200 + RDB_MODULE,  /* ReJSON-RL, encoding 3 */
+    RDB_JSON_CBOR = 0x300 + RDB_MODULE,  /* ReJSON-RL, encoding 4 */
+    RDB_TORC_BLOOM = 0x400 + RDB_MODULE, /* no other server has this type */
 };
 
 /* Bytes that take the place of a type in a file, and start another kind of record. */
@@ -75,6 +80,11 @@ static inline unsigned rdb_type_of(uint8_t byte, uint16_t version)
 {
     return version >= RDB_VERSION_OF_VALKEY && byte > RDB_STREAM_7_2 ? RDB_VALKEY + (unsigned)byte
                                                                      : byte;
+}
+
+static inline uint8_t rdb_type_byte(enum rdb_type type)
+{
+    return (uint8_t)type;
 }
 
 #endif

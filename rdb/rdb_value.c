@@ -1,5 +1,6 @@
 #include "rdb/rdb_value.h"
 
+#include "rdb/rdb_module.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_template.h"
 #include "rdb/rdb_type.h"
@@ -44,7 +45,7 @@ static const struct layout layouts[] = {
     {RDB_STREAM_8_8, RDB_KIND_STREAM, "", "ss"},
     {RDB_TEMPLATE_LISTPACK, RDB_KIND_HASH, "", NULL},
     {RDB_TEMPLATE_STRINGS, RDB_KIND_HASH, "", NULL},
-    {RDB_MODULE, RDB_KIND_MODULE, "l", NULL},
+    {RDB_MODULE, RDB_KIND_MODULE, "", NULL},
     {RDB_ARRAY, RDB_KIND_ARRAY, "", NULL},
 };
 
@@ -66,8 +67,9 @@ enum rdb_kind rdb_kind_of(unsigned type)
 
 const char *rdb_kind_name(enum rdb_kind kind)
 {
-    static const char *const names[RDB_KIND_COUNT] = {
-        "string", "list", "set", "zset", "hash", "stream", "library", "array", "module", "unknown"};
+    static const char *const names[RDB_KIND_COUNT] = {"string",  "list",   "set",    "zset",
+                                                      "hash",    "stream", "json",   "bloom",
+                                                      "library", "array",  "module", "unknown"};
     return names[kind];
 }
 
@@ -174,17 +176,19 @@ static void walk_stream(struct rdb_walk *walk, unsigned type)
     walk_fields(walk, "ll");
 }
 
-/* Each field of a module has a tag before it. */
 static void walk_module(struct rdb_walk *walk)
 {
-    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, STRING };
-    for (uint64_t tag; (tag = rdb_walk_length(walk)) != END;) {
+    const enum rdb_type type = rdb_module_type(rdb_module_unpack_id(rdb_walk_length(walk)));
+    walk->kind = type == RDB_MODULE       ? RDB_KIND_MODULE
+                 : type == RDB_TORC_BLOOM ? RDB_KIND_BLOOM
+                                          : RDB_KIND_JSON;
+    for (uint64_t tag; (tag = rdb_walk_length(walk)) != RDB_MODULE_END;) {
         switch (tag) {
-        case SIGNED:
-        case UNSIGNED: (void)rdb_walk_length(walk); break;
-        case FLOAT: (void)rdb_walk_bytes(walk, sizeof(float)); break;
-        case DOUBLE: (void)rdb_walk_bytes(walk, sizeof(double)); break;
-        case STRING: (void)rdb_walk_string(walk); break;
+        case RDB_MODULE_SIGNED:
+        case RDB_MODULE_UNSIGNED: (void)rdb_walk_length(walk); break;
+        case RDB_MODULE_FLOAT: (void)rdb_walk_bytes(walk, sizeof(float)); break;
+        case RDB_MODULE_DOUBLE: (void)rdb_walk_bytes(walk, sizeof(double)); break;
+        case RDB_MODULE_STRING: (void)rdb_walk_string(walk); break;
         default: walk->in.failed = true; break;
         }
     }
@@ -210,6 +214,7 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     const uint8_t *begin = walk->in.at;
     const struct layout *layout = find_layout(type);
     assert(layout != NULL);
+    walk->kind = layout->kind;
     walk_fields(walk, layout->head);
     if (layout->member != NULL) {
         walk->members += walk_repeated(walk, layout->member);
@@ -223,6 +228,6 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     case RDB_KIND_ARRAY: walk_array(walk); break;
     default: break;
     }
-    walk->foreign = walk->foreign || layout->kind == RDB_KIND_MODULE || type == RDB_ARRAY;
+    walk->foreign = walk->foreign || walk->kind == RDB_KIND_MODULE || type == RDB_ARRAY;
     return since(walk, begin);
 }

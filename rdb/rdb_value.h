@@ -14,24 +14,28 @@ enum rdb_kind {
     RDB_KIND_ZSET,
     RDB_KIND_HASH,
     RDB_KIND_STREAM,
+    RDB_KIND_JSON,
+    RDB_KIND_BLOOM,
     RDB_KIND_LIBRARY, /* of functions */
     RDB_KIND_ARRAY,
-    RDB_KIND_MODULE,
+    RDB_KIND_MODULE,  /* of a type that Torc does not have */
     RDB_KIND_UNKNOWN, /* the end of such a value cannot be found */
     RDB_KIND_COUNT,
 };
 
-/* `type` may be any number, not only an enum rdb_type. */
+/* `type` may be any number, not only an enum rdb_type. For every module the result is
+ * RDB_KIND_MODULE; rdb_walk_value finds the exact kind. */
 enum rdb_kind rdb_kind_of(unsigned type);
 const char *rdb_kind_name(enum rdb_kind kind);
 
 /* Skips through input that may be incomplete. Zero the struct, and initialise the reader. */
 struct rdb_walk {
     struct reader in;
-    uint64_t missing;  /* after a failure: the minimum of bytes missing; 0 = damaged input */
-    uint64_t expanded; /* total size of the strings so far, after decompression */
-    uint64_t members;  /* members so far, except those inside a listpack or similar */
-    bool foreign;      /* the value uses a feature that Torc does not have */
+    uint64_t missing;   /* after a failure: the minimum of bytes missing; 0 = damaged input */
+    uint64_t expanded;  /* total size of the strings so far, after decompression */
+    uint64_t members;   /* members so far, except those inside a listpack or similar */
+    enum rdb_kind kind; /* of the last value */
+    bool foreign;       /* the value uses a feature that Torc does not have */
 };
 
 uint64_t rdb_walk_length(struct rdb_walk *walk);

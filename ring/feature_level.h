@@ -6,7 +6,8 @@
  *
  * Levels 0 to 2 are released, and frozen. A new feature gets a value in the enum and a row with
  * level 3 in the table. Describe the feature in
- * docs/internals/protocol.md, "Feature levels". A command has its level in its row in node/table.
+ * docs/internals/protocol.md, "Feature levels". A command has its level in its row in node/table,
+ * and a type of value in its struct value_type.
  *
  * Only this module compares levels: tools/check_levels.py refuses any other comparison.
  * Pure functions, for any thread.
@@ -83,6 +84,7 @@ enum feature {
     FEATURE_STREAM_REFERENCES,   /* XDELEX, XACKDEL, and trimming with DELREF or ACKED */
     FEATURE_AGGREGATE_COUNT,     /* AGGREGATE COUNT of ZUNION and ZINTER */
 
+    FEATURE_MODULE_TYPES,  /* JSON documents and Bloom filters, which Redis has in modules */
     FEATURE_SWITCHES_SEEN, /* a forwarded TORC.ONCE says how old its routing by key groups is */
     FEATURE_CLIENT_LABELS, /* a forwarded request has its client's address and name */
     FEATURE_MARKED_EVENTS, /* torc.messages tells keyspace events from published messages */
@@ -164,6 +166,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_STREAM_REFERENCES] = 2,
     [FEATURE_AGGREGATE_COUNT] = 2,
 
+    [FEATURE_MODULE_TYPES] = 3,
     [FEATURE_SWITCHES_SEEN] = 3,
     [FEATURE_DISK_HEALTH] = 3,
     [FEATURE_WATCHER] = 3,

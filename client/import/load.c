@@ -19,6 +19,10 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
     } else if (key->foreign) {
         rdb_name_foreign_value(key->type, version, key->value, reason);
         tally_leave_out(pass->tally, key->value_kind, reason, place);
+    } else if (!target_has_kind(pass->target, key->value_kind)) {
+        tally_leave_out(pass->tally, key->value_kind,
+                        "the type can be used once all nodes of the cluster run this release",
+                        place);
     } else if (1 + key->value.size + RDB_END_SIZE > (size_t)REQUEST_BULK_SIZE_MAX) {
         tally_leave_out(pass->tally, key->value_kind, LOAD_TOO_LONG, place);
     } else if (pass->planning) {

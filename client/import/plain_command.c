@@ -123,6 +123,11 @@ enum replay_effect plain_command_effect(const struct bytes *argv, size_t argc)
     if (is_either(argv[0], "xadd", "xtrim")) {
         return effect_in_stream(argv, argc);
     }
+    /* The source's filters are left out. A replay would create filters that lack the older items,
+     * and so would deny items that were added. */
+    if (argv[0].size > 3 && bytes_equal_nocase((struct bytes){argv[0].data, 3}, "bf.")) {
+        return EFFECT_FOREIGN;
+    }
     if (bytes_equal_nocase(argv[0], "sort")) { /* ties may be ordered in any way */
         return has_word(argv, argc, 2, "by") && has_word(argv, argc, 2, "alpha") ? EFFECT_SIMILAR
                                                                                  : EFFECT_SAME;

@@ -18,6 +18,7 @@ enum replay_effect {
     EFFECT_SAME,
     EFFECT_SIMILAR, /* several results are valid, and the source's choice is unknown */
     EFFECT_REFUSED, /* it has an option that Torc does not have */
+    EFFECT_FOREIGN, /* it changes a value that cannot be imported */
 };
 /* How the command's effect at a node compares with its effect at the source. The command must exist
  * in Torc. argc > 0. */

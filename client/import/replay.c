@@ -154,6 +154,9 @@ static int check_file_command(const struct replay *replay, const struct command_
         return refuse(replay, keys == NULL ? "is a command that Torc does not have"
                                            : "has an option that Torc does not have");
     }
+    if (effect == EFFECT_FOREIGN) {
+        return refuse(replay, "changes a value that cannot be imported");
+    }
     if (effect == EFFECT_SIMILAR) {
         char reason[TALLY_REASON_SIZE];
         (void)snprintf(reason, sizeof(reason),

@@ -7,6 +7,7 @@
 #include "client/rules/topology.h"
 #include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
+#include "ring/feature_level.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -288,6 +289,12 @@ static int renew_queries(struct target *target)
     }
     link_close(&target->queries);
     return target_open_link(target, &target->queries);
+}
+
+bool target_has_kind(const struct target *target, enum rdb_kind kind)
+{
+    return (kind != RDB_KIND_JSON && kind != RDB_KIND_BLOOM) ||
+           level_has(target->newest->level, FEATURE_MODULE_TYPES);
 }
 
 const struct command_keys *target_find_command(const struct target *target,

@@ -49,6 +49,8 @@ int target_reconnect(struct target *target) TORC_MUST_USE;
 
 /* Opens an extra connection to any node that is up. Call link_close in any case. */
 int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
+/* False while some node runs a release that cannot store values of this kind. */
+bool target_has_kind(const struct target *target, enum rdb_kind kind);
 /* NULL if the cluster does not have the command. */
 const struct command_keys *target_find_command(const struct target *target,
                                                const struct bytes *argv, size_t argc);

@@ -348,13 +348,71 @@ static void ask_stream(struct value_reading *reading)
     reading->step = take_stream;
 }
 
+/* ---- JSON documents ---- */
+
+/* Servers differ in how they write a number that has a fraction or an exponent, so the digest takes
+ * the value of such a number instead of its text. */
+static void take_json(struct value_reading *reading, const redisReply *reply)
+{
+    const char *at = reply->type == REDIS_REPLY_STRING ? reply->str : "";
+    while (*at != '\0') {
+        size_t size = strspn(at, "-0123456789");
+        if (size > 0 && at[size] != '\0' && strchr(".eE", at[size]) != NULL) {
+            char *end = NULL;
+            const double number = strtod(at, &end);
+            reading->digest =
+                add_bytes(reading->digest, (struct bytes){(const char *)&number, sizeof(number)});
+            at = end > at ? end : at + size;
+            continue;
+        }
+        if (*at == '"') {
+            for (size = 1; at[size] != '\0' && at[size] != '"'; size++) {
+                size += at[size] == '\\' && at[size + 1] != '\0';
+            }
+            size += at[size] == '"';
+        } else if (size == 0) {
+            size = strcspn(at, "\"-0123456789");
+        }
+        reading->digest = add_bytes(reading->digest, (struct bytes){at, size});
+        at += size;
+    }
+}
+
+static void ask_json(struct value_reading *reading)
+{
+    link_put_words(reading->link, "JSON.GET ?", reading->key);
+    reading->step = take_json;
+}
+
+/* ---- Bloom filters. The filters of Redis are never imported, so only those of another Torc can be
+ * equal. ---- */
+
+static void take_bloom(struct value_reading *reading, const redisReply *reply)
+{
+    if (count_of(reply) == 2 && reply->element[0]->integer != 0) {
+        reading->digest = add_texts(reading->digest, reply, 1, 1);
+        reading->position = (uint64_t)reply->element[0]->integer;
+        reading->type->ask(reading);
+    }
+}
+
+static void ask_bloom(struct value_reading *reading)
+{
+    char cursor[DECIMAL_SIZE];
+    const struct bytes argv[] = {BYTES_LITERAL("BF.SCANDUMP"), reading->key,
+                                 link_decimal(reading->position, cursor)};
+    link_put(reading->link, argv, 3);
+    reading->step = take_bloom;
+}
+
 /* ---- all types ---- */
 
 const struct value_type *value_type_of(struct bytes name)
 {
     static const struct value_type types[] = {
-        {"string", ask_string}, {"list", ask_list}, {"set", ask_set},
-        {"hash", ask_hash},     {"zset", ask_zset}, {"stream", ask_stream},
+        {"string", ask_string},  {"list", ask_list},       {"set", ask_set},
+        {"hash", ask_hash},      {"zset", ask_zset},       {"stream", ask_stream},
+        {"ReJSON-RL", ask_json}, {"MBbloom--", ask_bloom},
     };
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
         if (bytes_equal(name, bytes_of(types[i].name))) {
@@ -372,7 +430,7 @@ void value_reading_begin(struct value_reading *reading)
 static bool shows_change(const redisReply *error)
 {
     return reply_is_error(error, "WRONGTYPE") || reply_is_error(error, "ERR no such key") ||
-           reply_is_error(error, "NOGROUP");
+           reply_is_error(error, "NOGROUP") || reply_is_error(error, "ERR not found");
 }
 
 int value_reading_continue(struct value_reading *reading)

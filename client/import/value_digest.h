@@ -1,8 +1,8 @@
 /*
  * Computes a digest of a value from the replies to ordinary read commands. Unlike a dump, the
  * digest does not depend on the server or its encoding. The value is read in pieces, so that a
- * large value neither blocks the server nor takes much memory here. A reading has one request in
- * flight; many readings may share a link.
+ * large value neither blocks the server nor takes much memory here; only a JSON document is read
+ * whole. A reading has one request in flight; many readings may share a link.
  */
 #ifndef TORC_CLIENT_IMPORT_VALUE_DIGEST_H
 #define TORC_CLIENT_IMPORT_VALUE_DIGEST_H

@@ -14,7 +14,8 @@ static const char unknown_name[] = "Unknown command or category name in ACL";
 
 /* Commands and categories that only Redis 8 or Valkey 9 have. Their ACL files may name them. */
 static const char foreign_names[] =
-    " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
+    " @array @cms @cuckoo @search @tdigest @timeseries @topk"
+    " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
     " armget armset arnext arop arring arscan arseek arset client|import-source"
     " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
     " cluster|migrateslots cluster|migration cluster|syncslots trimslots vadd vcard vdim vemb"

@@ -1,8 +1,10 @@
-/* Commands about what Redis has and Torc does not: modules, and replicas of whole
+/* Commands about what Redis has and Torc does not: loadable modules, and replicas of whole
  * servers. A question gets its true answer. A request that cannot be met is refused with the
  * reason, so that no backup script believes that it has succeeded. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/commands/modules.h"
+#include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
@@ -35,7 +37,7 @@ void replicaof_command(struct call *call)
 
 void module_list_command(struct call *call)
 {
-    reply_array(call->reply, 0);
+    modules_reply(call->reply, node_feature_level(worker_node(call->worker)));
 }
 
 void script_debug_command(struct call *call)

@@ -7,6 +7,7 @@
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/commands/key_access.h"
+#include "node/commands/modules.h"
 #include "node/core/node.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
@@ -55,6 +56,8 @@ static const char *group_name(enum command_group group)
     case GROUP_BITMAP: return "bitmap";
     case GROUP_HYPERLOGLOG: return "hyperloglog";
     case GROUP_GEO: return "geo";
+    case GROUP_JSON: return "json";
+    case GROUP_BLOOM: return "bf";
     case GROUP_GENERIC: return "generic";
     case GROUP_CONNECTION: return "connection";
     case GROUP_PUBSUB: return "pubsub";
@@ -343,7 +346,7 @@ static bool passes(const struct command *command, enum list_filter filter, struc
 {
     switch (filter) {
     case FILTER_NONE: return true;
-    case FILTER_MODULE: return false; /* there are none */
+    case FILTER_MODULE: return module_has_command(value, command);
     case FILTER_PATTERN: return glob_match(value, bytes_of(command->name), true);
     case FILTER_CATEGORY: return (categories_of(command) & category_find(value)) != 0;
     }

@@ -9,6 +9,7 @@
 #include "node/admin/memory_report.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/commands/modules.h"
 #include "node/config/version.h"
 #include "node/control/commands/cluster_commands.h"
 #include "node/control/control.h"
@@ -338,6 +339,12 @@ static void write_cpu(struct buf *out, struct node *node, const struct call *cal
                       (long)children.ru_utime.tv_sec, (long)children.ru_utime.tv_usec);
 }
 
+static void write_modules(struct buf *out, struct node *node, const struct call *call)
+{
+    (void)call;
+    modules_write_info(out, node_feature_level(node));
+}
+
 static void write_cluster(struct buf *out, struct node *node, const struct call *call)
 {
     (void)node;
@@ -514,6 +521,7 @@ static const struct {
     {"stats", "Stats", write_stats, false},
     {"replication", "Replication", write_replication, false},
     {"cpu", "CPU", write_cpu, false},
+    {"modules", "Modules", write_modules, false},
     {"commandstats", "Commandstats", info_write_commands, true},
     {"errorstats", "Errorstats", info_write_errors, false},
     {"latencystats", "Latencystats", info_write_latencies, true},

@@ -26,12 +26,14 @@ enum category {
     CONNECTION = 1 << 18,
     TRANSACTION = 1 << 19,
     SCRIPTING = 1 << 20,
+    JSON = 1 << 21,
+    BLOOM = 1 << 22,
 };
 
 static const char *const names[CATEGORY_COUNT] = {
-    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
-    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
-    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash", "string",
+    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast", "slow",
+    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom"};
 
 static const unsigned of_group[] = {
     [GROUP_STRING] = STRING,
@@ -43,6 +45,8 @@ static const unsigned of_group[] = {
     [GROUP_BITMAP] = BITMAP,
     [GROUP_HYPERLOGLOG] = HYPERLOGLOG,
     [GROUP_GEO] = GEO,
+    [GROUP_JSON] = JSON,
+    [GROUP_BLOOM] = BLOOM,
     [GROUP_GENERIC] = KEYSPACE,
     [GROUP_CONNECTION] = CONNECTION,
     [GROUP_PUBSUB] = PUBSUB,

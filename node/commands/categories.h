@@ -1,5 +1,5 @@
 /*
- * The ACL categories of a command, as in Redis 7.2. Most follow from the flags and the group of its
+ * The ACL categories of a command, as in Redis 8. Most follow from the flags and the group of its
  * row, so a new command has them at once. Constant; any thread.
  */
 #ifndef TORC_NODE_COMMANDS_CATEGORIES_H
@@ -9,7 +9,7 @@
 
 struct command;
 
-#define CATEGORY_COUNT 21
+#define CATEGORY_COUNT 23
 
 /* Without the "@". */
 const char *category_name(unsigned index);

@@ -76,6 +76,8 @@ enum command_group {
     GROUP_BITMAP,
     GROUP_HYPERLOGLOG,
     GROUP_GEO,
+    GROUP_JSON,
+    GROUP_BLOOM,
     GROUP_GENERIC,
     GROUP_CONNECTION,
     GROUP_PUBSUB,
@@ -91,7 +93,7 @@ enum command_group {
 enum command_rank {
     RANK_READ,      /* waits for no other rank, and holds up only fences */
     RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and fences */
-    RANK_DATA,      /* writes to strings and hashes; DEL */
+    RANK_DATA,      /* writes to strings, hashes, documents and filters; DEL */
     RANK_REFERENCE, /* writes to lists, sets, sorted sets and streams: waits for data */
     RANK_MESSAGE,   /* PUBLISH: waits for all writes */
     RANK_FENCE,     /* waits for all earlier commands, and holds up all later commands */

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "node/commands/key_options.h"
 #include "node/resp/number.h"
+#include "node/store/value_type.h"
 #include "replication/copy.h"
 
 #include <assert.h>
@@ -163,14 +164,25 @@ char *string_edit_in_place(struct call *call, struct bytes text, size_t from, si
     return data;
 }
 
-bool known_everywhere(struct call *call, enum feature feature, const char *name)
+static bool level_reached(struct call *call, uint16_t level, const char *name)
 {
-    if (call->copy == NULL || call->applying || level_has(call->copy->level, feature)) {
+    if (call->copy == NULL || call->applying || level_supports(call->copy->level, level)) {
         return true;
     }
     reply_error(call->reply, "ERR %s can be used once all nodes of the cluster run this release",
                 name);
     return false;
+}
+
+bool known_everywhere(struct call *call, enum feature feature, const char *name)
+{
+    return level_reached(call, feature_levels[feature], name);
+}
+
+bool type_known_everywhere(struct call *call, uint8_t dump_type)
+{
+    const struct format_support support = value_format_support(dump_type);
+    return level_reached(call, support.level, support.subject);
 }
 
 bool store_key_ok(struct call *call, size_t index)

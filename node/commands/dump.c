@@ -5,9 +5,7 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream.h"
 #include "node/resp/number.h"
-#include "node/store/keys/dump_value.h"
 #include "node/store/rdb/rdb_read.h"
 #include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_foreign.h"
@@ -127,9 +125,7 @@ static void restore_value(struct call *call, struct bytes value, uint64_t expire
 {
     struct bytes key = call->argv[1];
     const uint8_t type = value.size > 1 ? (uint8_t)value.data[1] : 0;
-    if ((type == OBJECT_STREAM && !stream_known_everywhere(call)) ||
-        (type == DUMP_TIMED_HASH &&
-         !known_everywhere(call, FEATURE_FIELD_EXPIRY, "field expiry"))) {
+    if (!type_known_everywhere(call, type)) {
         return;
     }
     int error = keyspace_restore(call->keys, key, call->hash, value, expire_at_ms);

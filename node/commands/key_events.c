@@ -95,6 +95,8 @@ static enum event_class class_of(const struct command *command)
     case GROUP_GEO:
     case GROUP_SORTED_SET: return EVENT_SORTED_SET;
     case GROUP_STREAM: return EVENT_STREAM;
+    case GROUP_JSON:
+    case GROUP_BLOOM: return EVENT_MODULE;
     default: return strcmp(command->name, "sort") == 0 ? EVENT_LIST : EVENT_GENERIC;
     }
 }

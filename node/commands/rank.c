@@ -27,6 +27,8 @@ static enum command_rank rank_of_write(enum command_group group)
     case GROUP_STRING:
     case GROUP_BITMAP:
     case GROUP_HYPERLOGLOG:
+    case GROUP_JSON:
+    case GROUP_BLOOM:
     case GROUP_HASH: return RANK_DATA;
     case GROUP_LIST:
     case GROUP_SET:

@@ -16,13 +16,8 @@ static bool open_one(struct call *call, size_t index, struct zset_input *input)
     switch (object_type(object)) {
     case OBJECT_ZSET: input->count = zset_count(object); return true;
     case OBJECT_SET: input->count = set_count(object); return true;
-    case OBJECT_STREAM:
-    case OBJECT_STRING:
-    case OBJECT_LIST:
-    case OBJECT_HASH: break;
+    default: call_reply_wrong_type(call); return false;
     }
-    call_reply_wrong_type(call);
-    return false;
 }
 
 bool zset_inputs_open(struct call *call, size_t first, size_t count, struct zset_input *inputs)

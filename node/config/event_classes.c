@@ -6,21 +6,11 @@
 static const struct {
     char letter;
     uint32_t classes;
-} letters[] = {{'A', EVENT_ALL},
-               {'g', EVENT_GENERIC},
-               {'$', EVENT_STRING},
-               {'l', EVENT_LIST},
-               {'s', EVENT_SET},
-               {'h', EVENT_HASH},
-               {'z', EVENT_SORTED_SET},
-               {'x', EVENT_EXPIRED},
-               {'e', EVENT_EVICTED},
-               {'t', EVENT_STREAM},
-               {'d', 0},
-               {'n', EVENT_NEW},
-               {'K', EVENT_ON_KEYSPACE},
-               {'E', EVENT_ON_KEYEVENT},
-               {'m', EVENT_MISS}};
+} letters[] = {{'A', EVENT_ALL},         {'g', EVENT_GENERIC},     {'$', EVENT_STRING},
+               {'l', EVENT_LIST},        {'s', EVENT_SET},         {'h', EVENT_HASH},
+               {'z', EVENT_SORTED_SET},  {'x', EVENT_EXPIRED},     {'e', EVENT_EVICTED},
+               {'t', EVENT_STREAM},      {'d', EVENT_MODULE},      {'n', EVENT_NEW},
+               {'K', EVENT_ON_KEYSPACE}, {'E', EVENT_ON_KEYEVENT}, {'m', EVENT_MISS}};
 #define LETTER_COUNT (sizeof(letters) / sizeof(letters[0]))
 
 /* Index of a letter; LETTER_COUNT if it is unknown. */
@@ -55,7 +45,7 @@ void event_classes_format(uint32_t classes, struct buf *out)
 {
     for (size_t i = 0; i < LETTER_COUNT; i++) {
         const uint32_t own = letters[i].classes;
-        if (own != 0 && (classes & own) == own) {
+        if ((classes & own) == own) {
             buf_append(out, &letters[i].letter, 1);
             classes &= ~own;
         }

@@ -25,11 +25,12 @@ enum event_class {
     EVENT_EVICTED = 1 << 10,    /* e */
     EVENT_NEW = 1 << 11,        /* n: a key was created */
     EVENT_MISS = 1 << 12,       /* m: a read has found no key */
+    EVENT_MODULE = 1 << 13,     /* d: JSON documents and Bloom filters */
 };
 /* A */
 #define EVENT_ALL                                                                                  \
     (EVENT_GENERIC | EVENT_STRING | EVENT_LIST | EVENT_SET | EVENT_HASH | EVENT_SORTED_SET |       \
-     EVENT_STREAM | EVENT_EXPIRED | EVENT_EVICTED)
+     EVENT_STREAM | EVENT_EXPIRED | EVENT_EVICTED | EVENT_MODULE)
 
 /* True if every letter is known. The empty text switches events off. */
 bool event_classes_check(struct bytes text);

@@ -32,8 +32,10 @@ enum object_type {
     OBJECT_SET = 4,
     OBJECT_ZSET = 5,
     OBJECT_STREAM = 6,
+    OBJECT_JSON = 7,
+    OBJECT_BLOOM = 8,
 };
-#define OBJECT_TYPE_LAST OBJECT_STREAM
+#define OBJECT_TYPE_LAST OBJECT_BLOOM
 
 #define OBJECT_SCRATCH_SIZE 24 /* enough for any int64 as text */
 

@@ -7,7 +7,7 @@ static const struct command module_subcommands[] = {
     {"module|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, server_help_command,
      "Lists the subcommands.", "5.0.0", "O(1)", NULL},
     {"module|list", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, module_list_command,
-     "Returns the modules: none.", "4.0.0", "O(1)", NULL},
+     "Returns the modules of Redis whose types Torc has built in.", "4.0.0", "O(1)", NULL},
     {"module|load", -3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
      "Refused: Torc has no modules.", "4.0.0", "O(1)", .syntax = "path [arg ...]"},
     {"module|loadex", -3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,

@@ -33,6 +33,7 @@ static enum crossing_use use_of(const struct command *command)
     case GROUP_GEO:
     case GROUP_STREAM: return CROSSING_COLLECTION;
     case GROUP_HASH:
+    case GROUP_JSON:
     case GROUP_SCRIPTING: return CROSSING_RECORD;
     default: return CROSSING_VALUE;
     }

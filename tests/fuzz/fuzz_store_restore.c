@@ -174,6 +174,7 @@ static void check_round_trip(struct keyspace *keys, struct bytes key)
     case OBJECT_SET: check_same_set(object, copy); break;
     case OBJECT_ZSET: check_same_zset(object, copy); break;
     case OBJECT_STREAM: check_same_stream(object, copy); break;
+    default: break; /* the other types have fuzzers of their own */
     }
     buf_deinit(&dump);
 }

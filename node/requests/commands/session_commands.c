@@ -2,6 +2,7 @@
 #include "node/commands/call.h"
 
 #include "node/commands/handlers.h"
+#include "node/commands/modules.h"
 #include "node/config/version.h"
 #include "node/core/filter.h"
 #include "node/core/node.h"
@@ -160,7 +161,7 @@ static void reply_hello(struct call *call)
         reply_bulk_text(reply, call->session->is_replica ? "replica" : "master");
     }
     reply_bulk_text(reply, "modules");
-    reply_array(reply, 0);
+    modules_reply(reply, node_feature_level(worker_node(call->worker)));
     reply_bulk_text(reply, "torc_version");
     reply_bulk_text(reply, TORC_VERSION);
 }

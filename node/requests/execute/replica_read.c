@@ -88,6 +88,8 @@ static bool ignores_time(const struct execution *execution)
     case GROUP_SORTED_SET:
     case GROUP_BITMAP:
     case GROUP_HYPERLOGLOG:
+    case GROUP_JSON:
+    case GROUP_BLOOM:
     case GROUP_GEO: return true;
     default: break;
     }

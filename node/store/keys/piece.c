@@ -75,7 +75,8 @@ enum piece_effect piece_effect(const struct object *object, const struct bytes *
 bool piece_effect_is_combinable(struct bytes name)
 {
     for (unsigned type = OBJECT_STRING; type <= OBJECT_TYPE_LAST; type++) {
-        if (is_among(name, value_types[type]->piece_effects->combinable)) {
+        if (value_types[type] != NULL &&
+            is_among(name, value_types[type]->piece_effects->combinable)) {
             return true;
         }
     }

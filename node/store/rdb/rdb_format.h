@@ -2,6 +2,9 @@
  * What a type of value provides so that it can be read from, and written to, the RDB format of
  * Redis and Valkey. Each type has its code in its own folder, such as types/set/set_rdb.c, and
  * names it in its `struct value_type`. Internal to the store. Pure.
+ *
+ * A type that Redis has in a module reads and writes only its fields (rdb/rdb_module.h). The store
+ * handles the id before them, and the tag that ends them.
  */
 #ifndef TORC_NODE_STORE_RDB_RDB_FORMAT_H
 #define TORC_NODE_STORE_RDB_RDB_FORMAT_H

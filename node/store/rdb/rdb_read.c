@@ -5,6 +5,8 @@
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_module.h"
+#include "rdb/rdb_string.h"
 
 #define SMALL_DUMP_SIZE ((size_t)512) /* most dumps are smaller, and then take one allocation */
 
@@ -13,6 +15,9 @@
 static const struct rdb_format *find_format(unsigned rdb_type, uint8_t *dump_type)
 {
     for (unsigned type = OBJECT_STRING; type <= OBJECT_TYPE_LAST; type++) {
+        if (value_types[type] == NULL) {
+            continue;
+        }
         const struct rdb_format *format = value_types[type]->rdb;
         const struct rdb_variant *variant = rdb_find_variant(format, rdb_type);
         if (variant != NULL) {
@@ -30,7 +35,10 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     if (opened != TORC_OK) {
         return opened;
     }
-    const unsigned rdb_type = rdb_type_of(read_u8(&in), rdb_version(dump));
+    const uint8_t byte = read_u8(&in);
+    const unsigned rdb_type = byte == RDB_MODULE
+                                  ? rdb_module_type(rdb_module_unpack_id(rdb_read_length(&in)))
+                                  : rdb_type_of(byte, rdb_version(dump));
     uint8_t type = 0;
     const struct rdb_format *format = find_format(rdb_type, &type);
     if (format == NULL) {
@@ -42,6 +50,9 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     }
     dump_begin(out, type);
     const bool whole = format->read(&in, (enum rdb_type)rdb_type, out);
+    if (byte == RDB_MODULE) {
+        rdb_module_read_end(&in);
+    }
     int result = reader_finish(&in);
     result = result == TORC_OK && !whole ? TORC_EUNSUPPORTED : result;
     if (out->failed) {

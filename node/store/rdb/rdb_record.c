@@ -4,6 +4,7 @@
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_module.h"
 #include "rdb/rdb_string.h"
 
 #define WHOLE_VALUE ((size_t)1 << 40) /* as a budget */
@@ -69,9 +70,12 @@ static void begin_value(struct rdb_record_writer *writer, enum rdb_family family
 {
     const struct rdb_format *format = value_type_of(object)->rdb;
     *writer = writer_for(object, family);
-    write_u8(out, (uint8_t)(writer->type % RDB_VALKEY));
+    write_u8(out, rdb_type_byte(writer->type));
     if (with_key) {
         rdb_write_string(out, object_key(object));
+    }
+    if (rdb_type_byte(writer->type) == RDB_MODULE) {
+        rdb_module_write_id(out, writer->type);
     }
     if (format->write_head != NULL) {
         format->write_head(writer, object, out);
@@ -91,7 +95,11 @@ void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
 bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *object,
                          size_t budget, struct buf *out)
 {
-    return value_type_of(object)->rdb->write_some(writer, object, budget, out);
+    const bool is_whole = value_type_of(object)->rdb->write_some(writer, object, budget, out);
+    if (is_whole && rdb_type_byte(writer->type) == RDB_MODULE) {
+        rdb_module_write_end(out);
+    }
+    return is_whole;
 }
 
 void rdb_write_dump(const struct object *object, struct buf *out)

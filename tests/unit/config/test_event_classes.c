@@ -16,7 +16,8 @@ START_TEST(classes_are_shown_as_by_redis)
 {
     expect_shown("", "");
     expect_shown("KEA", "AKE");
-    expect_shown("Eg$lshzxetK", "AKE");
+    expect_shown("Eg$lshzxetdK", "AKE");
+    expect_shown("Eg$lshzxetK", "g$lshzxetKE");
     expect_shown("xE", "xE");
     expect_shown("Kl$", "$lK");
     expect_shown("mKnA", "AnKm");

@@ -393,6 +393,8 @@ START_TEST(what_torc_does_not_have_is_named)
     } cases[] = {
         {"0781bde72da2bb1eb40000", 14, "no values of type vectorset"},
         {"07", 9, "no modules"},
+        {"078145e25238df912c0200", 9, "type ReJSON-RL, in encoding 2"},
+        {"07813016e5a289bef80400", 9, "another hash than those of type MBbloom--"},
         {"1c010000030178", 14, "no arrays"},
         {"1e00", 15, "template is in its file"},
         {"f301", 13, "no metadata of keys"},

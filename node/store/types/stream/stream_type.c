@@ -290,6 +290,7 @@ const struct value_type stream_value_type = {
     .count = entry_count,
     .container = &container,
     .format = {stream_dump, stream_restore, stream_piece, stream_add_piece},
+    .support = {1, "streams"},
     .piece_effects = &piece_effects,
     .rdb = &stream_rdb_format,
     .digest = stream_digest,
