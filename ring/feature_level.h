@@ -99,6 +99,7 @@ enum feature {
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
     FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
     FEATURE_NODE_STEPS,    /* one request has a transaction's steps, or commit, for several slots */
+    FEATURE_ITEMS,         /* strings with memcached's flags and token */
 
     FEATURE_COUNT
 };
@@ -181,6 +182,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_THINNING] = 3,
     [FEATURE_EXPORT_SURVEY] = 3,
     [FEATURE_NODE_STEPS] = 3,
+    [FEATURE_ITEMS] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -5,6 +5,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"
+#include "node/store/keys/item.h"
 
 #include <stdlib.h>
 
@@ -26,6 +27,7 @@ bool bitmap_extend(struct call *call, uint64_t bits, struct bytes *map, bool *gr
     if (*grown && (!string_size_ok(call, 0, needed) || !string_growth_ok(call, object, needed))) {
         return false;
     }
+    *grown = *grown || (object != NULL && object_is_item(object));
     char *data;
     if (keyspace_edit_string(call->keys, key, call->hash, map->size, 0, 0, &data) != TORC_OK) {
         call_reply_no_memory(call);

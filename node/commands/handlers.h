@@ -86,6 +86,14 @@
     X(incrby)                                                                                      \
     X(incrbyfloat)                                                                                 \
     X(increx)                                                                                      \
+    X(item_del)                                                                                    \
+    X(item_get)                                                                                    \
+    X(item_getex)                                                                                  \
+    X(item_incr)                                                                                   \
+    X(item_mget)                                                                                   \
+    X(item_mgets)                                                                                  \
+    X(item_set)                                                                                    \
+    X(torc_item)                                                                                   \
     X(keys)                                                                                        \
     X(lcs)                                                                                         \
     X(lindex)                                                                                      \

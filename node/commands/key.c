@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/store/keys/item.h"
 
 #include <assert.h>
 
@@ -67,6 +68,7 @@ static bool move_key(struct call *call, uint64_t target_hash)
         call_reply_no_memory(call);
         return false;
     }
+    keyspace_reset_item(call->keys, call->argv[2], target_hash);
     const struct bytes argv[] = {BYTES_LITERAL("RENAME"), call->argv[1], call->argv[2]};
     call_effect(call, 3, argv);
     return true;

@@ -52,6 +52,8 @@ static const struct access accesses[] = {
     {"delex", RW | KEY_DELETE | KEY_VARIABLE, 0},
     {"clusterscan spublish ssubscribe sunsubscribe", KEY_NOT_KEY, 0},
     {"delifeq", RM | KEY_DELETE, 0},
+    {"item.set", RW | KEY_UPDATE, 0},
+    {"item.del", RW | KEY_DELETE, 0},
     {"msetex", OW | KEY_UPDATE, 0},
     {"xreadgroup", RO | KEY_ACCESS, 0},
     {"bitfield", RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE, 0},

@@ -158,6 +158,19 @@ void reply_bulk(struct reply_writer *writer, struct bytes bytes)
     buf_commit(writer->out, (size_t)(at - start));
 }
 
+void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct bytes second)
+{
+    const size_t size = first.size + second.size;
+    assert(size <= SIZE_MAX / 2);
+    char *start = make_room(writer->out, LINE_SIZE_MAX + size + 2);
+    if (start == NULL) {
+        return;
+    }
+    char *at = put_bytes(put_number_line(start, '$', size), first.data, first.size);
+    at = put_line_end(put_bytes(at, second.data, second.size));
+    buf_commit(writer->out, (size_t)(at - start));
+}
+
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes)
 {
     char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);

@@ -30,7 +30,9 @@ void reply_integer(struct reply_writer *writer, int64_t value);
 /* One pair of a map: the name as a bulk, and the count as an integer. */
 void reply_named_count(struct reply_writer *writer, const char *name, uint64_t count);
 void reply_bulk(struct reply_writer *writer, struct bytes bytes);
-/* The same for bytes that nobody needs afterwards: see base/consume.h. */
+/* One bulk string of two parts. */
+void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct bytes second);
+/* As reply_bulk, for bytes that nobody needs afterwards: see base/consume.h. */
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes);
 void reply_bulk_text(struct reply_writer *writer, const char *text);
 void reply_bulk_integer(struct reply_writer *writer, int64_t value); /* decimal text as a bulk */

@@ -7,6 +7,7 @@
 
 #define COMMAND_FAMILIES(X)                                                                        \
     X(string)                                                                                      \
+    X(item)                                                                                        \
     X(list)                                                                                        \
     X(hash)                                                                                        \
     X(set)                                                                                         \

@@ -5,6 +5,7 @@
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/commands/database.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/item.h"
 
 static const char same_place[] = "ERR source and destination objects are the same";
 
@@ -65,6 +66,7 @@ void copy_command(struct call *call)
         call_reply_no_memory(call);
         return;
     }
+    keyspace_reset_item(there, target, target_hash);
     keyspace_touch(there, keyspace_find(there, target, target_hash), call->now_ms);
     call_effect_verbatim(call);
     reply_integer(call->reply, 1);
@@ -102,6 +104,7 @@ void move_command(struct call *call)
     } else if (keyspace_move(here, key, call->hash, there) != TORC_OK) {
         call_reply_no_memory(call);
     } else {
+        keyspace_reset_item(there, key, call->hash);
         call_effect_verbatim(call);
         reply_integer(call->reply, 1);
     }

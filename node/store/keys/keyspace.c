@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/store/algorithms/integer.h"
 #include "node/store/allocate.h"
+#include "node/store/keys/item.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/remains.h"
 #include "node/store/value_type.h"
@@ -380,6 +381,26 @@ static int create_zeros(struct keyspace *keys, struct bytes key, uint64_t hash, 
     return 0;
 }
 
+/* As keyspace_resize_at, and the item becomes a plain string. If the text keeps its size, it also
+ * keeps its address. */
+static int resize_item(struct keyspace *keys, struct place place, size_t size, size_t slack)
+{
+    struct object *item = place_object(place);
+    const size_t text_size = object_string_size(item);
+    if (size == text_size) {
+        object_truncate(item, size);
+        object_set_string_encoding(item, ENCODING_EDITED);
+        return TORC_OK;
+    }
+    const size_t whole_size = object_value(item).size;
+    const int result = keyspace_resize_at(keys, place, size, slack);
+    if (result == TORC_OK && size > text_size) { /* the trailer's bytes are new bytes too */
+        memset(object_value_data(place_object(place)) + text_size, 0,
+               (size < whole_size ? size : whole_size) - text_size);
+    }
+    return result;
+}
+
 int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash, size_t size,
                          size_t from, size_t count, char **data)
 {
@@ -399,7 +420,8 @@ int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash,
     if (size > object_string_size(object)) {
         slack = size < SLACK_DOUBLING_MAX ? size : size / 8;
     }
-    int result = keyspace_resize_at(keys, place, size, slack);
+    int result = object_is_item(object) ? resize_item(keys, place, size, slack)
+                                        : keyspace_resize_at(keys, place, size, slack);
     if (result != 0) {
         return result;
     }

@@ -56,7 +56,7 @@ static void write_key_size(struct object *object, size_t size)
     }
 }
 
-static void write_string_encoding(struct object *object, enum object_encoding encoding)
+void object_set_string_encoding(struct object *object, enum object_encoding encoding)
 {
     object->kind =
         (uint8_t)((object->kind & ~OBJECT_KIND_FORM) | (OBJECT_STRING + (unsigned)encoding));
@@ -154,7 +154,7 @@ bool object_overwrite(struct object *object, const struct object_draft *draft)
         memmove((char *)object + offset + key_size, draft->value.data, draft->value.size);
     }
     write_value_size(object, draft->value.size);
-    write_string_encoding(object, draft->encoding);
+    object_set_string_encoding(object, draft->encoding);
     return true;
 }
 
@@ -168,7 +168,8 @@ bool object_resize(struct object *object, size_t size)
 {
     size_t key_size = object_key_size(object);
     size_t old_size = object_value_size(object);
-    if (object_width_for(key_size, size) != object_width(object)) {
+    /* After object_truncate the lengths may be wider than the value needs. */
+    if (size != old_size && object_width_for(key_size, size) != object_width(object)) {
         return false;
     }
     size_t offset = object_offset_of_key(object_width(object));
@@ -182,7 +183,7 @@ bool object_resize(struct object *object, size_t size)
     }
     write_value_size(object, size);
     if (object_type(object) == OBJECT_STRING) {
-        write_string_encoding(object, ENCODING_EDITED);
+        object_set_string_encoding(object, ENCODING_EDITED);
     }
     return true;
 }
@@ -330,10 +331,16 @@ size_t object_weight(const struct object *object)
 
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE])
 {
-    if (!object_is_stored_integer(object)) {
+    const unsigned form = object->kind & OBJECT_KIND_FORM;
+    if (TORC_LIKELY(form == OBJECT_STRING + ENCODING_TEXT)) {
         return object_value(object);
     }
-    return (struct bytes){scratch, integer_format(object_stored_integer(object), scratch)};
+    if (object_is_stored_integer(object)) {
+        return (struct bytes){scratch, integer_format(object_stored_integer(object), scratch)};
+    }
+    struct bytes text = object_value(object);
+    text.size -= form == OBJECT_STRING + ENCODING_ITEM ? item_trailer_size(text) : 0;
+    return text;
 }
 
 size_t object_string_size(const struct object *object)
@@ -345,7 +352,8 @@ size_t object_string_size(const struct object *object)
 bool object_integer(const struct object *object, int64_t *out)
 {
     if (!object_is_stored_integer(object)) {
-        return integer_parse(object_value(object), out);
+        char scratch[OBJECT_SCRATCH_SIZE];
+        return integer_parse(object_string(object, scratch), out);
     }
     *out = object_stored_integer(object);
     return true;

@@ -25,13 +25,14 @@
 
 /* The sum of an object's type and its encoding is its *form*, which takes five bits:
  *
- *      1, 14, 15    a string: text, integer, edited
- *      2 to 13      a small container of that type
- *      18 to 29     a large one
+ *      1, 11, 14, 15    a string: text, item, integer, edited
+ *      2 to 10          a small container of that type
+ *      18 to 26         a large one
  */
 enum object_encoding {
     /* of a string */
     ENCODING_TEXT = 0,
+    ENCODING_ITEM = 10,    /* text and a trailer: see keys/item.h */
     ENCODING_INTEGER = 13, /* little-endian two's complement, in 1 to 8 bytes: as few as possible */
     ENCODING_EDITED = 14,  /* text that was resized in place; there may be unused bytes after it */
     /* of a container */
@@ -39,7 +40,7 @@ enum object_encoding {
     ENCODING_OUTSIDE = 16, /* a pointer to its structure: see struct container_type */
 };
 
-#define OBJECT_TYPE_MAX 13 /* that a form can hold */
+#define OBJECT_TYPE_MAX 10 /* that a form can hold */
 static_assert(OBJECT_TYPE_LAST <= OBJECT_TYPE_MAX, "the type would be read as a string");
 
 struct freeing;
@@ -84,6 +85,15 @@ static inline enum object_encoding object_encoding(const struct object *object)
 static inline bool object_is_stored_integer(const struct object *object)
 {
     return (object->kind & OBJECT_KIND_FORM) == OBJECT_STRING + ENCODING_INTEGER;
+}
+
+#define ITEM_TOKEN_SIZE 8
+#define ITEM_FLAGS_SIZE_SHIFT 5 /* in the trailer's last byte */
+
+/* The size of the trailer with which the value of an item ends. */
+static inline size_t item_trailer_size(struct bytes value)
+{
+    return ITEM_TOKEN_SIZE + ((uint8_t)value.data[value.size - 1] >> ITEM_FLAGS_SIZE_SHIFT) + 1u;
 }
 
 /* True if the value is a pointer (perhaps unaligned) to a structure that the object owns. */
@@ -179,6 +189,7 @@ bool object_overwrite(struct object *object, const struct object_draft *draft);
 /* Resizes a text value in place; new bytes are zero. False, and nothing changed, if the lengths or
  * the allocation have no room for it. */
 bool object_resize(struct object *object, size_t size);
+void object_set_string_encoding(struct object *object, enum object_encoding encoding);
 /* Makes the value smaller in place, however much space that wastes. */
 void object_truncate(struct object *object, size_t size);
 /* As object_resize, but with a larger allocation. Returns the object, which may have moved, or NULL

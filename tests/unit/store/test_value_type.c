@@ -38,8 +38,8 @@ END_TEST
 START_TEST(no_other_byte_names_a_format)
 {
     for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
-        const bool known =
-            (byte <= OBJECT_TYPE_LAST && value_types[byte] != NULL) || byte == DUMP_TIMED_HASH;
+        const bool known = (byte <= OBJECT_TYPE_LAST && value_types[byte] != NULL) ||
+                           byte == DUMP_TIMED_HASH || byte == DUMP_ITEM;
         ck_assert_int_eq(value_format_find((uint8_t)byte) != NULL, known);
     }
 }

@@ -63,7 +63,7 @@ void harness_init(struct harness *harness)
         harness->slots[i].copy.role = COPY_PRIMARY;
         harness->slots[i].copy.stage = COPY_SERVING;
         harness->slots[i].copy.complete = true;
-        harness->slots[i].copy.level = 2;
+        harness->slots[i].copy.level = FEATURE_LEVEL;
         atomic_store(&harness->slots[i].keys, store_keyspace(harness->store, (uint16_t)i));
     }
     harness->node->slots = harness->slots;

@@ -1,0 +1,157 @@
+#include "node/commands/item.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "node/commands/common.h"
+#include "node/commands/handlers.h"
+
+#include <assert.h>
+
+#define RELATIVE_TIME_MAX_S (30 * 24 * 3600) /* memcached's rule: a larger time is a Unix time */
+#define TIME_MAX_S (INT64_MAX / 1000)
+
+bool item_read_options(struct call *call, size_t index, unsigned allowed, struct item_options *out)
+{
+    const struct bytes text = index < call->argc ? call->argv[index] : BYTES_LITERAL("");
+    if (call->argc > index + 1 || !item_options_parse(text, allowed, out)) {
+        call_reply_syntax_error(call);
+        return false;
+    }
+    return known_everywhere(call, FEATURE_ITEMS, "items");
+}
+
+/* ---- times and tokens ---- */
+
+uint64_t item_expire_at_ms(const struct call *call, int64_t time)
+{
+    if (time <= 0) {
+        return time == 0 ? 0 : 1;
+    }
+    return time <= RELATIVE_TIME_MAX_S ? call_time_ms(call) + (uint64_t)time * 1000
+                                       : (uint64_t)(time < TIME_MAX_S ? time : TIME_MAX_S) * 1000;
+}
+
+int64_t item_ttl_s(const struct call *call, uint64_t expire_at_ms)
+{
+    if (expire_at_ms == 0) {
+        return ITEM_NO_TTL;
+    }
+    const uint64_t now_ms = call_time_ms(call);
+    return expire_at_ms <= now_ms ? 0 : (int64_t)((expire_at_ms - now_ms + 999) / 1000);
+}
+
+/* Nodes that start in the same millisecond draw the same random numbers, so the time is mixed in.
+ * The top bit stays clear, since Java's clients parse a token as a signed number. */
+uint64_t item_random_token(const struct call *call)
+{
+    const uint64_t odd_multiplier = UINT64_C(0x9e3779b97f4a7c15);
+    const uint64_t token = (prng_next(call->prng) ^ call->now_us * odd_multiplier) >> 1;
+    return token == 0 ? 1 : token;
+}
+
+void item_renew_token(const struct call *call, const struct item_options *options,
+                      struct item *item)
+{
+    item->has_client_token = (options->given & ITEM_NEW_TOKEN) != 0;
+    item->token = item->has_client_token ? options->new_token : item_random_token(call);
+}
+
+/* ---- changes ---- */
+
+/* The effect is `torc.item KEY HEAD TEXT`. HEAD has the edit, the expiry and the trailer. */
+#define HEAD_TRAILER_AT 9
+
+static void record_effect(struct call *call, struct bytes key, const struct item_change *change)
+{
+    call_change(call, KEY_USE_CHANGE, key);
+    if (call->effects != NULL) {
+        char head[HEAD_TRAILER_AT + ITEM_TRAILER_SIZE_MAX] = {(char)change->edit};
+        memcpy(head + 1, &change->expire_at_ms, sizeof(change->expire_at_ms));
+        const size_t size =
+            HEAD_TRAILER_AT + item_write_trailer(&change->item, head + HEAD_TRAILER_AT);
+        const struct bytes argv[] = {BYTES_LITERAL("torc.item"), key, {head, size}, change->text};
+        call_write_effect(call, 4, argv);
+    }
+}
+
+/* Appends or prepends, and sets the expiry. A new expiry may need memory, so it comes first. */
+static bool extend(struct call *call, struct bytes key, uint64_t hash,
+                   const struct item_change *change, struct object **out)
+{
+    const struct object *old = call_find(call, key, hash);
+    const uint64_t old_ms = old == NULL ? 0 : keyspace_expire_at_ms(call->keys, old);
+    const bool touches = old_ms != change->expire_at_ms;
+    if (touches && keyspace_set_expiry(call->keys, key, hash, change->expire_at_ms) != TORC_OK) {
+        return false;
+    }
+    const bool done = keyspace_change_item(call->keys, key, hash, change, out) == TORC_OK;
+    if (touches && !done) {
+        effect_expire_at(call, key, change->expire_at_ms);
+    } else if (touches) {
+        call_event(call, EVENT_GENERIC, change->expire_at_ms == 0 ? "persist" : "expire", key);
+    }
+    return done;
+}
+
+bool item_write(struct call *call, struct bytes key, uint64_t hash,
+                const struct item_change *change, const char *event)
+{
+    if (TORC_UNLIKELY(!call->applying && call_has_expired(call, change->expire_at_ms))) {
+        if (call_find(call, key, hash) != NULL && keyspace_delete(call->keys, key, hash)) {
+            call_effect_delete(call, key);
+        }
+        return true;
+    }
+    const bool replaces = change->edit == ITEM_EDIT_REPLACE;
+    struct object *object = NULL;
+    if (replaces ? keyspace_change_item(call->keys, key, hash, change, &object) != TORC_OK
+                 : !extend(call, key, hash, change, &object)) {
+        return false;
+    }
+    record_effect(call, key, change);
+    if (event != NULL) {
+        keyspace_touch(call->keys, object, call->now_ms);
+        call_event(call, EVENT_STRING, event, key);
+    }
+    if (replaces && change->expire_at_ms != 0) {
+        call_event(call, EVENT_GENERIC, "expire", key);
+    }
+    return true;
+}
+
+void torc_item_command(struct call *call)
+{
+    struct reader head;
+    reader_init(&head, call->argv[2]);
+    const uint8_t edit = read_u8(&head);
+    struct item_change change = {
+        .edit = (enum item_edit)edit, .text = call->argv[3], .expire_at_ms = read_u64(&head)};
+    const size_t trailer_size = item_read_trailer(call->argv[2], &change.item);
+    if (head.failed || edit > ITEM_EDIT_PREPEND || trailer_size == 0 ||
+        trailer_size != reader_left(&head)) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    const bool replaces = edit == ITEM_EDIT_REPLACE;
+    const struct object *old = replaces ? NULL : call_find(call, call->argv[1], call->hash);
+    if (!replaces && (old == NULL || object_type(old) != OBJECT_STRING)) {
+        call_reply_wrong_type(call);
+        return;
+    }
+    if (old != NULL && call_defer_bytes(call, object_string_size(old))) {
+        return; /* it may have to be moved */
+    }
+    const char *event = replaces ? "set" : change.text.size > 0 ? "append" : NULL;
+    if (item_write(call, call->argv[1], call->hash, &change, event)) {
+        reply_ok(call->reply);
+    } else {
+        call_reply_no_memory(call);
+    }
+}
+
+void item_reply(struct call *call, const struct item_reply *reply)
+{
+    char head[ITEM_REPLY_HEAD_SIZE_MAX];
+    reply_bulk_joined(call->reply, (struct bytes){head, item_reply_encode_head(reply, head)},
+                      reply->value);
+}

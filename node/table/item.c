@@ -1,0 +1,33 @@
+/* Rows of the command table: the commands into which the memcached port translates. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+/* A failover must not forget that a client has won, also with --acks primary. */
+#define MAY_WIN COMMAND_ALL_ACKS
+
+const struct command item_rows[] = {
+    {"item.del", -2, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_del_command,
+     "Deletes a memcached item, or marks it as stale.", "7.0.0", "O(1)", .syntax = "key [options]",
+     .level = 3},
+    {"item.get", -2, READ | FAST | MAY_WIN, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_get_command,
+     "Returns a memcached item.", "7.0.0", "O(1)", .syntax = "key [options]", .level = 3},
+    {"item.getex", -2, GROW | FAST | MAY_WIN, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_getex_command,
+     "Returns a memcached item and sets its expiry, or creates an empty item.", "7.0.0", "O(1)",
+     .syntax = "key [options]", .level = 3},
+    {"item.incr", -2, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_incr_command,
+     "Adds to or takes from the number of a memcached item.", "7.0.0", "O(1)",
+     .syntax = "key [options]", .level = 3},
+    {"item.mget", -2, READ | FAST, ROUTE_SPLIT, ALL_KEYS, GROUP_STRING, item_mget_command,
+     "Returns several memcached items.", "7.0.0", O_N_ARGUMENTS, .syntax = "key ...",
+     .merge = &merge_by_key, .level = 3},
+    {"item.mgets", -2, READ | FAST, ROUTE_SPLIT, ALL_KEYS, GROUP_STRING, item_mgets_command,
+     "Returns several memcached items, and gives plain strings a token.", "7.0.0", O_N_ARGUMENTS,
+     .syntax = "key ...", .merge = &merge_by_key, .level = 3},
+    {"item.set", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_set_command,
+     "Stores a memcached item, or appends or prepends to one.", "7.0.0", "O(1)",
+     .syntax = "key value [options]", .level = 3},
+    {"torc.item", 4, WRITE | COMMAND_INTERNAL, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_item_command,
+     "Changes an item as the primary has.", "7.0.0", "O(1)", .level = 3},
+
+    {0},
+};
