@@ -82,6 +82,8 @@ def dry_runs(commands, choose):
 
 def test_every_command_has_the_categories_of_redis(both):
     commands = both.commands()
+    ours, theirs = both.ask("ACL", "CAT")
+    assert ours == [*theirs, b"json", b"bloom"]  # Redis 8 has these two from its modules
     assert {name: (ours[CATEGORIES], theirs[CATEGORIES]) for name, (ours, theirs) in commands.items()
             if ours[CATEGORIES] != theirs[CATEGORIES]} == {}
     for category in both.theirs.command("ACL", "CAT"):
@@ -126,7 +128,7 @@ def test_random_users_may_do_the_same(both, cluster):
 
 
 CONVERSATION = """
-acl whoami; acl users; acl cat; acl cat x; acl cat a b; acl getuser x; acl deluser x; acl deluser x default
+acl whoami; acl users; acl cat x; acl cat a b; acl getuser x; acl deluser x; acl deluser x default
 acl genpass 0; acl genpass 4097; acl genpass x; acl genpass 1 2; acl log x; acl log -1; acl log 1 2; acl x
 acl setuser u >a <b; acl setuser u '#a'; acl setuser u !a; acl setuser u ~* ~a
 acl setuser u &* &a; acl setuser u x; acl setuser u -select|1; acl setuser u +; acl setuser u '~a b'
