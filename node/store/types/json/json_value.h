@@ -13,7 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JSON_DEPTH_MAX 128 /* arrays and objects inside each other, as in Redis */
+#define JSON_DEPTH_MAX 128                 /* arrays and objects inside each other, as in Redis */
+#define JSON_SIZE_MAX (512u * 1024 * 1024) /* json_size of a document; as for a string */
 
 enum json_kind {
     JSON_NULL,
@@ -69,6 +70,8 @@ struct bytes json_string(struct json_value value); /* valid UTF-8 without escape
 
 /* The name of a value that is a member of an object; otherwise `data` is NULL. */
 struct bytes json_name(struct json_value value);
+/* Where the value begins with its name, if it has one. */
+uint32_t json_entry_offset(struct json_value value);
 
 /* The next three functions take logarithmic time in a large array or object. In a small one they
  * step over the children, of which there are at most 4095. */
@@ -88,6 +91,8 @@ struct json_cursor {
 };
 /* Begins at the child with the index `first`, which may be beyond the last child. */
 void json_cursor_init(struct json_cursor *cursor, struct json_value container, size_t first);
+/* Begins at the first child that ends after that offset in the document. */
+void json_cursor_seek(struct json_cursor *cursor, struct json_value container, uint32_t offset);
 /* False at the end. */
 bool json_next(struct json_cursor *cursor, struct json_value *out);
 
