@@ -25,7 +25,7 @@ endfunction()
 
 add_room(os Threads::Threads ${LIBEV} PkgConfig::URING)
 add_room(resp m)
-add_room(store torc_rdb torc_resp PkgConfig::XXHASH m)
+add_room(store torc_rdb torc_resp PkgConfig::PCRE2 PkgConfig::XXHASH m)
 add_room(config torc_os torc_resp torc_store torc_ring)
 add_room(security torc_config torc_ring torc_pem ${LIBEV} PkgConfig::OPENSSL PkgConfig::XXHASH)
 add_room(watcher torc_security)

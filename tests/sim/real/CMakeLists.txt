@@ -25,7 +25,7 @@ set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.
-pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd)
+pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd libpcre2-8)
 target_link_libraries(torc_sim_node PUBLIC torc_base torc_pem PkgConfig::NODE_LIBRARIES Lua
                       PkgConfig::HIREDIS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::XXHASH m)
 

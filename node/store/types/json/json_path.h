@@ -1,5 +1,5 @@
 /*
- * Paths choose values of a JSON document. A path that begins with `$` is a JSONPath (RFC 9535). Any
+ * Paths choose values of a JSON document. `$`, `$.a` or `$[0]` is a JSONPath (RFC 9535). Any
  * other path is a "legacy" path of Redis, such as `.a.b`, `a[0]` or `.`, and means the same as with
  * a `$` before it. docs/json.md has the syntax, and says where Redis departs from the RFC.
  *
@@ -19,7 +19,7 @@
 #define JSON_PATH_INLINE_TERMS 8
 /* A step is about the work of visiting one value. A command spends at most this many steps on its
  * paths, which take a few seconds. */
-#define JSON_PATH_STEPS_MAX (UINT64_C(1) << 27)
+#define JSON_PATH_STEPS_MAX (UINT64_C(1) << 26)
 #define JSON_PATH_MATCH_STEPS 8 /* for each match; so the budget also bounds a list of matches */
 
 /* May be moved with memcpy. */
