@@ -61,7 +61,8 @@ static void check_examples(const char *json, const struct example *examples, siz
                       example->path, matches.count);
         struct json_value value;
         for (size_t i = 0; json_child(json_document_root(&expected), i, &value); i++) {
-            ck_assert_msg(json_equal(matches.first[i], value), "%s: match %zu", example->path, i);
+            ck_assert_msg(json_values_equal(matches.first[i], value), "%s: match %zu",
+                          example->path, i);
         }
         json_document_deinit(&expected);
         json_path_deinit(&path);

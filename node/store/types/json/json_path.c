@@ -75,7 +75,7 @@ static struct operand operand_of(struct json_value value)
     case JSON_BOOLEAN: return (struct operand){.kind = kind, .boolean = json_boolean(value)};
     case JSON_INTEGER:
     case JSON_FLOAT: return (struct operand){.kind = JSON_INTEGER, .number = json_number(value)};
-    case JSON_STRING: return (struct operand){.kind = kind, .string = json_string(value)};
+    case JSON_STRING: return (struct operand){.kind = kind, .string = json_string_bytes(value)};
     default: return (struct operand){.kind = kind, .container = value};
     }
 }
@@ -134,7 +134,7 @@ static enum order order_of(struct evaluation *evaluation, const struct operand *
     default:
         /* A step for each byte, since each member of one object is looked up in the other. */
         return spend(evaluation, smaller(json_size(a->container), json_size(b->container))) &&
-                       json_equal(a->container, b->container)
+                       json_values_equal(a->container, b->container)
                    ? ORDER_EQUAL
                    : ORDER_NONE;
     }

@@ -27,7 +27,7 @@ struct json_number json_number(struct json_value value)
     return json_number_unpack(value.packed);
 }
 
-struct bytes json_string(struct json_value value)
+struct bytes json_string_bytes(struct json_value value)
 {
     assert(json_kind(value) == JSON_STRING);
     return (struct bytes){value.large != NULL ? value.large->text
@@ -190,14 +190,14 @@ static bool children_equal(struct json_value a, struct json_value b)
     json_cursor_init(&in_b, b, 0);
     while (json_next(&in_a, &x) && json_next(&in_b, &y)) {
         const bool same_name = bytes_equal(json_name(x), json_name(y));
-        if ((!same_name && !json_member(b, json_name(x), &y)) || !json_equal(x, y)) {
+        if ((!same_name && !json_member(b, json_name(x), &y)) || !json_values_equal(x, y)) {
             return false;
         }
     }
     return true;
 }
 
-bool json_equal(struct json_value a, struct json_value b)
+bool json_values_equal(struct json_value a, struct json_value b)
 {
     if (json_is_number(a) && json_is_number(b)) {
         return json_number_compare(json_number(a), json_number(b)) == 0;
@@ -207,7 +207,7 @@ bool json_equal(struct json_value a, struct json_value b)
         return false;
     }
     if (kind == JSON_STRING) {
-        return bytes_equal(json_string(a), json_string(b));
+        return bytes_equal(json_string_bytes(a), json_string_bytes(b));
     }
     return kind >= JSON_ARRAY ? children_equal(a, b) : *a.packed == *b.packed;
 }

@@ -66,7 +66,8 @@ uint32_t json_size(struct json_value value);
 /* Each of these asserts the value's kind. */
 bool json_boolean(struct json_value value);
 struct json_number json_number(struct json_value value);
-struct bytes json_string(struct json_value value); /* valid UTF-8 without escapes; may hold NUL */
+struct bytes
+json_string_bytes(struct json_value value); /* valid UTF-8 without escapes; may hold NUL */
 
 /* The name of a value that is a member of an object; otherwise `data` is NULL. */
 struct bytes json_name(struct json_value value);
@@ -101,6 +102,6 @@ int json_number_compare(struct json_number a, struct json_number b);
 double json_number_real(struct json_number number); /* rounded */
 /* As RFC 9535 compares: 1 equals 1.0, and the order of members does not count. The values may be of
  * different documents. The time grows with the size of the smaller value. */
-bool json_equal(struct json_value a, struct json_value b);
+bool json_values_equal(struct json_value a, struct json_value b);
 
 #endif

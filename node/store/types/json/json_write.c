@@ -236,7 +236,7 @@ void json_write(struct json_writer *writer, struct json_value value)
     }
     const enum json_kind kind = json_kind(value);
     if (kind == JSON_STRING) {
-        json_write_string(writer, json_string(value));
+        json_write_string(writer, json_string_bytes(value));
         return;
     }
     struct json_cursor cursor;
@@ -274,7 +274,7 @@ void json_write_part(struct json_writer *writer, struct json_value value, uint32
     if (kind == JSON_STRING) {
         const uint32_t first = from > body ? from : body;
         const uint32_t last = to < end ? to : end;
-        write_escaped(writer, (struct bytes){json_string(value).data + (first - body),
+        write_escaped(writer, (struct bytes){json_string_bytes(value).data + (first - body),
                                              last > first ? last - first : 0});
     } else {
         struct json_cursor cursor;
