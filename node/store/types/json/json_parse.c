@@ -12,8 +12,9 @@
 
 #include <assert.h>
 
-/* Only a long name takes more bytes than its text. The rest is for copying whole words. */
-#define PACKED_SIZE_MAX(text_size) ((text_size) + (text_size) / 64 + 32)
+/* A long name takes more bytes than its text, and so does a bracket that is never closed. The rest
+ * is for copying whole words. */
+#define PACKED_SIZE_MAX(text_size) ((text_size) + (text_size) / 64 + JSON_DEPTH_MAX + 32)
 #define SEEN_BITS 10
 
 struct parser {
