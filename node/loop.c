@@ -32,6 +32,7 @@
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/read_ahead.h"
+#include "node/requests/commands/delayed_flush.h"
 #include "node/requests/execute/key_uses.h"
 #include "node/requests/fanout/bundle.h"
 #include "node/requests/fanout/room_request.h"
@@ -157,12 +158,26 @@ static void listen_at_unix_socket(struct worker *worker)
 int worker_listen(struct worker *worker)
 {
     const struct config *config = &worker->node->config;
-    static const char *const names[] = {"--port",         "--direct-port",     "--bus-port",
-                                        "--tls-port",     "--tls-direct-port", "--sentinel-port",
-                                        "--replica-port", "--tls-replica-port"};
-    const uint16_t ports[] = {config->port,         config->direct_port,     config->bus_port,
-                              config->tls_port,     config->tls_direct_port, config->sentinel_port,
-                              config->replica_port, config->tls_replica_port};
+    static const char *const names[] = {"--port",
+                                        "--direct-port",
+                                        "--bus-port",
+                                        "--tls-port",
+                                        "--tls-direct-port",
+                                        "--sentinel-port",
+                                        "--replica-port",
+                                        "--tls-replica-port",
+                                        "--memcached-port",
+                                        "--tls-memcached-port"};
+    const uint16_t ports[] = {config->port,
+                              config->direct_port,
+                              config->bus_port,
+                              config->tls_port,
+                              config->tls_direct_port,
+                              config->sentinel_port,
+                              config->replica_port,
+                              config->tls_replica_port,
+                              config->memcached_port,
+                              config->tls_memcached_port};
     for (int kind = 0; kind < LISTEN_UNIX; kind++) {
         struct listener *listener = &worker->listeners[kind];
         if (ports[kind] == 0) {
@@ -517,6 +532,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         room_request_tick(worker, now_ms);
         replica_room_tick(worker, now_ms);
         snapshot_tick(worker->node, now_ms);
+        delayed_flush_tick(worker, now_ms);
     }
     large_requests_tick(worker);
     /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick

@@ -98,6 +98,7 @@ enum feature {
     FEATURE_EXPORT_PACE,   /* the reply to torc.export.read says how soon to read again */
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
     FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
+    FEATURE_DELAYED_FLUSH, /* a setting of the cluster says when to flush a database */
     FEATURE_NODE_STEPS,    /* one request has a transaction's steps, or commit, for several slots */
     FEATURE_ITEMS,         /* strings with memcached's flags and token */
 
@@ -181,6 +182,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_EXPORT_PACE] = 3,
     [FEATURE_THINNING] = 3,
     [FEATURE_EXPORT_SURVEY] = 3,
+    [FEATURE_DELAYED_FLUSH] = 3,
     [FEATURE_NODE_STEPS] = 3,
     [FEATURE_ITEMS] = 3,
 };

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/config node/security node/watcher "
-        "node/commands node/core node/bus node/replicas "
+        "node/commands node/memcached node/core node/bus node/replicas "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe+node/groups node/export node/persistence node/control node/rescue "

@@ -8,7 +8,7 @@
 static const char diagnostic[] =
     "acl|whoami client|getname client|id client|info client|setinfo client|setname cluster|info "
     "cluster|myid cluster|nodes cluster|shards cluster|slots command command|docs command|info "
-    "echo info ping readonly readwrite select time torc.rescue torc.view";
+    "echo info item.stats ping readonly readwrite select time torc.rescue torc.view";
 
 /* A transaction pays for its commands, and a limit must not prevent its own removal. */
 static const char unlimited[] =

@@ -459,6 +459,7 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       (unsigned long long)node->incarnation, node->announce);
     twins_write_info(&node->control->twins, out);
     write_torc_view(out, node);
+    info_write_memcached(out, node);
     buf_append_format(out,
                       "port:%u\r\n"
                       "direct_port:%u\r\n"

@@ -33,6 +33,13 @@ const struct plain_metric plain_metrics[] = {
     {"pubsub_patterns", "redis_pubsub_patterns", GAUGE, "Patterns with subscribers."},
     {"pubsubshard_channels", "redis_pubsubshard_channels", GAUGE,
      "Shard channels with subscribers."},
+    {"memcached_clients", "torc_memcached_clients", GAUGE, "Connections to the memcached ports."},
+    {"memcached_get_hits", "torc_memcached_get_hits_total", COUNTER,
+     "Keys that memcached clients have asked for and found."},
+    {"memcached_get_misses", "torc_memcached_get_misses_total", COUNTER,
+     "Keys that memcached clients have asked for in vain."},
+    {"memcached_sets", "torc_memcached_sets_total", COUNTER,
+     "Storage commands of memcached clients."},
 
     /* Memory */
     {"used_memory", "redis_memory_used_bytes", GAUGE, "Memory of keys and values."},

@@ -60,8 +60,8 @@ static const struct {
     const char *commands;
     unsigned added, removed;
 } exceptions[] = {
-    {"info keys migrate restore", DANGEROUS, 0},
-    {"flushall flushdb restore-asking swapdb", KEYSPACE | DANGEROUS, 0},
+    {"info item.stats keys migrate restore", DANGEROUS, 0},
+    {"flushall flushdb item.flush restore-asking swapdb", KEYSPACE | DANGEROUS, 0},
     {"dbsize", KEYSPACE, 0},
     {"debug|help lastsave role", ADMIN | DANGEROUS, 0},
     {"sort sort_ro", SET | SORTED_SET | LIST | DANGEROUS, KEYSPACE},

@@ -434,6 +434,9 @@
     X(waitaof)                                                                                     \
     X(shutdown)                                                                                    \
     X(subscribe)                                                                                   \
+    X(item_flush)                                                                                  \
+    X(item_noop)                                                                                   \
+    X(item_stats)                                                                                  \
     X(swapdb)                                                                                      \
     X(time)                                                                                        \
     X(torc_changes)                                                                                \

@@ -8,7 +8,7 @@ static const struct {
     enum command_rank rank;
 } exceptions[] = {
     /* These touch neither data nor state that an earlier command could change. */
-    {"asking cluster|keyslot echo lolwut ping time command command|count command|docs "
+    {"asking cluster|keyslot echo lolwut item.noop ping time command command|count command|docs "
      "command|getkeys command|getkeysandflags command|info command|list",
      RANK_READ},
     /* These take effect when they are parsed. */

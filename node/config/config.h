@@ -71,6 +71,8 @@ struct config {
     uint16_t announce_sentinel_port;
     uint16_t replica_port; /* 0 = none */
     uint16_t announce_replica_port;
+    uint16_t memcached_port; /* 0 = none */
+    uint16_t memcached_database;
     char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
     bool clients_reach_nodes;                   /* at their announced addresses; default no */
     char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */
@@ -104,7 +106,8 @@ struct config {
     uint16_t announce_tls_direct_port;
     uint16_t tls_replica_port; /* 0 = none */
     uint16_t announce_tls_replica_port;
-    unsigned tls_clients; /* enum tls_clients */
+    uint16_t tls_memcached_port; /* 0 = none */
+    unsigned tls_clients;        /* enum tls_clients */
     char tls_cert[CONFIG_PATH_SIZE_MAX + 1];
     char tls_key[CONFIG_PATH_SIZE_MAX + 1];
     char tls_ca[CONFIG_PATH_SIZE_MAX + 1];

@@ -20,7 +20,7 @@ static const char *find_conflict(const struct config *config)
         (config->tls_cert[0] != '\0' || config->tls_key[0] != '\0' || config->tls_ca[0] != '\0' ||
          config->tls_direct_port != 0 || config->announce_tls_port != 0 ||
          config->announce_tls_direct_port != 0 || config->tls_replica_port != 0 ||
-         config->announce_tls_replica_port != 0)) {
+         config->announce_tls_replica_port != 0 || config->tls_memcached_port != 0)) {
         return "the options for TLS have no effect without --tls-port";
     }
     if (config->sentinel_port == 0 && config->announce_sentinel_port != 0) {
@@ -31,6 +31,9 @@ static const char *find_conflict(const struct config *config)
     }
     if (config->tls_replica_port == 0 && config->announce_tls_replica_port != 0) {
         return "--announce-tls-replica-port has no effect without --tls-replica-port";
+    }
+    if (config->memcached_database >= config->databases) {
+        return "--memcached-database must be below --databases";
     }
     if (config->rejoin && config->join[0] == '\0') {
         return "--rejoin needs --join, to find the cluster again";
@@ -59,6 +62,8 @@ static bool derive_listening(struct config *config, struct buf *error)
         {"sentinel-port", &config->sentinel_port, &config->sentinel_port, 0},
         {"replica-port", &config->replica_port, &config->replica_port, 0},
         {"tls-replica-port", &config->tls_replica_port, &config->tls_replica_port, 0},
+        {"memcached-port", &config->memcached_port, &config->memcached_port, 0},
+        {"tls-memcached-port", &config->tls_memcached_port, &config->tls_memcached_port, 0},
     };
     for (const struct derived_port *at = ports; at < ports + sizeof(ports) / sizeof(ports[0]);
          at++) {
@@ -101,6 +106,8 @@ bool config_derive_ports(struct config *config, struct buf *error)
         default_to(&config->tls_replica_port, config->replica_port);
         default_to(&config->announce_tls_replica_port, config->announce_replica_port);
         config->replica_port = config->announce_replica_port = 0;
+        default_to(&config->tls_memcached_port, config->memcached_port);
+        config->memcached_port = 0;
     }
     if (!derive_listening(config, error)) {
         return false;

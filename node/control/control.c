@@ -213,6 +213,14 @@ static void say_ready(struct control *control)
             log_info(&control->thread.node->log, "ready: replica port %u, with TLS",
                      config->tls_replica_port);
         }
+        if (config->memcached_port != 0) {
+            log_info(&control->thread.node->log, "ready: memcached clients on port %u",
+                     config->memcached_port);
+        }
+        if (config->tls_memcached_port != 0) {
+            log_info(&control->thread.node->log, "ready: memcached clients on port %u, with TLS",
+                     config->tls_memcached_port);
+        }
         if (config->sentinel_port != 0) {
             log_info(&control->thread.node->log, "ready: Sentinel clients on port %u, master '%s'",
                      config->sentinel_port, config->sentinel_name);

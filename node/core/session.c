@@ -83,6 +83,7 @@ struct session_census session_registry_census(struct session_registry *registry)
     pthread_mutex_lock(&registry->lock);
     for (struct session *session = registry->first; session != NULL; session = session->next) {
         census.subscribers += session_is_subscribed(session);
+        census.memcached_clients += session->is_memcached;
         census.watchers += noted_keys_collect(&session->watched_keys, &watched);
         if (noted_keys_collect(&session->awaited_keys, &awaited) &&
             atomic_load_explicit(&session->awaits_deletion, memory_order_relaxed)) {

@@ -84,11 +84,12 @@ struct session {
     enum session_access access;
     int fd;
     unsigned worker_index;
-    bool tls;         /* it came to a TLS port, and is sent to TLS ports */
-    bool has_secret;  /* a node with --join, which has proved that it has the cluster secret */
-    bool is_sentinel; /* it came to the Sentinel port */
-    bool is_replica;  /* it came to the replica port, whose access is ACCESS_ANY */
-    bool is_unix;     /* it came to the Unix socket */
+    bool tls;          /* it came to a TLS port, and is sent to TLS ports */
+    bool has_secret;   /* a node with --join, which has proved that it has the cluster secret */
+    bool is_sentinel;  /* it came to the Sentinel port */
+    bool is_replica;   /* it came to the replica port, whose access is ACCESS_ANY */
+    bool is_unix;      /* it came to the Unix socket */
+    bool is_memcached; /* it came to a memcached port: see memcached/codec.h */
     uint64_t created_ms;
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */
     char local_address[SESSION_ADDRESS_SIZE]; /* the address it connected to */
@@ -222,7 +223,7 @@ size_t session_count(struct session_registry *registry);
 
 /* What the clients of a node do at the moment. A key counts once, however many clients name it. */
 struct session_census {
-    size_t subscribers, watchers;
+    size_t subscribers, watchers, memcached_clients;
     size_t watched_keys, awaited_keys;
     size_t keys_awaiting_deletion; /* awaited keys of clients with `awaits_deletion` */
 };

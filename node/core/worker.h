@@ -59,9 +59,16 @@ enum listener_kind {
     LISTEN_SENTINEL,
     LISTEN_REPLICA,
     LISTEN_TLS_REPLICA,
+    LISTEN_MEMCACHED,
+    LISTEN_TLS_MEMCACHED,
     LISTEN_UNIX,
     LISTENER_COUNT
 };
+
+static inline bool listener_is_memcached(enum listener_kind kind)
+{
+    return kind == LISTEN_MEMCACHED || kind == LISTEN_TLS_MEMCACHED;
+}
 
 struct listener {
     struct worker *worker;
@@ -150,6 +157,18 @@ struct worker_groups {
     _Atomic uint64_t oldest;       /* the oldest version that it uses; any thread */
     struct room_check *room_check; /* of worker 0; usually NULL */
     struct mover *mover;           /* of worker 0; usually NULL */
+};
+
+struct pending_flush {
+    uint64_t due_ms; /* wall clock */
+    uint16_t database;
+};
+
+/* Of worker 0: see requests/commands/delayed_flush.h. */
+struct worker_flush {
+    struct pending_flush last; /* that this node has begun */
+    bool is_running, is_done;
+    uint64_t again_ms; /* when to repeat it, or the removal of its setting; monotonic clock */
 };
 
 /* How far a worker has come with closing its clients: see requests/client/drain.h. */
@@ -286,6 +305,7 @@ struct worker {
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     /* Worker 0: node->room_request as last sent, and when. */
     uint64_t room_request, room_request_ms;
+    struct worker_flush flush;
     bool holds_clients; /* some connection may be held: see requests/machine/pause.h */
 };
 

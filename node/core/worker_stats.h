@@ -5,6 +5,8 @@
 #ifndef TORC_NODE_CORE_WORKER_STATS_H
 #define TORC_NODE_CORE_WORKER_STATS_H
 
+#include "node/memcached/counters.h"
+
 #include <stdatomic.h>
 #include <stdint.h>
 
@@ -23,6 +25,7 @@ struct worker_stats {
     _Atomic uint64_t refill_bytes, refill_keys; /* sent to fill slots that move or lack data */
     _Atomic uint64_t catch_ups;                 /* copies that got what they had missed */
     _Atomic uint64_t check_ranges_sent, check_ranges_compared, check_ranges_differing;
+    _Atomic uint64_t memcached[MEMCACHED_COUNTER_COUNT];
 };
 
 /* Each counter has one writer, so that adding needs no locked instruction. */

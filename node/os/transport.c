@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/list.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,6 +89,70 @@ bool transport_has_input(const struct transport *transport)
 {
     char first;
     return transport->all != NULL && recv(transport->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
+/* ---- stacks of codecs ---- */
+
+struct transport_codec *transport_stack_codecs(struct transport_codec *outer,
+                                               struct transport_codec *inner)
+{
+    if (outer == NULL) {
+        return inner;
+    }
+    assert(outer->inner == NULL);
+    assert(inner->inner == NULL);
+    outer->inner = inner;
+    return outer;
+}
+
+static void destroy_stack(struct transport_codec *codec)
+{
+    if (codec->inner != NULL) {
+        codec->inner->destroy(codec->inner);
+    }
+    codec->destroy(codec);
+}
+
+static void trim_wire(struct buf *wire)
+{
+    if (buf_size(wire) == 0 && !wire->failed) {
+        buf_reset(wire, WIRE_KEPT_BYTES);
+    }
+}
+
+/* As `decode` of one codec. The inner codec gets more input only when it has used what it has. */
+static ssize_t decode_stack(struct transport_codec *outer, char *plain, size_t size)
+{
+    struct transport_codec *inner = outer->inner;
+    size_t done = 0;
+    ssize_t result = 0;
+    do {
+        result = inner->wire_in.failed ? -ENOMEM : inner->decode(inner, plain + done, size - done);
+        if (result <= 0 && result != -EAGAIN) {
+            return result;
+        }
+        done += result > 0 ? (size_t)result : 0;
+        /* The rest of `plain` is free, and serves as the buffer between the two. */
+        result = done == size ? -EAGAIN : outer->decode(outer, plain + done, size - done);
+        buf_append(&inner->wire_in, plain + done, result > 0 ? (size_t)result : 0);
+    } while (result > 0);
+    trim_wire(&inner->wire_in);
+    return done > 0 ? (ssize_t)done : result;
+}
+
+/* As `encode` of one codec. `plain` may be empty: the inner codec may have output left. */
+static ssize_t encode_stack(struct transport_codec *outer, struct bytes plain)
+{
+    struct transport_codec *inner = outer->inner;
+    struct buf *between = &inner->wire_out;
+    const ssize_t encoded = plain.size > 0 ? inner->encode(inner, plain) : 0;
+    if (between->failed) {
+        return -ENOMEM;
+    }
+    const ssize_t passed = buf_size(between) > 0 ? outer->encode(outer, buf_bytes(between)) : 0;
+    buf_consume(between, passed > 0 ? (size_t)passed : 0);
+    trim_wire(between);
+    return passed < 0 && passed != -EAGAIN ? passed : encoded;
 }
 
 /* ---- one transport ---- */
@@ -201,7 +266,7 @@ static void close_codec(struct transport_codec *codec, int fd)
                                MSG_NOSIGNAL | MSG_DONTWAIT);
         (void)ignored;
     }
-    codec->destroy(codec);
+    destroy_stack(codec);
 }
 
 #ifdef __SANITIZE_THREAD__
@@ -246,7 +311,7 @@ void transport_close(struct transport *transport)
 void transport_discard(int fd, struct transport_codec *codec)
 {
     if (codec != NULL) {
-        codec->destroy(codec);
+        destroy_stack(codec);
     }
     if (fd >= 0) {
         close(fd);
@@ -394,7 +459,9 @@ static void decode(struct transport *transport, struct io_call *call)
     } else if (call->result != -EAGAIN) {
         return;
     }
-    call->result = codec->wire_in.failed ? -ENOMEM : codec->decode(codec, call->data, call->size);
+    call->result = codec->wire_in.failed  ? -ENOMEM
+                   : codec->inner != NULL ? decode_stack(codec, call->data, call->size)
+                                          : codec->decode(codec, call->data, call->size);
     if (buf_size(&codec->wire_in) == 0) {
         buf_reset(&codec->wire_in, WIRE_KEPT_BYTES);
     }
@@ -476,8 +543,10 @@ static ssize_t prepare_send(struct transport *transport, struct bytes plain, str
     struct bytes wire = {plain.data, plain.size < SEND_TURN_BYTES ? plain.size : SEND_TURN_BYTES};
     ssize_t encoded = 0;
     if (codec != NULL) {
-        if (wire.size > 0 && !transport->blocked && buf_size(&codec->wire_out) < SEND_TURN_BYTES) {
-            encoded = codec->encode(codec, wire);
+        if (!transport->blocked && buf_size(&codec->wire_out) < SEND_TURN_BYTES) {
+            encoded = codec->inner != NULL ? encode_stack(codec, wire)
+                      : wire.size > 0      ? codec->encode(codec, wire)
+                                           : 0;
         }
         encoded = codec->wire_out.failed ? -ENOMEM : encoded == -EAGAIN ? 0 : encoded;
         wire = buf_bytes(&codec->wire_out);
@@ -499,12 +568,11 @@ static ssize_t finish_send(struct transport *transport, const struct io_call *ca
         return sent;
     }
     buf_consume(&codec->wire_out, (size_t)sent);
-    if (encoded == 0 && sent > 0) {
+    if (sent > 0 &&
+        (encoded == 0 || (codec->inner != NULL && buf_size(&codec->inner->wire_out) > 0))) {
         transport_want_send(transport); /* the codec may have been too full to accept output */
     }
-    if (buf_size(&codec->wire_out) == 0 && !codec->wire_out.failed) {
-        buf_reset(&codec->wire_out, WIRE_KEPT_BYTES);
-    }
+    trim_wire(&codec->wire_out);
     return encoded;
 }
 

@@ -6,6 +6,8 @@
  *      socket ─► [codec] ─► owner->room, or shared memory ─► owner->received
  *      socket ◄─ [codec] ◄─ owner->output                 ─► owner->sent
  *
+ * Codecs stack: TLS may stand next to the socket, and memcached's protocol behind it.
+ *
  * A *channel* is a transport without a socket: its codec exchanges the bytes with another transport
  * (bus/trunk.h). Channels receive right after the sockets, and send right before them.
  *
@@ -58,9 +60,11 @@ struct transport_owner {
 /* Stands between the socket and the owner, as TLS does. It only transforms buffers, and does no
  * I/O. */
 struct transport_codec {
-    struct buf wire_in;        /* received, for `decode` to consume */
-    struct buf wire_out;       /* to be sent; both functions may append */
-    struct transport *channel; /* the channel that owns this codec; NULL with a socket */
+    struct buf wire_in;            /* received, for `decode` to consume */
+    struct buf wire_out;           /* to be sent; both functions may append */
+    struct transport *channel;     /* the channel that owns this codec; NULL with a socket */
+    struct transport_codec *inner; /* between this codec and the owner; owned; NULL = none */
+    size_t backlog; /* bytes that it keeps for requests whose replies have not been sent */
     bool full;  /* of a channel: `encode` took only a part, and calls transport_want_send later */
     bool ended; /* `decode` has met the end or an error, and returns that after the last bytes */
     /* Like recv and send, but an error is -errno; -EAGAIN: it needs more of the peer's bytes.
@@ -126,6 +130,11 @@ void transport_open(struct transport *transport, struct transports *all, int fd,
 /* Right after transport_open. Takes over the codec, which may hold input and output; NULL = none.
  */
 void transport_set_codec(struct transport *transport, struct transport_codec *codec);
+/* Puts `inner` between `outer` and the owner. `outer` may be NULL. Returns the stack, which owns
+ * both.
+ */
+struct transport_codec *transport_stack_codecs(struct transport_codec *outer,
+                                               struct transport_codec *inner);
 /* Opens a channel, and takes over its codec. */
 void transport_open_channel(struct transport *transport, struct transports *all,
                             struct transport_codec *codec, const struct transport_owner *owner,
@@ -170,7 +179,16 @@ static inline bool transport_is_blocked(const struct transport *transport)
  * is called again when they have. */
 static inline bool transport_holds_output(const struct transport *transport)
 {
-    return transport->codec != NULL && buf_size(&transport->codec->wire_out) > 0;
+    const struct transport_codec *codec = transport->codec;
+    return codec != NULL && (buf_size(&codec->wire_out) > 0 ||
+                             (codec->inner != NULL && buf_size(&codec->inner->wire_out) > 0));
+}
+
+/* The memory that the codecs keep until the owner's output has been sent. */
+static inline size_t transport_backlog(const struct transport *transport)
+{
+    const struct transport_codec *codec = transport->codec;
+    return codec == NULL ? 0 : (codec->inner != NULL ? codec->inner : codec)->backlog;
 }
 
 #endif

@@ -181,9 +181,10 @@ static enum request_status find_line_end(struct request_parser *parser, const ch
     return REQUEST_COMPLETE;
 }
 
-/* "METHOD /path HTTP/1.1". The method is not looked at: a web page may name it like a command. */
-static bool is_http_request_line(const char *line, size_t size)
+bool request_is_http_line(struct bytes text)
 {
+    const char *line = text.data;
+    size_t size = text.size;
     const size_t version_size = strlen(" HTTP/1.1");
     size -= size > 0 && line[size - 1] == '\r' ? 1 : 0;
     if (size <= version_size || memcmp(line + size - version_size, " HTTP/", 6) != 0) {
@@ -207,7 +208,7 @@ static enum request_status parse_inline(struct request_parser *parser, char *inp
     case REQUEST_ERROR: return fail(out, "Protocol error: too big inline request");
     default: break;
     }
-    if (is_http_request_line(input, line_size)) {
+    if (request_is_http_line((struct bytes){input, line_size})) {
         return fail(out, request_error_http);
     }
     /* Before the first byte is changed, so that a failure here leaves the line as it was. */

@@ -35,6 +35,9 @@ void argument_list_trim(struct argument_list *list);
 /* The error for an HTTP request. Callers recognise it by its address, and then log a warning: a
  * browser may have been sent to this port. */
 extern const char request_error_http[];
+/* True for "METHOD /path HTTP/1.1", without its LF. The method is not looked at: a web page may
+ * name it like a command. */
+bool request_is_http_line(struct bytes text);
 
 enum request_status {
     REQUEST_COMPLETE,  /* a request; `consumed` is its size */

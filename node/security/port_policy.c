@@ -27,7 +27,8 @@ static void start_plain(struct tunnel *tunnel, enum port_kind port)
         refuse(tunnel, REFUSAL_NO_SECRET, BYTES_LITERAL(REFUSED_FRAME BUS_REQUIRES_SECRET));
     } else if (port != PORT_BUS && port != PORT_HTTP) {
         refuse(tunnel, "it sent plain text to a TLS port",
-               BYTES_LITERAL("-" PORT_REQUIRES_TLS "\r\n"));
+               port == PORT_TLS_MEMCACHED ? BYTES_LITERAL("SERVER_ERROR this port requires TLS\r\n")
+                                          : BYTES_LITERAL("-" PORT_REQUIRES_TLS "\r\n"));
     }
 }
 
@@ -40,14 +41,14 @@ static void start_tls(struct tunnel *tunnel, enum port_kind port, struct bytes h
     if (port == PORT_HTTP) { /* probes have no certificate */
         tunnel_accept_certificate(tunnel,
                                   clients == TLS_CLIENTS_REQUIRED ? TLS_CLIENTS_OPTIONAL : clients);
-    } else if (memmem(hello.data, hello.size, TUNNEL_IDENTITY_PREFIX,
-                      strlen(TUNNEL_IDENTITY_PREFIX)) != NULL) {
+    } else if (port != PORT_TLS_MEMCACHED && memmem(hello.data, hello.size, TUNNEL_IDENTITY_PREFIX,
+                                                    strlen(TUNNEL_IDENTITY_PREFIX)) != NULL) {
         if (credentials_have_secret(credentials)) {
             tunnel_accept_secret(tunnel);
         } else {
             refuse(tunnel, REFUSAL_OTHER_SECRET, ALERT);
         }
-    } else if (port == PORT_TLS_CLIENT) {
+    } else if (port == PORT_TLS_CLIENT || port == PORT_TLS_MEMCACHED) {
         tunnel_accept_certificate(tunnel, clients);
     } else {
         refuse(tunnel,

@@ -5,6 +5,7 @@
  *                      plain                   certificate     cluster secret
  *      plain client    (never comes here)      no              yes, for --join
  *      TLS client      no                      yes             yes, for --join
+ *      TLS memcached   no                      yes             no
  *      bus             --secret-mode accept    no              yes
  *      HTTP            yes: see https.h        yes             no
  */
@@ -18,7 +19,7 @@
 /* The error with which a TLS port refuses a plain connection. */
 #define PORT_REQUIRES_TLS "ERR this port requires TLS: use rediss:// or --tls"
 
-enum port_kind { PORT_PLAIN_CLIENT, PORT_TLS_CLIENT, PORT_BUS, PORT_HTTP };
+enum port_kind { PORT_PLAIN_CLIENT, PORT_TLS_CLIENT, PORT_TLS_MEMCACHED, PORT_BUS, PORT_HTTP };
 
 /* Advances a new connection with the bytes in its codec. Results as of tunnel_handshake; after a
  * failure the codec's output tells the peer why. */

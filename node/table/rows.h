@@ -26,6 +26,7 @@
     X(server)                                                                                      \
     X(observe)                                                                                     \
     X(sentinel)                                                                                    \
+    X(memcached)                                                                                   \
     X(export)                                                                                      \
     X(persistence)                                                                                 \
     X(absent)                                                                                      \

@@ -39,11 +39,12 @@ JITTER = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libjitter.so'}")
 # The least lease of a steady cluster: no machine is so busy that a node stands still for so long.
 STEADY_LEASE_MS = 20000
 
-# Client, direct, HTTP, bus, Sentinel and replica port of a node, counted from its --port. All stay below the
-# range from which the kernel takes ports for outgoing connections (32768 and up).
-PORT_OFFSETS = (0, 1000, 2000, 10000, 3000, 4000)
+# Client, direct, HTTP, bus, Sentinel, replica and memcached port of a node, counted from its --port. All stay
+# below the range from which the kernel takes ports for outgoing connections (32768 and up).
+PORT_OFFSETS = (0, 1000, 2000, 10000, 3000, 4000, 5000)
 SENTINEL_PORT = "(the Sentinel port)"  # among the options of a cluster: that of each node
 REPLICA_PORT = "(the replica port)"  # likewise
+MEMCACHED_PORT = "(the memcached port)"  # likewise
 PORT_FIRST, PORT_LAST = 10100, 18900
 # Processes that run tests at one time each keep to their share of every thousand ports, which the offsets
 # above do not leave.
@@ -245,13 +246,13 @@ class Node:
     def __init__(self, cluster, index, port, arguments):
         self.cluster = cluster
         self.index = index
-        self.port, self.direct_port, self.http_port, self.bus_port, self.sentinel_port, self.replica_port = (
-            port + offset for offset in PORT_OFFSETS
-        )
+        (self.port, self.direct_port, self.http_port, self.bus_port, self.sentinel_port, self.replica_port,
+         self.memcached_port) = (port + offset for offset in PORT_OFFSETS)
         self.program = cluster.program
         self.state_dir = cluster.folder / f"node-{index}"
         self.log_path = cluster.folder / f"node-{index}.log"
-        own = {SENTINEL_PORT: self.sentinel_port, REPLICA_PORT: self.replica_port}
+        own = {SENTINEL_PORT: self.sentinel_port, REPLICA_PORT: self.replica_port,
+               MEMCACHED_PORT: self.memcached_port}
         self.arguments = [own.get(word, word) for word in arguments]
         self.process = None
         self.expected_to_end = False

@@ -11,13 +11,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void reject(struct worker *worker, int fd, struct transport_codec *codec)
+static void reject(struct worker *worker, const struct arrival *arrival)
 {
     static const struct transport_owner nobody = {0};
     struct transport transport;
-    transport_open(&transport, &worker->transports, fd, &nobody, NULL);
-    transport_set_codec(&transport, codec);
-    (void)transport_send_now(&transport, BYTES_LITERAL("-ERR max number of clients reached\r\n"));
+    transport_open(&transport, &worker->transports, arrival->fd, &nobody, NULL);
+    transport_set_codec(&transport, tunnel_codec(arrival->tunnel));
+    (void)transport_send_now(&transport,
+                             listener_is_memcached(arrival->kind)
+                                 ? BYTES_LITERAL("ERROR Too many open connections\r\n")
+                                 : BYTES_LITERAL("-ERR max number of clients reached\r\n"));
     transport_close(&transport);
     stat_add(&worker->stats.connections_rejected, 1);
 }
@@ -30,7 +33,7 @@ static void admit(struct worker *worker, const struct arrival *arrival)
     } else if (arrival->kind == LISTEN_BUS) {
         bus_connection_open(worker, arrival->fd, tunnel_codec(arrival->tunnel));
     } else if (room_for_clients(worker->node) == 0) {
-        reject(worker, arrival->fd, tunnel_codec(arrival->tunnel));
+        reject(worker, arrival);
     } else {
         stat_add(&worker->stats.connections_accepted, 1);
         connection_open(worker, arrival->fd, arrival->kind, arrival->tunnel);
@@ -43,6 +46,8 @@ void accepted_socket_begin(struct listener *listener, int fd)
     if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT ||
         listener->kind == LISTEN_TLS_REPLICA || (listener->kind == LISTEN_SENTINEL && tls_only)) {
         arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
+    } else if (listener->kind == LISTEN_TLS_MEMCACHED) {
+        arrival_request_handshake(listener, fd, PORT_TLS_MEMCACHED, BYTES_LITERAL(""));
     } else if (listener->kind == LISTEN_BUS &&
                credentials_have_secret(listener->worker->node->credentials)) {
         arrival_request_handshake(listener, fd, PORT_BUS, BYTES_LITERAL(""));

@@ -29,8 +29,7 @@
 /* True if the client has read enough of its replies to get more. */
 static inline bool has_read(const struct connection *connection)
 {
-    size_t unread = buf_size(&connection->out);
-    return TORC_LIKELY(unread == 0) || unread_allows(connection->worker->node, unread);
+    return TORC_LIKELY(buf_size(&connection->out) == 0) || unread_allows(connection);
 }
 
 /* True if the replies to the pending requests may take too much memory. Subscriptions are exempt:

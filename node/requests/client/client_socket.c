@@ -3,6 +3,7 @@
 #include "base/list.h"
 #include "node/core/filter.h"
 #include "node/core/worker.h"
+#include "node/memcached/codec.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -48,11 +49,29 @@ static void name_addresses(struct session *session, const struct config *config)
     }
 }
 
+/* Puts memcached's protocol on top of *codec. False without memory. */
+static bool add_memcached(struct worker *worker, struct session *session,
+                          struct transport_codec **codec)
+{
+    struct transport_codec *memcached =
+        memcached_codec_create(&session->anonymous, worker->stats.memcached);
+    if (memcached == NULL) {
+        return false;
+    }
+    *codec = transport_stack_codecs(*codec, memcached);
+    session->is_memcached = true;
+    session_select(session, worker->node->config.memcached_database);
+    return true;
+}
+
 void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
-    if (connection == NULL) {
-        transport_discard(fd, tunnel_codec(tunnel));
+    struct transport_codec *codec = tunnel_codec(tunnel);
+    if (connection == NULL ||
+        (listener_is_memcached(kind) && !add_memcached(worker, &connection->session, &codec))) {
+        transport_discard(fd, codec);
+        free(connection);
         return;
     }
     net_tune(fd);
@@ -82,7 +101,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     request_parser_init(&connection->parser);
     LIST_APPEND(worker->connections, connection, next, previous);
     transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
-    transport_set_codec(&connection->transport, tunnel_codec(tunnel));
+    transport_set_codec(&connection->transport, codec);
     if (atomic_load(&worker->node->draining)) {
         session_end(session);
         connection_want_flush(connection);

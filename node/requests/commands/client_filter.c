@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define NEGATION "not-"
-#define KNOWN_FLAGS "ABEIMNOPRSTUbcdeirtux" /* Valkey's flags; Torc never sets some of them */
+#define KNOWN_FLAGS "ABEIMNOPRSTUbcdeimrtux" /* m, and Valkey's flags; Torc never sets some */
 #define KNOWN_CAPABILITIES "r"
 
 /* Redis's types of clients. Other nodes are shown as replicas, and none as a primary. */
@@ -51,6 +51,7 @@ void client_flags(const struct session *session, char out[CLIENT_FLAGS_SIZE])
         {'R', (modes & SESSION_REDIRECT_BROKEN) != 0},
         {'B', (modes & SESSION_BCAST) != 0},
         {'U', session->is_unix},
+        {'m', session->is_memcached},
         {'r', atomic_load(&session->readonly)},
         {'e', atomic_load(&session->no_evict)},
         {'T', atomic_load(&session->no_touch)},

@@ -61,7 +61,7 @@ bool client_filter_matches(const struct client_filter *filter, const struct sess
                            uint64_t now_ms);
 
 /* Shared by the filters and CLIENT LIST, so that both see the same values. */
-#define CLIENT_FLAGS_SIZE 13
+#define CLIENT_FLAGS_SIZE 14
 void client_flags(const struct session *session, char out[CLIENT_FLAGS_SIZE]);
 const char *client_capabilities(const struct session *session);
 uint64_t client_age_s(const struct session *session, uint64_t now_ms);

@@ -18,6 +18,7 @@ struct node;
 
 /* Names of settings begin with what they belong to. */
 #define SETTING_CONFIG "config:"   /* an option: the value is as CONFIG SET accepts it */
+#define SETTING_FLUSH "flush:"     /* a database: when it is to be flushed; see delayed_flush.h */
 #define SETTING_LIBRARY "library:" /* a library of functions: see scripts/library_set.h */
 #define SETTING_USER "user:"       /* see access/policy.h */
 

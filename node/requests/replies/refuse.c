@@ -42,9 +42,10 @@ static void warn_of_http(const struct connection *connection)
     if (rare_warning_is_due(&node->http_warning_due_ms, clock_monotonic_ms(),
                             HTTP_WARNING_PAUSE_MS)) {
         log_warning(&node->log,
-                    "%s sent an HTTP request to a port for Redis clients: closing it. If no person "
+                    "%s sent an HTTP request to a port for %s clients: closing it. If no person "
                     "or health check did that, a web page may be trying to run commands here",
-                    connection->session.address);
+                    connection->session.address,
+                    connection->session.is_memcached ? "memcached" : "Redis");
     }
 }
 

@@ -17,8 +17,18 @@
 /* At 1/2 of --memory, clients are disconnected. */
 #define TOTAL_SHARE_MAX 2
 
-bool unread_allows(const struct node *node, size_t unread)
+/* For each reply, the codec of a memcached client keeps a note that may be larger than the reply.
+ */
+static size_t size_of(const struct connection *connection)
 {
+    const size_t size = buf_size(&connection->out);
+    return size == 0 ? 0 : size + transport_backlog(&connection->transport);
+}
+
+bool unread_allows(const struct connection *connection)
+{
+    const struct node *node = connection->worker->node;
+    const size_t unread = size_of(connection);
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
     uint64_t total = stat_read(&node->unread_bytes);
     uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
@@ -102,7 +112,7 @@ static void set_unread(struct connection *connection, uint64_t unread)
 
 void unread_count(struct connection *connection)
 {
-    set_unread(connection, buf_size(&connection->out));
+    set_unread(connection, size_of(connection));
 }
 
 bool unread_note(struct connection *connection)

@@ -13,7 +13,6 @@
 #include <stdint.h>
 
 struct connection;
-struct node;
 struct worker;
 
 /* Notes how much of the connection's output is unread now. False: that is more than the client's
@@ -29,8 +28,8 @@ bool unread_has_room(struct connection *connection, size_t size) TORC_MUST_USE;
 bool unread_has_stopped(const struct connection *connection);
 /* Call it before the connection is freed. */
 void unread_forget(struct connection *connection);
-/* True if a client that has left `unread` bytes may have another request executed. */
-bool unread_allows(const struct node *node, size_t unread);
+/* True if the client has read enough to have another request executed. */
+bool unread_allows(const struct connection *connection);
 /* Disconnects clients that stay above their soft limit for too long. If all unread output together
  * is too much for --memory, disconnects the client with the most. Also disconnects clients that
  * have stopped reading, if other replies wait for that memory. Call it regularly. */

@@ -1,0 +1,158 @@
+/* The figures of the memcached port: for memcached's `stats`, and for INFO. Monitoring adds up the
+ * figures of a pool's servers, so each node shows only its own. */
+#include "node/admin/info_commands.h"
+#include "node/admin/memory_report.h"
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/config/version.h"
+#include "node/core/totals.h"
+#include "node/core/worker.h"
+#include "node/memcached/codec.h"
+#include "node/requests/commands/delayed_flush.h"
+
+#include <inttypes.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define NAME_OF(value, name) name,
+static const char *const counter_names[] = {MEMCACHED_COUNTERS(NAME_OF)};
+
+/* The pairs of a reply, before their number is known. */
+struct pairs {
+    struct reply_writer writer;
+    size_t count;
+};
+
+static struct reply_writer *add_name(struct pairs *pairs, const char *name)
+{
+    pairs->count++;
+    reply_bulk_text(&pairs->writer, name);
+    return &pairs->writer;
+}
+
+static void add(struct pairs *pairs, const char *name, uint64_t number)
+{
+    reply_bulk_format(add_name(pairs, name), "%" PRIu64, number);
+}
+
+static void add_time(struct pairs *pairs, const char *name, struct timeval time)
+{
+    reply_bulk_format(add_name(pairs, name), "%ld.%06ld", (long)time.tv_sec, (long)time.tv_usec);
+}
+
+static uint64_t counter_of(struct node *node, size_t counter)
+{
+    return node_stat_shown(node,
+                           offsetof(struct worker_stats, memcached) + counter * sizeof(uint64_t));
+}
+
+static void add_general(struct pairs *pairs, struct node *node, const struct call *call)
+{
+    struct rusage usage = {0};
+    struct memory_report memory;
+    getrusage(RUSAGE_SELF, &usage);
+    memory_report_take(&memory, node);
+    add(pairs, "pid", (uint64_t)getpid());
+    add(pairs, "uptime",
+        call->now_ms > node->started_ms ? (call->now_ms - node->started_ms) / 1000 : 0);
+    add(pairs, "time", call->now_ms / 1000);
+    reply_bulk_text(add_name(pairs, "version"), MEMCACHED_VERSION);
+    reply_bulk_text(add_name(pairs, "torc_version"), TORC_VERSION);
+    add(pairs, "pointer_size", 8 * sizeof(void *));
+    add_time(pairs, "rusage_user", usage.ru_utime);
+    add_time(pairs, "rusage_system", usage.ru_stime);
+    add(pairs, "threads", node->worker_count);
+    add(pairs, "max_connections", atomic_load(&node->config.clients_max));
+    add(pairs, "curr_connections", session_registry_census(&node->sessions).memcached_clients);
+    add(pairs, "rejected_connections", NODE_STAT_SHOWN(node, connections_rejected));
+    add(pairs, "accepting_conns", 1);
+    add(pairs, "listen_disabled_num", 0);
+    add(pairs, "cmd_get",
+        counter_of(node, MEMCACHED_GET_HITS) + counter_of(node, MEMCACHED_GET_MISSES));
+    add(pairs, "cmd_touch",
+        counter_of(node, MEMCACHED_TOUCH_HITS) + counter_of(node, MEMCACHED_TOUCH_MISSES));
+    for (size_t i = 0; i < MEMCACHED_COUNTER_COUNT; i++) {
+        add(pairs, counter_names[i], counter_of(node, i));
+    }
+    add(pairs, "limit_maxbytes", memory.limit != 0 ? memory.limit : memory.machine);
+    add(pairs, "bytes", memory.used);
+    add(pairs, "curr_items", info_count_led_keys(node, node->config.memcached_database));
+    add(pairs, "evictions", NODE_STAT_SHOWN(node, evicted));
+    add(pairs, "reclaimed", NODE_STAT_SHOWN(node, expired));
+}
+
+static void add_settings(struct pairs *pairs, struct node *node)
+{
+    const struct config *config = &node->config;
+    struct memory_report memory;
+    memory_report_take(&memory, node);
+    add(pairs, "maxbytes", memory.limit != 0 ? memory.limit : memory.machine);
+    add(pairs, "maxconns", atomic_load(&config->clients_max));
+    add(pairs, "tcpport",
+        config->memcached_port != 0 ? config->memcached_port : config->tls_memcached_port);
+    add(pairs, "udpport", 0);
+    add(pairs, "verbosity", 0);
+    add(pairs, "num_threads", node->worker_count);
+    add(pairs, "item_size_max", MEMCACHED_VALUE_SIZE_MAX);
+    add(pairs, "idle_timeout", atomic_load(&config->idle_timeout_s));
+    reply_bulk_text(add_name(pairs, "evictions"), node_may_evict(node) ? "on" : "off");
+    reply_bulk_text(add_name(pairs, "cas_enabled"), "yes");
+    reply_bulk_text(add_name(pairs, "flush_enabled"), "yes");
+    reply_bulk_text(add_name(pairs, "binding_protocol"), "auto-negotiate");
+    reply_bulk_text(add_name(pairs, "lru_crawler"), "no");
+    reply_bulk_text(add_name(pairs, "ssl_enabled"), config->tls_memcached_port != 0 ? "yes" : "no");
+}
+
+/* Torc has no slab classes, so the groups about them are empty. */
+void item_stats_command(struct call *call)
+{
+    struct node *node = call->worker->node;
+    struct buf text = {0};
+    struct pairs pairs = {.writer = {.out = &text, .protocol = 2}};
+    if (call->argc > 2) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if (call->argc == 1 || call->argv[1].size == 0) {
+        add_general(&pairs, node, call);
+    } else if (call_argument_is(call, 1, "settings")) {
+        add_settings(&pairs, node);
+    } else if (call_argument_is(call, 1, "slabs")) {
+        add(&pairs, "active_slabs", 0);
+        add(&pairs, "total_malloced", 0);
+    } else if (call_argument_is(call, 1, "sizes")) {
+        reply_bulk_text(add_name(&pairs, "sizes_status"), "disabled");
+    }
+    if (text.failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_map(call->reply, pairs.count);
+        buf_append(call->reply->out, buf_head(&text), buf_size(&text));
+    }
+    buf_deinit(&text);
+}
+
+void item_noop_command(struct call *call)
+{
+    reply_ok(call->reply);
+}
+
+void info_write_memcached(struct buf *out, struct node *node)
+{
+    const struct config *config = &node->config;
+    buf_append_format(out,
+                      "memcached_port:%u\r\n"
+                      "tls_memcached_port:%u\r\n"
+                      "memcached_database:%u\r\n"
+                      "memcached_clients:%zu\r\n"
+                      "memcached_get_hits:%" PRIu64 "\r\n"
+                      "memcached_get_misses:%" PRIu64 "\r\n"
+                      "memcached_sets:%" PRIu64 "\r\n"
+                      "memcached_flush_at:%" PRIu64 "\r\n",
+                      config->memcached_port, config->tls_memcached_port,
+                      config->memcached_database,
+                      session_registry_census(&node->sessions).memcached_clients,
+                      counter_of(node, MEMCACHED_GET_HITS), counter_of(node, MEMCACHED_GET_MISSES),
+                      counter_of(node, MEMCACHED_CMD_SET),
+                      delayed_flush_due_ms(node, config->memcached_database) / 1000);
+}

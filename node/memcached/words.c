@@ -1,0 +1,85 @@
+#include "node/memcached/words.h"
+
+void line_split(struct line *line, struct bytes name, struct bytes rest)
+{
+    line->words[0] = name;
+    for (line->count = 1; line->count < LINE_WORDS_MAX; line->count++) {
+        line->words[line->count] = word_take(&rest);
+        if (line->words[line->count].size == 0) {
+            break;
+        }
+    }
+}
+
+static bool read_digits(struct bytes word, size_t start, uint64_t *out)
+{
+    uint64_t number = 0;
+    for (size_t i = start; i < word.size; i++) {
+        const unsigned digit = (unsigned char)word.data[i] - (unsigned)'0';
+        if (digit > 9 || __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, digit, &number)) {
+            return false;
+        }
+    }
+    *out = number;
+    return word.size > start;
+}
+
+bool word_to_uint64(struct bytes word, uint64_t *out)
+{
+    return read_digits(word, word.size > 0 && word.data[0] == '+', out);
+}
+
+bool word_to_uint32(struct bytes word, uint32_t *out)
+{
+    uint64_t number = 0;
+    const bool is_valid = word_to_uint64(word, &number) && number <= UINT32_MAX;
+    *out = (uint32_t)number;
+    return is_valid;
+}
+
+bool word_to_int64(struct bytes word, int64_t *out)
+{
+    const bool is_negative = word.size > 0 && word.data[0] == '-';
+    uint64_t number = 0;
+    if (!(is_negative ? read_digits(word, 1, &number) : word_to_uint64(word, &number)) ||
+        number > INT64_MAX) {
+        return false;
+    }
+    *out = is_negative ? -(int64_t)number : (int64_t)number;
+    return true;
+}
+
+bool word_to_size(struct bytes word, size_t *out)
+{
+    uint32_t size = 0;
+    const bool is_valid = word_to_uint32(word, &size) && size <= INT32_MAX - 2;
+    *out = size;
+    return is_valid;
+}
+
+size_t word_decode_base64(struct bytes word, char *out)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    if (word.size == 0 || word.size % 4 != 0) {
+        return 0;
+    }
+    const char *end = word.data + word.size;
+    end -= end[-1] != '=' ? 0 : end[-2] != '=' ? 1 : 2;
+    size_t size = 0;
+    unsigned bits = 0;
+    unsigned bit_count = 0;
+    for (const char *at = word.data; at < end; at++) {
+        const char *digit = memchr(digits, *at, sizeof(digits) - 1);
+        if (digit == NULL) {
+            return 0;
+        }
+        bits = (bits & 0xff) << 6 | (unsigned)(digit - digits);
+        bit_count += 6;
+        if (bit_count >= 8) {
+            bit_count -= 8;
+            out[size++] = (char)(bits >> bit_count & 0xff);
+        }
+    }
+    return size;
+}
