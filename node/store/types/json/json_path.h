@@ -14,7 +14,7 @@
 #include "node/store/types/json/json_path_term.h"
 #include "node/store/types/json/json_value.h"
 
-#define JSON_PATH_SIZE_MAX 65535 /* bytes; parsing stays well below a millisecond */
+#define JSON_PATH_SIZE_MAX 65535 /* bytes; parsing takes about a millisecond at most */
 #define JSON_PATH_NESTING_MAX 32 /* filters, parentheses and calls inside each other: the stack */
 #define JSON_PATH_INLINE_TERMS 8
 /* A step is about the work of visiting one value. A command spends at most this many steps on its

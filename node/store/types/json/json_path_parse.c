@@ -64,7 +64,7 @@ static bool grow_terms(struct json_path *path)
     return true;
 }
 
-static uint16_t add(struct parser *parser, struct path_term new_term)
+static inline uint16_t add(struct parser *parser, struct path_term new_term)
 {
     struct json_path *path = parser->path;
     if (parser->status != 0) {
@@ -110,20 +110,30 @@ static bool take(struct parser *parser, char c)
     return found;
 }
 
-static void skip_blanks(struct parser *parser)
+static bool is_blank(char c)
 {
-    for (char c = peek(parser); c == ' ' || c == '\t' || c == '\n' || c == '\r'; c = peek(parser)) {
+    return c <= ' ' && (c == ' ' || c == '\t' || c == '\n' || c == '\r');
+}
+
+static inline void skip_blanks(struct parser *parser)
+{
+    while (is_blank(peek(parser))) {
         parser->at++;
     }
 }
 
 /* Skips blanks, and takes the token if it follows. */
-static bool take_token(struct parser *parser, const char *token)
+static inline bool take_token(struct parser *parser, const char *token)
 {
     skip_blanks(parser);
-    const bool found = bytes_begin_with(rest(parser), bytes_of(token));
-    parser->at += found ? strlen(token) : 0;
-    return found;
+    size_t at = parser->at;
+    for (; *token != '\0'; token++, at++) {
+        if (at == parser->text.size || parser->text.data[at] != *token) {
+            return false;
+        }
+    }
+    parser->at = at;
+    return true;
 }
 
 static bool is_digit(char c)
@@ -141,7 +151,7 @@ static bool take_digits(struct parser *parser)
 }
 
 /* Takes one character of a name or string. False after an error. */
-static bool take_character(struct parser *parser)
+static inline bool take_character(struct parser *parser)
 {
     const size_t size = (unsigned char)peek(parser) < 0x80 ? 1 : json_character_size(rest(parser));
     if (size == 0) {
@@ -513,7 +523,8 @@ static uint16_t parse_selector(struct parser *parser)
 /* As Redis does, this accepts a dot before a bracket: `$.a.[0]`. */
 static uint16_t parse_segment(struct parser *parser)
 {
-    const bool descends = take(parser, '.') && take(parser, '.');
+    const bool has_dot = take(parser, '.');
+    const bool descends = has_dot && take(parser, '.');
     const uint16_t segment =
         take(parser, '[')
             ? expect(parser, parse_list(parser, parse_selector, ","), "]", "expected ',' or ']'")

@@ -19,6 +19,7 @@
 #define STEP_BYTES 16 /* of text that one item of the pattern scans */
 /* To ignore case in a range of characters, PCRE2 looks at each of up to a million characters. */
 #define CASELESS_RANGE_STEPS 65536
+#define COMPILE_STEPS 512 /* even a short pattern, such as (a|b){900}, may compile to 64 KiB */
 
 struct pattern {
     struct bytes text;
@@ -63,7 +64,7 @@ static uint64_t compile_steps(struct bytes text)
         ranges += text.data[i] == '-';
     }
     const bool slow_ranges = beyond_ascii && contains(text, "(?");
-    return 64 + 4 * text.size + (slow_ranges ? ranges * CASELESS_RANGE_STEPS : 0);
+    return COMPILE_STEPS + 4 * text.size + (slow_ranges ? ranges * CASELESS_RANGE_STEPS : 0);
 }
 
 /* True for `(?:`, for flags such as `(?i)` or `(?-s:`, and for the start of a named group. */
