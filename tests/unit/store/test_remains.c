@@ -90,6 +90,7 @@ static void add(struct keyspace *to, enum object_type type, struct bytes key, un
         result = keyspace_stream_add(to, key, hash, (struct stream_id){1, number},
                                      (struct bytes[]){member, member}, 1, NULL);
         break;
+    default: ck_abort_msg("this type has no members");
     }
     require(result == 0);
 }
