@@ -510,6 +510,15 @@ static void drop_failed_ring(struct worker *worker)
     }
 }
 
+/* The work that worker 0 does for the whole node. */
+static void tick_for_node(struct worker *worker, uint64_t now_ms)
+{
+    room_request_tick(worker, now_ms);
+    replica_room_tick(worker, now_ms);
+    snapshot_tick(worker->node, now_ms);
+    delayed_flush_tick(worker, now_ms);
+}
+
 static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     (void)loop;
@@ -529,10 +538,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     deferred_free_tick(worker);
     memory_tick(worker, now_ms);
     if (worker->index == 0) {
-        room_request_tick(worker, now_ms);
-        replica_room_tick(worker, now_ms);
-        snapshot_tick(worker->node, now_ms);
-        delayed_flush_tick(worker, now_ms);
+        tick_for_node(worker, now_ms);
     }
     large_requests_tick(worker);
     /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick
