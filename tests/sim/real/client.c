@@ -75,6 +75,7 @@ static void set_text(struct reply *reply, const char *text, size_t size)
     char *copy = world_allocate(size + 1);
     memcpy(copy, text, size);
     reply->text = copy;
+    reply->size = size;
     reply->number = strtoll(copy, NULL, 10);
 }
 

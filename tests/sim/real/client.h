@@ -13,6 +13,7 @@ enum reply_type { REPLY_NIL, REPLY_TEXT, REPLY_NUMBER, REPLY_FAILURE, REPLY_LIST
 struct reply {
     enum reply_type type;
     const char *text; /* zero-terminated; "" if it has none */
+    size_t size;      /* of the text */
     int64_t number;   /* also of a text that begins with one; otherwise 0 */
     size_t count;
     struct reply *items;

@@ -18,6 +18,7 @@
 #include "node/requests/machine/redirect.h"
 #include "node/scripts/engine.h"
 #include "node/sentinel/sentinel.h"
+#include "node/store/keys/item.h"
 #include "node/transactions/rpc.h"
 #include "node/transactions/settling.h"
 #include "node/transactions/slot_query.h"
@@ -111,6 +112,9 @@ const struct planted_fault planted_faults[] = {
     [LOAD_UNTOLD] = {"load-untold", "export-by-the-load"},
     [QUEUE_UNBOUNDED] = {"queue-unbounded", "memory-beside-a-hanging-disk"},
     [BACKLOG_UNBOUNDED] = {"backlog-unbounded", "memory-beside-a-slow-replica"},
+    [WIN_UNSENT] = {"win-unsent", "items-during-a-crash"},
+    [TOKEN_UNSENT] = {"token-unsent", "items-during-a-crash"},
+    [WIN_UNACKED] = {"win-unacked", "items-during-a-crash"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -607,12 +611,23 @@ REPLACE(bool, key_check_may_miss_retry, const struct key_groups *groups,
     return !is_planted(MOVES_UNCOUNTED) && __real_key_check_may_miss_retry(groups, execution);
 }
 
+/* ---- items ---- */
+
+size_t __real_item_read_trailer(struct bytes bytes, struct item *out);
+REPLACE(size_t, item_read_trailer, struct bytes bytes, struct item *out)
+{
+    const size_t size = __real_item_read_trailer(bytes, out);
+    out->has_winner = out->has_winner && !is_planted(WIN_UNSENT);
+    out->token += is_planted(TOKEN_UNSENT);
+    return size;
+}
+
 /* ---- lost copies ---- */
 
 void __real_slot_collect_all_acks(const struct slot *slot, struct ack_set *acks);
 REPLACE(void, slot_collect_all_acks, const struct slot *slot, struct ack_set *acks)
 {
-    if (!is_planted(REPLY_FIRST)) {
+    if (!is_planted(REPLY_FIRST) && !is_planted(WIN_UNACKED)) {
         __real_slot_collect_all_acks(slot, acks);
     }
 }

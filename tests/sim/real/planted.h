@@ -89,6 +89,9 @@ enum {
     LOAD_UNTOLD,       /* a node tells the exporting node that it has clients */
     QUEUE_UNBOUNDED,   /* the log's queue stays within what the ledger allows */
     BACKLOG_UNBOUNDED, /* writes wait for a replica whose backlog has outgrown its bound */
+    WIN_UNSENT,        /* replicas learn that a client has won an item */
+    TOKEN_UNSENT,      /* replicas store the token that the primary has chosen */
+    WIN_UNACKED,       /* a client hears of a win or a token only after the replicas */
     FAULTS
 };
 

@@ -4,6 +4,7 @@
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/items.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripted.h"
 
@@ -11,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CLIENTS_MAX 48
+#define CLIENTS_MAX 52
 #define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
 
@@ -22,7 +23,7 @@ static const struct workload *const workloads[] = {
     &streams_workload,  &expiry_workload,    &moves_workload,    &operators_workload,
     &large_workload,    &pipelines_workload, &all_keys_workload, &scripts_workload,
     &exports_workload,  &many_keys_workload, &memory_workload,   &direct_workload,
-    &sentinel_workload, &once_workload};
+    &sentinel_workload, &once_workload,      &items_workload};
 
 static struct actor {
     struct client client;

@@ -10,6 +10,7 @@
 #include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/items.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/losses.h"
 #include "tests/sim/real/lower_limits.h"
@@ -622,6 +623,7 @@ const struct script scripts[] = {
     {"commit-beside-a-slow-reader", with_one_copy, commits_beside_a_slow_reader},
     {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
     {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
+    {"items-during-a-crash", items_set_up, items_during_a_crash},
     {"moved-during-hand-overs", with_three_nodes_and_no_fault, ports_redirect_during_hand_overs},
     {"master-is-cut-off", ports_set_up_sentinels, ports_cut_off_the_master},
     {"once-beside-groups", once_set_up_groups, once_beside_groups},
