@@ -8,7 +8,7 @@
 /* ---- options ---- */
 
 /* The letter of each bit of enum item_option, from the lowest on. */
-static const char option_letters[] = "FTMCENRDJLIx-cwnudr";
+static const char option_letters[] = "FTMCENRDJIx-cwnudr";
 static const char mode_letters[] = "SERAP"; /* by enum item_mode, as in the meta protocol */
 
 static_assert(ITEM_TOUCH_FIRST == 1 << (sizeof(option_letters) - 2), "one letter for each option");
@@ -25,7 +25,6 @@ static size_t format_argument(const struct item_options *options, unsigned optio
     case ITEM_RECACHE: return format_int64(out, options->recache);
     case ITEM_DELTA: return format_uint64(out, options->delta);
     case ITEM_INITIAL: return format_uint64(out, options->initial);
-    case ITEM_SIZE_MAX: return format_uint64(out, options->size_max);
     default: return 0;
     }
 }
@@ -83,7 +82,6 @@ static bool parse_argument(struct bytes text, unsigned option, struct item_optio
     case ITEM_RECACHE: return parse_int64(text, &out->recache);
     case ITEM_DELTA: return parse_uint64(text, &out->delta);
     case ITEM_INITIAL: return parse_uint64(text, &out->initial);
-    case ITEM_SIZE_MAX: return parse_uint64(text, &out->size_max);
     default: return text.size == 0;
     }
 }

@@ -8,7 +8,7 @@
  *      ITEM.MGET key ...                                          get of many keys
  *      ITEM.MGETS key ...                                         gets of many keys
  *      ITEM.GETEX key options         c w n u d T N R r E         touch, gat, gats; mg with T, N, R
- *      ITEM.SET key value [options]   F T M C I E N L d           set, add, cas, append ..., ms
+ *      ITEM.SET key value [options]   F T M C I E N d             set, add, cas, append ..., ms
  *      ITEM.DEL key [options]         C I T x F E                 delete, md
  *      ITEM.INCR key [options]        D - N J T C E d             incr, decr, ma
  *
@@ -36,16 +36,15 @@ enum item_option {
     ITEM_RECACHE = 1 << 6,      /* R */
     ITEM_DELTA = 1 << 7,        /* D: 1 if it is not given */
     ITEM_INITIAL = 1 << 8,      /* J */
-    ITEM_SIZE_MAX = 1 << 9,     /* L: an append or prepend beyond this size is ITEM_NOT_STORED */
-    ITEM_INVALIDATE = 1 << 10,  /* I */
-    ITEM_EMPTY = 1 << 11,       /* x: removes the value, and leaves the item */
-    ITEM_DECREMENT = 1 << 12,   /* - */
-    ITEM_NEED_TOKEN = 1 << 13,  /* c: gives a plain string a token; without it the token is 0 */
-    ITEM_MAY_WIN = 1 << 14,     /* w: the caller may win a stale item. Every mg has it */
-    ITEM_NO_VALUE = 1 << 15,    /* n: the reply has no value */
-    ITEM_NO_ACCESS = 1 << 16,   /* u: eviction does not count the access */
-    ITEM_DETAILS = 1 << 17,     /* d: the reply has struct item_details. Only a primary answers */
-    ITEM_TOUCH_FIRST = 1 << 18, /* r: R looks at the expiry that T has set */
+    ITEM_INVALIDATE = 1 << 9,   /* I */
+    ITEM_EMPTY = 1 << 10,       /* x: removes the value, and leaves the item */
+    ITEM_DECREMENT = 1 << 11,   /* - */
+    ITEM_NEED_TOKEN = 1 << 12,  /* c: gives a plain string a token; without it the token is 0 */
+    ITEM_MAY_WIN = 1 << 13,     /* w: the caller may win a stale item. Every mg has it */
+    ITEM_NO_VALUE = 1 << 14,    /* n: the reply has no value */
+    ITEM_NO_ACCESS = 1 << 15,   /* u: eviction does not count the access */
+    ITEM_DETAILS = 1 << 16,     /* d: the reply has struct item_details. Only a primary answers */
+    ITEM_TOUCH_FIRST = 1 << 17, /* r: R looks at the expiry that T has set */
 };
 
 enum item_mode { ITEM_SET, ITEM_ADD, ITEM_REPLACE, ITEM_APPEND, ITEM_PREPEND };
@@ -57,7 +56,7 @@ struct item_options {
     enum item_mode mode;
     uint32_t client_flags;
     int64_t expiry, vivify, recache;
-    uint64_t compare, new_token, delta, initial, size_max;
+    uint64_t compare, new_token, delta, initial;
 };
 
 /* Options travel as one argument of text, such as "F16 T300 C9182". */

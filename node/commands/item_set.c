@@ -2,6 +2,7 @@
  * The commands that write items: ITEM.SET, ITEM.DEL and ITEM.INCR. Each write gives the item a new
  * token. A key of another type counts as absent, but only a plain ITEM.SET overwrites it.
  */
+#include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/item.h"
@@ -101,11 +102,11 @@ static void extend(struct call *call, const struct item_options *options,
     }
     const size_t old_size = old->string == NULL ? 0 : object_string_size(old->string);
     const size_t size = old_size + change->text.size;
-    if (old->string == NULL || (has(options, ITEM_SIZE_MAX) && size > options->size_max)) {
+    if (old->string == NULL || size > REQUEST_BULK_SIZE_MAX) {
         item_reply_status(call, ITEM_NOT_STORED);
         return;
     }
-    if (string_size_ok(call, old_size, change->text.size) && !call_defer_bytes(call, old_size)) {
+    if (!call_defer_bytes(call, old_size)) {
         change->edit = options->mode == ITEM_APPEND ? ITEM_EDIT_APPEND : ITEM_EDIT_PREPEND;
         change->item = (struct item){.client_flags = old->item.client_flags};
         change->expire_at_ms = old->expire_at_ms;
@@ -135,8 +136,7 @@ static void set_conditional(struct call *call, const struct item_options *option
 void item_set_command(struct call *call)
 {
     const unsigned allowed = ITEM_CLIENT_FLAGS | ITEM_EXPIRY | ITEM_MODE | ITEM_COMPARE |
-                             ITEM_INVALIDATE | ITEM_NEW_TOKEN | ITEM_VIVIFY | ITEM_SIZE_MAX |
-                             ITEM_DETAILS;
+                             ITEM_INVALIDATE | ITEM_NEW_TOKEN | ITEM_VIVIFY | ITEM_DETAILS;
     struct item_options options;
     if (!item_read_options(call, 3, allowed, &options)) {
         return;

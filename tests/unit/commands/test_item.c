@@ -73,8 +73,7 @@ START_TEST(options_are_read_as_they_were_written)
                                      .compare = UINT64_MAX,
                                      .new_token = UINT64_MAX - 1,
                                      .delta = UINT64_MAX - 2,
-                                     .initial = UINT64_MAX - 3,
-                                     .size_max = UINT64_MAX - 4};
+                                     .initial = UINT64_MAX - 3};
     char text[ITEM_OPTIONS_SIZE_MAX], again[ITEM_OPTIONS_SIZE_MAX];
     const struct bytes written = {text, item_options_format(&all, text)};
     struct item_options read;
@@ -116,10 +115,9 @@ START_TEST(modes)
     ANSWERS("HD f3", "ITEM.SET a v 'ME F3 T100'");
     ANSWERS("NS", "ITEM.SET a w ME");
     ANSWERS("HD f3", "ITEM.SET a > 'MA F9 T5'");
-    ANSWERS("HD f3", "ITEM.SET a < 'MP d L3'");
+    ANSWERS("HD f3", "ITEM.SET a < 'MP d'");
     ck_assert_uint_eq(last.details.size, 3);
     ck_assert_int_eq(last.details.ttl_s, 100);
-    ANSWERS("NS", "ITEM.SET a < 'MP L3'");
     ANSWERS("EX", "ITEM.SET a < 'MP C1'");
     ANSWERS("HD f3 <v>", "ITEM.GET a");
     ANSWERS("HD f0", "ITEM.SET b v 'MA N7 T9'");
