@@ -411,8 +411,9 @@ START_TEST(pieces_follow_a_changing_item)
     } while (cursor != 0);
     ck_assert_uint_eq(object_digest(keyspace_find(copy, key, key_hash(key)), 0),
                       object_digest(find("a"), 0));
-    for (char edit = ITEM_EDIT_REPLACE; edit <= ITEM_EDIT_PREPEND; edit++) {
-        const struct bytes effect[] = {bytes_of("torc.item"), key, {&edit, 1}, key};
+    for (int edit = ITEM_EDIT_REPLACE; edit <= ITEM_EDIT_PREPEND; edit++) {
+        const char byte = (char)edit;
+        const struct bytes effect[] = {bytes_of("torc.item"), key, {&byte, 1}, key};
         cursor = 100;
         ck_assert_int_eq(piece_effect(find("a"), effect, 4, &cursor),
                          edit == ITEM_EDIT_APPEND ? PIECE_EFFECT_SKIP : PIECE_EFFECT_RESTART);
