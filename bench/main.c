@@ -217,6 +217,21 @@ static void raise_file_limit(const struct run *run)
     }
 }
 
+/* False: the complaint is made. */
+static bool load_values(struct run *run, struct bench_options *options)
+{
+    char error[VALUES_ERROR_SIZE];
+    if (options->values_path == NULL) {
+        return true;
+    }
+    if (values_load(&run->values, options->values_path, error) != TORC_OK) {
+        complain(error);
+        return false;
+    }
+    options->size = run->values.average_size;
+    return true;
+}
+
 /* Everything but the servers. 0, or the exit status with the complaint made. */
 static int prepare_workload(struct run *run)
 {
@@ -226,6 +241,7 @@ static int prepare_workload(struct run *run)
         .key_count = options->keys,
         .value_size = options->size,
         .value_seed = options->seed,
+        .values = run->values.count > 0 ? &run->values : NULL,
         .commands = options->commands,
         .command_count = options->command_count,
     };
@@ -429,7 +445,7 @@ int main(int argc, char **argv)
     if (session.signal_fd < 0 || run->wake_fd < 0) {
         complain("no file descriptors left");
     } else {
-        status = run_bench(&session);
+        status = load_values(run, &options) ? run_bench(&session) : EXIT_USAGE;
     }
     (void)pthread_barrier_destroy(&run->barrier);
     (void)pthread_mutex_destroy(&run->mutex);
@@ -437,6 +453,7 @@ int main(int argc, char **argv)
     request_format_deinit(&run->format);
     credentials_deinit(&run->credentials);
     trace_deinit(&run->trace);
+    values_deinit(&run->values);
     (void)close(run->wake_fd);
 done:
     free(session.scratch);

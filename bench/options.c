@@ -22,6 +22,7 @@ enum option_code {
     OPTION_PIPELINE,
     OPTION_KEYS,
     OPTION_SIZE,
+    OPTION_VALUES,
     OPTION_RATIO,
     OPTION_COMMAND,
     OPTION_DIST,
@@ -61,6 +62,8 @@ const char *options_help(void)
            "(1)\n" LOGIN_OPTIONS_HELP "Workload\n"
            "      --keys N             keys in the key space (1000000)\n"
            "      --size B             bytes of a value (64)\n"
+           "      --values FILE        real values instead, each after its size in 4 bytes,\n"
+           "                           little-endian; a key always gets the same one\n"
            "      --ratio SET:GET      mix of operations (1:9)\n"
            "      --command TEXT       send this instead, as in 'MGET __key__ __key__';\n"
            "                           __same__ repeats a key, __value__ is the value.\n"
@@ -270,6 +273,7 @@ static int take_option(struct parse *parse, int code)
         return take_unsigned(parse, "--pipeline", &options->pipeline, OPTIONS_PIPELINE_MAX);
     case OPTION_KEYS: return take_whole(parse, "--keys", &options->keys, 1, UINT64_C(1) << 48);
     case OPTION_SIZE: return take_whole(parse, "--size", &options->size, 0, REQUEST_BULK_SIZE_MAX);
+    case OPTION_VALUES: options->values_path = optarg; return TORC_OK;
     case OPTION_RATIO: return take_ratio(parse);
     case OPTION_COMMAND: return take_command(parse);
     case OPTION_DIST: return take_dist(parse);
@@ -348,6 +352,7 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         {"pipeline", required_argument, NULL, OPTION_PIPELINE},
         {"keys", required_argument, NULL, OPTION_KEYS},
         {"size", required_argument, NULL, OPTION_SIZE},
+        {"values", required_argument, NULL, OPTION_VALUES},
         {"ratio", required_argument, NULL, OPTION_RATIO},
         {"command", required_argument, NULL, OPTION_COMMAND},
         {"dist", required_argument, NULL, OPTION_DIST},

@@ -32,7 +32,7 @@ struct bench_options {
     unsigned threads;
     unsigned pipeline;  /* unanswered operations a client may have */
     uint64_t keys;      /* size of the key space */
-    uint64_t size;      /* bytes of a value */
+    uint64_t size;      /* bytes of a value; with values_path, on average */
     unsigned ratio_set; /* of ratio_set + ratio_get operations, so many are SETs */
     unsigned ratio_get;
     const char *commands[REQUEST_COMMANDS_MAX]; /* an operation instead of these; from argv */
@@ -42,8 +42,9 @@ struct bench_options {
     double seconds;           /* 0 = no limit, or only load */
     uint64_t requests;        /* 0 = no limit */
     uint64_t seed;            /* of all random choices */
-    const char *trace_path;   /* NULL = key space; borrowed from argv, as are the next three */
+    const char *trace_path;   /* NULL = key space; borrowed from argv, as are the next four */
     const char *trace_column; /* NULL = a key a line */
+    const char *values_path;  /* NULL = one value of `size` bytes */
     const char *json_path;    /* NULL = none, "-" = standard output */
     const char *key_prefix;
     bool load;      /* write the whole key space before the run */

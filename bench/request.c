@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdbool.h>
 #include <string.h>
+#include <xxhash.h>
 
 struct hole {
     size_t at;  /* in the template's bytes */
@@ -50,6 +51,13 @@ static void append_value(struct buf *buf, size_t size, uint64_t seed)
         out[i] = letters[prng_next(&prng) >> 58];
     }
     buf_commit(buf, size);
+    buf_append(buf, "\r\n", 2);
+}
+
+static void append_bulk(struct buf *buf, struct bytes value)
+{
+    buf_append_format(buf, "$%zu\r\n", value.size);
+    buf_append(buf, value.data, value.size);
     buf_append(buf, "\r\n", 2);
 }
 
@@ -141,8 +149,14 @@ int request_format_init(struct request_format *format, const struct request_opti
     memcpy(format->prefix, options->prefix, prefix_size);
     format->prefix_size = prefix_size;
     format->digits = digits_of(options->key_count > 0 ? options->key_count - 1 : 0);
-    format->value_size = options->value_size;
-    append_value(&format->value_tail, options->value_size, options->value_seed);
+    format->values = options->values;
+    if (options->values != NULL) {
+        format->value_size = values_at(options->values, 0).size;
+        append_bulk(&format->value_tail, values_at(options->values, 0));
+    } else {
+        format->value_size = options->value_size;
+        append_value(&format->value_tail, options->value_size, options->value_seed);
+    }
     int result = format->value_tail.failed ? TORC_ENOMEM
                                            : append_command(format, &format->get, "GET __key__");
     if (result == TORC_OK) {
@@ -203,7 +217,14 @@ void request_append_get(const struct request_format *format, struct buf *buf, ui
 
 void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index)
 {
-    append_template(&format->set, format->digits, buf, &index);
+    if (format->values == NULL) {
+        append_template(&format->set, format->digits, buf, &index);
+        return;
+    }
+    char key[REQUEST_KEY_SIZE_MAX];
+    buf_append_format(buf, "*3\r\n$3\r\nSET\r\n");
+    append_bulk(buf, (struct bytes){key, request_key(format, index, key)});
+    append_bulk(buf, values_at(format->values, index));
 }
 
 void request_append_commands(const struct request_format *format, struct buf *buf,
@@ -224,5 +245,9 @@ void request_append_set_key(const struct request_format *format, struct buf *buf
     append_key_head(format, buf, true, key.size);
     buf_append(buf, key.data, key.size);
     buf_append(buf, "\r\n", 2);
-    buf_append(buf, buf_head(&format->value_tail), buf_size(&format->value_tail));
+    if (format->values == NULL) {
+        buf_append(buf, buf_head(&format->value_tail), buf_size(&format->value_tail));
+    } else {
+        append_bulk(buf, values_at(format->values, XXH3_64bits(key.data, key.size)));
+    }
 }

@@ -10,6 +10,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "bench/values.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -31,7 +32,8 @@ struct request_format {
     size_t prefix_size;
     unsigned digits; /* of every index of the key space */
     size_t value_size;
-    struct buf value_tail; /* "$64\r\n<value>\r\n": what follows the key in a SET */
+    struct buf value_tail;       /* "$64\r\n<value>\r\n": what follows the key in a SET */
+    const struct values *values; /* that a SET takes instead; NULL = none */
     struct request_template get;
     struct request_template set;
     struct request_template commands; /* empty without any */
@@ -42,6 +44,8 @@ struct request_options {
     uint64_t key_count;  /* the largest index is one less */
     size_t value_size;   /* bytes of every value */
     uint64_t value_seed; /* the value is random letters and digits */
+    /* Borrowed; NULL = none. A SET takes the value that its key chooses, __value__ the first. */
+    const struct values *values;
     /* Commands that are sent together. Blanks separate their words. In a word, __key__ stands for a
      * key that is drawn anew, __same__ for the one before it, and __value__ for the value. */
     const char *const *commands;

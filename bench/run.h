@@ -27,6 +27,7 @@ struct run {
     const struct bench_options *options;
     struct credentials credentials;
     struct request_format format;
+    struct values values;      /* count 0 = none */
     struct trace trace;        /* count 0 = none */
     size_t trace_limit;        /* requests of it to replay */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */

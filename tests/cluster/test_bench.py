@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from torc_cluster import BENCH, PATIENCE, ROOT, free_port_base
+from torc_cluster import BENCH, PATIENCE, ROOT, Raw, free_port_base
 
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
 
@@ -43,6 +43,24 @@ def test_replay_of_a_trace_with_room_for_everything_misses_each_key_once(cluster
                              "--pipeline", 1, limit=240)  # each request waits for a core of a busy machine
     assert report["hit_ratio"] == pytest.approx(ideal, abs=0.005), text
     assert cluster[1].client().dbsize() == distinct
+
+
+def test_real_values_are_written_in_turn(cluster, tmp_path):
+    values = [b"first", b"", bytes(range(256))]
+    (tmp_path / "values").write_bytes(b"".join(len(each).to_bytes(4, "little") + each for each in values))
+    report, _ = run_bench(cluster, tmp_path, "--values", tmp_path / "values", "--key-prefix", "real",
+                          "--keys", 5, "--requests", 10)
+    assert report["options"]["value_bytes"] == 87
+    with Raw(cluster[0].port) as raw:
+        assert raw.command("MGET", *(f"real{n}" for n in range(5))) == values + values[:2]
+
+
+@pytest.mark.parametrize("content", [b"", b"one value a line\n", b"\5\0\0\0four"])
+def test_a_file_of_values_in_another_format_is_refused(cluster, tmp_path, content):
+    (tmp_path / "values").write_bytes(content)
+    done = subprocess.run([BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--values", tmp_path / "values"],
+                          capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 2 and "each value must follow its size" in done.stderr
 
 
 def test_commands_are_sent_together_and_count_once(cluster, tmp_path):
