@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/access/access_filter.h"
+#include "node/compression/compression.h"
 #include "node/config/config_ports.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
@@ -53,6 +54,7 @@
 #include "node/sentinel/moving.h"
 #include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel.h"
+#include "node/store/compression/expansions.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
 #include "node/tracking/tracking.h"
@@ -327,15 +329,18 @@ static bool awaits_replicas(const struct worker *worker)
 static void set_tick(struct worker *worker)
 {
     bool expires = maintenance_sweep_wanted(worker);
-    bool busy = worker->waits.held != NULL || refills_wanted(worker->refills) ||
-                checkpoint_is_wanted(worker) || awaits_replicas(worker) || worker->bus_held > 0 ||
-                worker->corked != NULL || pubsub_waits(worker) ||
+    const enum compression_pace compression = compression_pace(worker);
+    bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
+                refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
+                awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
+                pubsub_waits(worker) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
     bool waits = worker->waits.unacknowledged != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || memory_needs_haste(worker) ||
+                 compression == COMPRESSION_HURRIED ||
                  (frees && deferred_free_is_behind(worker->node));
     double wanted = hurry              ? SWEEP_TICK_SECONDS
                     : frees            ? FREEING_TICK_SECONDS
@@ -461,6 +466,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (disk_is_used(worker->node)) {
         disk_step(worker);
     }
+    if (TORC_UNLIKELY(buf_size(&worker->value_notes) > 0)) {
+        compression_step(worker);
+    }
     if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
         double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
         deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
@@ -536,6 +544,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     copy_audit_step(worker, now_ms);
     worker->sweep_behind = maintenance_sweep(worker);
     deferred_free_tick(worker);
+    compression_tick(worker, now_ms);
     memory_tick(worker, now_ms);
     if (worker->index == 0) {
         tick_for_node(worker, now_ms);
@@ -686,6 +695,7 @@ void *worker_run(void *context)
     thread_set_punctual();
     void *signal_stack = signals_stack_create();
     ev_run(worker->loop, 0);
+    expansions_deinit(expansions_of_thread());
     signals_stack_destroy(signal_stack);
     return NULL;
 }
@@ -733,6 +743,7 @@ void worker_destroy(struct worker *worker)
         }
     }
     script_worker_destroy(worker);
+    compression_end_thread(worker);
     view_release(worker->view);
     client_index_deinit(worker->client_index);
     ev_loop_destroy(worker->loop);

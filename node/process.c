@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/access/access.h"
 #include "node/admin/http.h"
+#include "node/compression/compression.h"
 #include "node/config/config_machine.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
@@ -66,7 +67,8 @@ static int create_parts(struct node *node)
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
-        sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK) {
+        sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK ||
+        compression_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -138,6 +140,7 @@ static void destroy_parts(struct node *node)
     watched_keys_destroy(atomic_load(&node->watched));
     store_destroy(node->incoming_store);
     store_destroy(node->store);
+    compression_destroy(node);
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);
     free(node->key_stats);

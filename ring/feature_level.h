@@ -94,6 +94,7 @@ enum feature {
     FEATURE_CLIENT_IP,     /* gossip and the view have the address that clients are sent to */
     FEATURE_GROUP_CHECKS,  /* key groups: a removal is measured, more failures, `unsaved` */
     FEATURE_REST_GROUP,    /* a key group can take all keys that are in no other group */
+    FEATURE_COMPRESSION,   /* --compress auto: all replicas can hold what their primary holds */
     FEATURE_PACKED_KEYS,   /* OP_REFILL_KEYS, and version 2 of the data files */
     FEATURE_EXPORT_PACE,   /* the reply to torc.export.read says how soon to read again */
     FEATURE_THINNING,      /* a standing says which keys a load has evicted */
@@ -178,6 +179,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_CLIENT_IP] = 3,
     [FEATURE_GROUP_CHECKS] = 3,
     [FEATURE_REST_GROUP] = 3,
+    [FEATURE_COMPRESSION] = 3,
     [FEATURE_PACKED_KEYS] = 3,
     [FEATURE_EXPORT_PACE] = 3,
     [FEATURE_THINNING] = 3,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/config node/security node/watcher "
         "node/commands node/memcached node/core node/bus node/replicas "
-        "node/memory node/hotkeys node/requests node/access "
+        "node/compression node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe+node/groups node/export node/persistence node/control node/rescue "
         "node/sentinel node/admin node/table node")
@@ -38,7 +38,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 # may use all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
     "replication": ". disk",
-    "node/store": ". algorithms table keys eviction+rdb types " + VALUE_TYPES,
+    "node/store": ". algorithms compression table keys eviction+rdb types " + VALUE_TYPES,
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",

@@ -62,6 +62,15 @@ const struct plain_metric plain_metrics[] = {
      "Active memory divided by allocated memory."},
     {"lazyfree_pending_objects", "redis_lazyfree_pending_objects", GAUGE,
      "Deleted keys that are not freed yet."},
+    {"compressed_keys", "torc_compressed_keys", GAUGE, "Keys whose value is compressed."},
+    {"compressed_bytes_before", "torc_compressed_before_bytes", GAUGE,
+     "Plain size of the compressed values."},
+    {"compressed_bytes_after", "torc_compressed_after_bytes", GAUGE,
+     "Stored size of the compressed values."},
+    {"compress_cpu_usec", "torc_compress_cpu_seconds_total", COUNTER,
+     "Time spent compressing values and training dictionaries.", 1000000},
+    {"expand_cpu_usec", "torc_expand_cpu_seconds_total", COUNTER,
+     "Time spent expanding compressed values, estimated from a sample.", 1000000},
 
     /* Requests and keys */
     {"total_commands_processed", "redis_commands_processed_total", COUNTER,

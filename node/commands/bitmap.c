@@ -41,7 +41,7 @@ bool bitmap_extend(struct call *call, uint64_t bits, struct bytes *map, bool *gr
 void bitmap_change(struct call *call, struct bytes map, struct bit_range range, uint64_t value)
 {
     const size_t from = range.first / 8;
-    bitmap_write(string_edit_in_place(call, map, from, (range.end + 7) / 8 - from), range, value);
+    bitmap_write(string_edit_in_place(call, &map, from, (range.end + 7) / 8 - from), range, value);
 }
 
 static bool read_offset(struct call *call, struct bit_range *out)
@@ -229,6 +229,17 @@ static char *prepare_destination(struct call *call, struct bytes *sources, size_
     return data;
 }
 
+/* All sources are read at once, so the compressed ones take their plain size meanwhile. */
+static uint64_t expanded_size(struct call *call)
+{
+    uint64_t size = 0;
+    for (size_t i = FIRST_SOURCE; i < call->argc; i++) {
+        const struct object *source = call_find(call, call->argv[i], key_hash(call->argv[i]));
+        size += source != NULL && object_is_compressed(source) ? object_weight(source) : 0;
+    }
+    return size;
+}
+
 /* `sources` and `scratch` have room for each source. */
 static void store_combined(struct call *call, enum bit_operation operation, struct bytes *sources,
                            char *scratch)
@@ -238,6 +249,9 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
     size_t size = 0;
     size_t reused = 0;                      /* size of the destination, if it is also a source */
     (void)call_find(call, key, call->hash); /* deletes it if it has expired */
+    if (call_defer_copy(call, expanded_size(call))) {
+        return;
+    }
     for (size_t i = 0; i < count; i++) {
         if (!read_string(call, FIRST_SOURCE + i, scratch + i * OBJECT_SCRATCH_SIZE, &sources[i])) {
             return;

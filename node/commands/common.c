@@ -81,12 +81,14 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
 bool reply_string_or_defer(struct call *call, const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
-    struct bytes string = object_string(object, scratch);
-    if (TORC_UNLIKELY(call_defer_copy(call, string.size))) {
-        return false;
+    const size_t mark = object_begin_read(object);
+    const struct bytes string = object_string(object, scratch);
+    const bool is_deferred = call_defer_copy(call, string.size);
+    if (TORC_LIKELY(!is_deferred)) {
+        reply_bulk(call->reply, string);
     }
-    reply_bulk(call->reply, string);
-    return true;
+    object_end_read(mark);
+    return !is_deferred;
 }
 
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)
@@ -154,13 +156,13 @@ bool allocation_ok(struct call *call, uint64_t size)
     return false;
 }
 
-char *string_edit_in_place(struct call *call, struct bytes text, size_t from, size_t count)
+char *string_edit_in_place(struct call *call, struct bytes *text, size_t from, size_t count)
 {
     char *data = NULL;
     const int error =
-        keyspace_edit_string(call->keys, call->argv[1], call->hash, text.size, from, count, &data);
+        keyspace_edit_string(call->keys, call->argv[1], call->hash, text->size, from, count, &data);
     assert(error == TORC_OK);
-    assert(data == text.data);
+    text->data = data;
     return data;
 }
 

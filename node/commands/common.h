@@ -91,8 +91,8 @@ bool string_growth_ok(struct call *call, const struct object *string, size_t siz
 /* For a small request that needs much memory. Replies -OOM if --memory could never hold it. */
 bool allocation_ok(struct call *call, uint64_t size) TORC_MUST_USE;
 /* Returns `text` for writing `count` bytes at `from`. It is the first key's string, which must not
- * be stored as an integer. */
-char *string_edit_in_place(struct call *call, struct bytes text, size_t from, size_t count);
+ * be stored as an integer. A compressed string moves, and `text` follows it. */
+char *string_edit_in_place(struct call *call, struct bytes *text, size_t from, size_t count);
 
 /* True if argument `index` is this word, and at least `values` arguments follow. */
 static inline bool option_is(const struct call *call, size_t index, const char *word, size_t values)

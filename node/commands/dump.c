@@ -20,7 +20,7 @@ void dump_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    if (call_defer_copy(call, object_memory(object))) {
+    if (call_defer_copy(call, object_plain_memory(object))) {
         return;
     }
     struct buf dump = {0};

@@ -303,6 +303,7 @@
     X(config_resetstat)                                                                            \
     X(config_rewrite)                                                                              \
     X(config_set)                                                                                  \
+    X(debug_compress_all)                                                                          \
     X(debug_crash)                                                                                 \
     X(debug_damage)                                                                                \
     X(debug_error)                                                                                 \

@@ -67,12 +67,12 @@ static void add_to_dense(struct call *call, struct bytes text)
         const struct hll_register entry = hll_register_of(call->argv[i]);
         if (hll_packed_get(text.data + HLL_HEADER_SIZE, entry.index) < entry.value) {
             const size_t group = HLL_HEADER_SIZE + entry.index / 4 * 3;
-            hll_packed_set(string_edit_in_place(call, text, group, 3) + HLL_HEADER_SIZE, entry);
+            hll_packed_set(string_edit_in_place(call, &text, group, 3) + HLL_HEADER_SIZE, entry);
             changed = true;
         }
     }
     if (changed) {
-        hll_cache_invalidate(string_edit_in_place(call, text, HLL_CACHE_AT, HLL_CACHE_SIZE));
+        hll_cache_invalidate(string_edit_in_place(call, &text, HLL_CACHE_AT, HLL_CACHE_SIZE));
         call_effect_verbatim(call);
     }
     reply_integer(call->reply, changed);
@@ -128,13 +128,18 @@ static bool unite(struct call *call, struct hll_union *all)
     *all = (struct hll_union){0};
     for (size_t i = 1; i < call->argc; i++) {
         struct bytes text;
-        if (!open_value(call, call_find_read(call, call->argv[i], key_argument_hash(call, i, 1)),
-                        &text) ||
+        const struct object *object =
+            call_find_read(call, call->argv[i], key_argument_hash(call, i, 1));
+        const size_t mark = object == NULL ? 0 : object_begin_read(object);
+        if (!open_value(call, object, &text) ||
             (text.size > 0 && !intact(call, hll_merge(&all->registers, text)))) {
             return false;
         }
         all->first = i == 1 ? text : all->first;
         all->any_dense = all->any_dense || hll_encoding_of(text) == HLL_DENSE;
+        if (object != NULL && i > 1) {
+            object_end_read(mark);
+        }
     }
     return true;
 }
@@ -147,7 +152,7 @@ static void cache_count(struct call *call, struct bytes text, int64_t count)
     if (call_may_not_tidy(call) || call->inner) {
         return;
     }
-    hll_cache_set(string_edit_in_place(call, text, HLL_CACHE_AT, HLL_CACHE_SIZE), count);
+    hll_cache_set(string_edit_in_place(call, &text, HLL_CACHE_AT, HLL_CACHE_SIZE), count);
     const struct bytes argv[] = {BYTES_LITERAL("SETRANGE"),
                                  call->argv[1],
                                  BYTES_LITERAL("8"),

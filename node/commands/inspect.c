@@ -102,7 +102,7 @@ void memory_usage_command(struct call *call)
     }
     struct object *object = find_inspected(call);
     if (object != NULL) {
-        reply_integer(call->reply, (int64_t)object_memory(object));
+        reply_integer(call->reply, (int64_t)object_plain_memory(object));
     }
 }
 

@@ -60,7 +60,8 @@ static bool move_key(struct call *call, uint64_t target_hash)
 {
     /* A string is stored with its key, so it is copied. */
     const struct object *source = keyspace_find(call->keys, call->argv[1], call->hash);
-    if (object_type(source) == OBJECT_STRING && call_defer_copy(call, object_memory(source))) {
+    if (object_type(source) == OBJECT_STRING &&
+        call_defer_copy(call, object_plain_memory(source))) {
         return false;
     }
     if (keyspace_rename(call->keys, call->argv[1], call->hash, call->argv[2], target_hash) !=

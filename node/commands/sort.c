@@ -73,12 +73,17 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     if (object_type(object) != (field.size == 0 ? OBJECT_STRING : OBJECT_HASH)) {
         return none;
     }
-    if (field.size == 0) {
-        char scratch[OBJECT_SCRATCH_SIZE];
-        return keep(sort, object_string(object, scratch));
-    }
+    const size_t mark = object_begin_read(object);
+    char scratch[OBJECT_SCRATCH_SIZE];
     struct hash_field found;
-    return find_live_field(call, object, field, &found) ? found.value : none;
+    struct bytes value = none;
+    if (field.size == 0) {
+        value = keep(sort, object_string(object, scratch));
+    } else if (find_live_field(call, object, field, &found)) {
+        value = object_is_compressed(object) ? keep(sort, found.value) : found.value;
+    }
+    object_end_read(mark);
+    return value;
 }
 
 static void add_member(void *context, struct bytes member, struct bytes value)

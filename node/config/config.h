@@ -39,6 +39,7 @@ enum direct_port_events { DIRECT_EVENTS_ALL, DIRECT_EVENTS_OWN };
 enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
 /* Only a connection can have ORDER_DEFAULT: it then follows the cluster's option. */
 enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
+enum compress_mode { COMPRESS_OFF, COMPRESS_AUTO };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
@@ -130,6 +131,7 @@ struct config {
     _Atomic uint64_t memory_bytes_max; /* 0 = no limit */
     _Atomic uint64_t migration_rate;   /* bytes a second; 0 = what clients leave of the CPU */
     _Atomic int eviction;              /* enum eviction_policy; default EVICTION_S3FIFO */
+    _Atomic int compress;              /* enum compress_mode */
     _Atomic int log_level;
     _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
     _Atomic int replica_reads;                /* see requests/execute/replica_read.h; default no */

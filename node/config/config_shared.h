@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define CONFIG_SHARED_MAX 24
+#define CONFIG_SHARED_MAX 32
 
 /* One shared option. The values are texts that CONFIG SET accepts. */
 struct config_shared_option {

@@ -44,6 +44,9 @@ static const struct config_choice log_level_choices[] = {
     .group = CONFIG_GROUP_OPERATION, .kind = CONFIG_INTEGER, .storage = STORE_ATOMIC_U64,          \
     .max = INT64_MAX, .changeable = true
 
+static const struct config_choice compress_choices[] = {
+    {"off", COMPRESS_OFF}, {"auto", COMPRESS_AUTO}, {NULL, 0}};
+
 static const struct config_option options[] = {
     {.name = "threads",
      .argument = "N",
@@ -88,6 +91,19 @@ static const struct config_option options[] = {
      .help =
          "what makes room at the limit: none, s3fifo, lru, lfu, ttl or random, or one of Redis's "
          "names such as volatile-lru (default s3fifo)"},
+    {.name = "compress",
+     .argument = "MODE",
+     .group = CONFIG_GROUP_RESOURCE,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(compress),
+     .choices = compress_choices,
+     .changeable = true,
+     .shared = true,
+     .level = 3,
+     .initial = "off",
+     .help = "auto: a node that nears --memory compresses values before it evicts any; or off "
+             "(default off)"},
     {.name = "migration-rate",
      .argument = "BYTES",
      .group = CONFIG_GROUP_RESOURCE,

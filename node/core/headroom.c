@@ -4,6 +4,7 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/key_watch.h"
+#include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/store/keys/databases.h"
 
@@ -182,11 +183,17 @@ void headroom_call(struct call *call)
         return;
     }
     const struct command *outer = activity_enter(&thread->activity, call->command, NULL);
+    const bool notes_values = thread->notes_values;
+    const struct value_reads reads =
+        notes_values ? value_notes_begin_call() : (struct value_reads){0};
     /* A load that may defer a large copy does so as a worker would. */
     if (TORC_UNLIKELY(thread->is_helper) && !(thread->headroom.loads && call->may_defer)) {
         call_on_helper(call);
     } else {
         call_handler(call);
+    }
+    if (notes_values) {
+        value_notes_end_call(call, reads);
     }
     activity_leave(&thread->activity, outer);
 }

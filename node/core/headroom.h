@@ -46,7 +46,8 @@ bool headroom_is_used_up(struct node *node, uint64_t size);
 void headroom_pass_turn(struct worker *thread);
 /* Call it when a helper's task ends. */
 void headroom_end(struct worker *helper);
-/* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. */
+/* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. With
+ * compression, the call's values are noted: see value_notes.h. */
 void headroom_call(struct call *call);
 /* Call it after a write. A large value may exceed the eviction policy's whole share for new keys,
  * and would be evicted at once. So it is marked as read twice. Slot lock held. */

@@ -2,10 +2,12 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/signals.h"
 #include "node/os/thread.h"
+#include "node/store/compression/expansions.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -149,6 +151,7 @@ static void *help(void *context)
         worker_begin(self);
         task->run(task, self, stopping);
         headroom_end(self);
+        value_notes_tidy(self);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
         event_queue_add(self);
@@ -168,6 +171,7 @@ static void *help(void *context)
         pthread_cond_broadcast(&helpers->posted); /* others may wait for the slot */
     }
     pthread_mutex_unlock(&helpers->lock);
+    expansions_deinit(expansions_of_thread());
     signals_stack_destroy(signal_stack);
     return NULL;
 }

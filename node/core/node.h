@@ -35,6 +35,7 @@
 struct access;
 struct copy_audit;
 struct cluster_text;
+struct compression;
 struct control;
 struct credentials;
 struct handshaker;
@@ -58,7 +59,7 @@ struct worker;
 struct memory_watch {
     uint64_t looked_ms, stock_at_ms, credit_at_ms;
     uint64_t limit;    /* --memory, as last seen */
-    uint64_t evicted;  /* keys that were evicted at the last stocktaking */
+    uint64_t evicted;  /* keys evicted or compressed at the last stocktaking */
     bool was_evicting; /* eviction has been due ever since */
 };
 
@@ -144,6 +145,7 @@ struct node {
     struct slot *slots; /* SLOT_COUNT of them */
     struct handover_stats handovers;
     struct copy_audit *copy_audit;
+    struct compression *compression;
     struct key_stats *key_stats;
     struct observe *observe;
     struct sentinel *sentinel; /* NULL without --sentinel-port */
@@ -221,6 +223,7 @@ struct node {
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
     _Atomic bool values_kept;                     /* some bit of kept_slots is set */
     _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* slots with kept values: see blocking.h */
+    _Atomic bool uses_compression; /* it is on, or some values are still compressed */
     _Atomic bool compact_tables;   /* the present round of compaction moves only tables */
     _Atomic size_t helper_freeing; /* bytes that a helper is to free: see deferred_free.h */
     _Atomic bool compact_pressed;  /* memory is short: compact with the shortest ticks */

@@ -58,6 +58,10 @@ void worker_begin(struct worker *worker)
         .messages = &worker->new_events.messages};
     worker->events = worker->all_events.classes != 0 ? &worker->all_events : NULL;
     worker->wraps_calls = worker->is_helper || key_watch_is_wanted(worker->events);
+    /* A helper's task may last until after compression has begun. */
+    worker->notes_values =
+        worker->is_helper ||
+        atomic_load_explicit(&worker->node->uses_compression, memory_order_relaxed);
 }
 
 struct messages_mark worker_mark_messages(const struct worker *worker)

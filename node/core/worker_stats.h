@@ -16,7 +16,9 @@ struct worker_stats {
     _Atomic uint64_t bytes_in, bytes_out;
     _Atomic uint64_t hits, misses;
     _Atomic uint64_t expired, expired_fields, evicted, compacted;
-    _Atomic uint64_t evicted_queues; /* lists and streams without an expiry */
+    _Atomic uint64_t evicted_queues;             /* lists and streams without an expiry */
+    _Atomic uint64_t compressed, not_compressed; /* values that did shrink, and that did not */
+    _Atomic uint64_t expanded, compress_ns, expand_ns;
     _Atomic uint64_t error_replies, protocol_errors, moved_replies;
     _Atomic uint64_t replica_reads;
     _Atomic uint64_t transactions_committed, transactions_restarted; /* over several slots */

@@ -31,7 +31,7 @@ static void visit(void *context, const struct object *object)
     survey->size.scanned += survey->leads;
     if (key_groups_move_key(survey->planned, key) &&
         key_groups_next_slot(survey->planned, key) != survey->slot) {
-        const size_t bytes = object_memory(object);
+        const size_t bytes = object_plain_memory(object);
         survey->held_bytes += bytes;
         survey->size.keys += survey->leads;
         survey->size.bytes += survey->leads ? bytes : 0;

@@ -71,7 +71,7 @@ static void visit(void *context, const struct object *object)
     }
     if (search->writer == NULL) {
         search->count += copies ? 3 : 1;
-        search->bytes += copies ? object_memory(object) : key.size;
+        search->bytes += copies ? object_plain_memory(object) : key.size;
         return;
     }
     reply_bulk(search->writer, key);

@@ -38,7 +38,7 @@ static struct big_key *claim_place(struct big_key_list *list, uint64_t bytes)
 
 void big_keys_offer(struct big_keys *big, const struct keyspace *keys, const struct object *object)
 {
-    const uint64_t bytes = object_memory(object);
+    const uint64_t bytes = object_plain_memory(object);
     if (bytes < BIG_KEY_BYTES_MIN || object_key(object).size > BIG_KEY_NAME_SIZE_MAX) {
         return;
     }
@@ -82,7 +82,7 @@ static void measure_again(struct big_keys *big, struct slot *slots, const struct
     struct keyspace *keys =
         slot_leads(slot) ? keyspace_find_in(slot_keys(slot), key->database) : NULL;
     const struct object *object = keys == NULL ? NULL : keyspace_find(keys, name, key_hash(name));
-    if (object != NULL && object_memory(object) >= BIG_KEY_BYTES_MIN) {
+    if (object != NULL && object_plain_memory(object) >= BIG_KEY_BYTES_MIN) {
         big_keys_offer(big, keys, object);
     } else {
         unlist(big, key);

@@ -1,5 +1,6 @@
 #include "node/memory/memory.h"
 
+#include "node/compression/compression.h"
 #include "node/core/worker.h"
 #include "node/memory/compaction.h"
 #include "node/memory/deferred_free.h"
@@ -73,16 +74,34 @@ struct capacity memory_capacity(struct node *node)
 
 /* ---- evicting ---- */
 
-/* Evicts some keys, up to about `wanted` bytes. */
-static struct eviction evict(struct worker *worker, int64_t wanted, int64_t victim_max)
+struct room_wish {
+    int64_t bytes;
+    int64_t urgent_bytes; /* the part that cannot wait for compression */
+    int64_t victim_max;
+};
+
+/* Compresses or evicts some values. The result counts the bytes of both. */
+static struct eviction evict(struct worker *worker, struct room_wish wish)
 {
     if (LOAD(worker->node->compact_pressed)) {
         /* Evicting helps only if pages become empty. When each write has to evict several keys,
          * ticks are too rare for that, so writes take part in compaction too. */
         (void)compaction_step(worker);
     }
-    const struct evict_scope scope = {COPY_PEER_NONE, UINT64_MAX, (uint64_t)victim_max};
-    return evict_some(worker, &worker->evictor, &scope, (uint64_t)wanted);
+    int64_t freed = 0;
+    if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
+        freed = compression_make_room(worker, wish.bytes);
+        if (compression_will_make_room(worker->node, true) && wish.urgent_bytes < wish.bytes) {
+            wish.bytes = wish.urgent_bytes;
+        }
+    }
+    const struct evict_scope scope = {COPY_PEER_NONE, UINT64_MAX, (uint64_t)wish.victim_max};
+    struct eviction done = {0};
+    if (freed < wish.bytes) {
+        done = evict_some(worker, &worker->evictor, &scope, (uint64_t)(wish.bytes - freed));
+    }
+    done.bytes += (uint64_t)freed;
+    return done;
 }
 
 /* Its door has evicted for a large write. False: the keys that may not be evicted leave no room. */
@@ -111,7 +130,7 @@ static bool make_room(struct worker *worker, int64_t size)
     }
     if (above < 0) {
         /* The crowd will be gone soon, so the write only must not add to it. */
-        (void)evict(worker, size < crowd ? size : crowd + 1, BUDGET_LARGE);
+        (void)evict(worker, (struct room_wish){size < crowd ? size : crowd + 1, 0, BUDGET_LARGE});
         return true;
     }
     if (LOAD(ledger->is_lenient)) {
@@ -119,7 +138,9 @@ static bool make_room(struct worker *worker, int64_t size)
     }
     /* Refuse only if nothing can be evicted; otherwise the node will get back below its limit. One
      * pass over protected keys takes the steps of several writes. */
-    const struct eviction done = evict(worker, above + 1, INT64_MAX);
+    const int64_t margin = (int64_t)(ledger_mark(node, MARK_OVER) - limit_of(node));
+    const struct eviction done =
+        evict(worker, (struct room_wish){above + 1, above > margin ? size : 0, INT64_MAX});
     return done.bytes > 0 || !(done.found_none || worker->evictor.is_dry) ||
            node_has_busy_slots(node);
 }
@@ -164,11 +185,12 @@ static bool evict_for_a_while(struct worker *worker)
         const uint64_t now_us = clock_monotonic_us();
         until_us = until_us == 0 ? now_us + MEMORY_SLICE_US : until_us;
         if (now_us >= until_us) {
-            is_behind = bytes > 0;
+            is_behind = bytes > 0 || compression_will_make_room(node, true);
             break;
         }
-        const struct eviction done = above > 0 ? evict(worker, above, INT64_MAX)
-                                               : evict(worker, planned, LOAD(ledger->victim_max));
+        const struct eviction done =
+            evict(worker, above > 0 ? (struct room_wish){above, 0, INT64_MAX}
+                                    : (struct room_wish){planned, 0, LOAD(ledger->victim_max)});
         atomic_fetch_sub(&ledger->evict, (int64_t)done.bytes);
         bytes += done.bytes;
         if (done.found_none) {
@@ -249,7 +271,7 @@ static bool look_at_process(struct node *node, uint64_t now_ms, bool is_stuck)
                  budget_average_overhead(&books, (int64_t)(now_ms - watch->looked_ms)));
     watch->looked_ms = now_ms;
     const struct room_plan plan = ledger_plan(node, is_stuck);
-    if (plan.copied_permille < 1000 &&
+    if (plan.copied_permille < 1000 && !compression_will_make_room(node, false) &&
         now_ms >= atomic_load(&node->room_request) / 1000 + ASK_AGAIN_MS) {
         atomic_store(&node->room_request, now_ms * 1000 + (uint64_t)plan.copied_permille);
     }
@@ -268,10 +290,11 @@ static void watch(struct node *node, uint64_t now_ms)
         memory_take_stock(node);
     }
     if (is_due) {
-        const uint64_t evicted = NODE_STAT(node, evicted);
+        const uint64_t evicted = NODE_STAT(node, evicted) + NODE_STAT(node, compressed);
         watch->stock_at_ms = now_ms + STOCK_MS;
         atomic_store(&ledger->refused, atomic_exchange(&ledger->refusing, 0));
-        const bool is_stuck = watch->was_evicting && evicted == watch->evicted;
+        const bool is_stuck = watch->was_evicting && evicted == watch->evicted &&
+                              !compression_will_make_room(node, true);
         watch->was_evicting = look_at_process(node, now_ms, is_stuck);
         watch->evicted = evicted;
     } else if (LOAD(ledger->plan_is_urgent) ||

@@ -8,6 +8,7 @@
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
@@ -688,6 +689,9 @@ static bool incoming_key(void *context, uint16_t slot, const struct copy_key *ke
     if (result == TORC_ENOMEM) {
         log_error(&adapter->node->log, "out of memory for a copy of slot %u: stopping", slot);
         abort();
+    }
+    if (adapter->worker != NULL) {
+        value_notes_add(adapter->worker, incoming, hash);
     }
     release_arrived(adapter, slot, false);
     return result == TORC_OK;

@@ -141,6 +141,8 @@ bool keyspace_frequency(struct keyspace *keys, const struct object *object, uint
                         unsigned *frequency);
 void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency,
                             uint64_t now_ms);
+/* True if the record says that the key was used lately, or often. */
+bool keyspace_is_hot(struct keyspace *keys, const struct object *object, uint64_t now_ms);
 
 enum object_type object_type(const struct object *object);
 const char *object_type_name(const struct object *object); /* as TYPE: "string", "zset" */
@@ -149,7 +151,9 @@ const char *object_type_name(const struct object *object); /* as TYPE: "string",
 const char *object_encoding_name(const struct object *object);
 struct bytes object_key(const struct object *object);
 size_t object_memory(const struct object *object); /* all bytes that it uses, key included */
-/* About object_memory, for the budget of a walk. Much cheaper for a small object. */
+/* The same if the value were not compressed: for users, and for estimates of work. */
+size_t object_plain_memory(const struct object *object);
+/* About object_plain_memory, for the budget of a walk. Much cheaper for a small object. */
 size_t object_weight(const struct object *object);
 /* Estimates the most bytes that `count` of the value's `total` members take. The estimate allows
  * for one member that is far larger than the average. */
@@ -168,6 +172,16 @@ static inline bool object_has_fields_due(const struct object *object, uint64_t n
 {
     return object_expired_at(object_next_field_expiry_ms(object), now_ms);
 }
+
+/*
+ * A string or a small hash may be compressed (keys/compress.h). The first read then expands it into
+ * the thread's scratch memory, which is freed when the handler returns. Code that reads many
+ * values, or runs outside of a handler, frees that memory itself: what it has borrowed from any
+ * object between these two calls is gone after the second.
+ */
+size_t object_begin_read(const struct object *object);
+void object_end_read(size_t mark);
+bool object_is_compressed(const struct object *object);
 
 /* For strings. An integer is written into `scratch`; otherwise the result is borrowed from the
  * object. */

@@ -1,6 +1,7 @@
 #include "node/persistence/files/load.h"
 
 #include "base/error.h"
+#include "node/compression/compression.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/persistence/files/load_eviction.h"
@@ -18,6 +19,7 @@
 #define DEFERRED_SHARE 4        /* of the active bytes: what a pass gives up when memory is short */
 #define OUTSIDE_SHARE 32        /* of --memory: the most that load.outside grows by itself */
 #define LANES_SHARE 32          /* of --memory: with less room than this, one thread loads */
+#define COMPRESS_SHARE 4        /* of --memory: with less room than this, a load compresses */
 #define NEEDED_FACTOR 1.05      /* a running node also needs buffers */
 #define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
 
@@ -48,6 +50,7 @@ struct load {
     bool may_exceed; /* keys that do not fit are loaded anyway, and evicted when the node serves */
     bool exceeds;    /* the load has given up the limit */
     bool is_too_big;
+    bool compresses;     /* the keys have come near the limit */
     uint64_t grown;      /* since the resident size was measured */
     uint64_t large_read; /* bytes of the large operation in the read buffer; 0 = none */
     /* The resident size is about overhead + weight * the store's size of the keys of this load. The
@@ -227,6 +230,34 @@ static bool defer_slots(struct load *load)
     return freed > 0;
 }
 
+/* Compresses the values that were loaded, and from now on those that arrive. The first sweep trains
+ * the dictionaries, so the second finds the values that came before those. */
+static void begin_compressing(struct load *load)
+{
+    load->compresses = true;
+    compression_begin_load(load->node);
+    for (size_t i = 0; i < 2 * load->slot_count; i++) {
+        struct slot *slot = lock_loading(load, load->slots[i % load->slot_count].index);
+        if (slot != NULL) {
+            compression_take_loaded(load->helper, slot, true);
+            slot_unlock_long(slot);
+        }
+        compression_train_here(load->helper);
+    }
+    compact(load);
+}
+
+static void compress_if_near(struct load *load)
+{
+    if (!load->compresses && compression_is_on(load->node) &&
+        !has_room(load, MARK_LIMIT, ledger_mark(load->node, MARK_LIMIT) / COMPRESS_SHARE)) {
+        begin_compressing(load);
+    }
+    if (load->compresses) {
+        compression_train_here(load->helper);
+    }
+}
+
 /* Call it before the process grows by `size` bytes, or with 0 after it may have grown. */
 static void make_room(struct load *load, uint64_t size)
 {
@@ -256,6 +287,7 @@ static bool before_read(void *context, size_t size)
     if (load->lanes != NULL && large > 0) {
         load_lanes_drain(load->lanes);
     }
+    compress_if_near(load);
     if (load->lanes == NULL || large > 0) { /* no slot may be emptied beside the lanes */
         make_room(load, large);
     }
@@ -291,6 +323,9 @@ static bool apply_op(struct load *load, struct worker *thread, const struct op *
     item->applied = is_deferred ? adapter->applied : 0;
     adapter->may_defer = adapter->deferred = false;
     adapter->skipped = 0;
+    if (buf_size(&thread->value_notes) > 0) {
+        compression_take_loaded(thread, slot, false);
+    }
     const uint64_t bytes =
         slot->copy.is_loading ? databases_memory(slot_keys(slot)) + databases_memory(slot->incoming)
                               : 0;
@@ -610,6 +645,9 @@ int load_targets(struct loader *loader, struct worker *helper,
         result = result == TORC_OK ? fill(load) : result;
     }
     allocator_resume_background();
+    if (load->compresses) {
+        compression_end_load(load->node);
+    }
     loader->evicted_keys = load->eviction.evicted_keys;
     ledger_enter(load->node, ACCOUNT_LOADING, -own_bytes);
     folder_source_deinit(&load->files);

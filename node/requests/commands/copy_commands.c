@@ -59,7 +59,7 @@ void copy_command(struct call *call)
         reply_integer(call->reply, 0);
         return;
     }
-    if (call_defer_copy(call, object_memory(copied))) {
+    if (call_defer_copy(call, object_plain_memory(copied))) {
         return;
     }
     if (keyspace_copy(here, source, call->hash, there, target, target_hash) != TORC_OK) {

@@ -92,6 +92,8 @@ static inline void call_handler(struct worker *worker, struct call *call)
                       worker->wraps_calls)) {
         call_and_time(worker, call);
         guard_misses(worker, call);
+    } else if (TORC_UNLIKELY(worker->notes_values)) {
+        headroom_call(call);
     } else {
         call->command->handler(call);
     }

@@ -1,6 +1,8 @@
 /* What the store notes of accesses, and what it can tell of them. */
 #include "node/store/keys/keyspace.h"
 
+#define HOT_MS 10000
+
 static struct eviction *eviction_of(struct keyspace *keys)
 {
     return keyspace_database(keys)->eviction;
@@ -78,4 +80,16 @@ void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsign
     if (eviction_kind(eviction_of(keys)) == MARK_FREQUENCY) {
         object_set_mark(object, mark_of_frequency(frequency, now_ms));
     }
+}
+
+bool keyspace_is_hot(struct keyspace *keys, const struct object *object, uint64_t now_ms)
+{
+    const uint32_t mark = object_mark(object);
+    switch (eviction_kind(eviction_of(keys))) {
+    case MARK_QUEUES: return mark_hits(mark) >= HITS_PROMOTING;
+    case MARK_FREQUENCY: return mark_frequency(mark, now_ms) > FREQUENCY_NEW + 1;
+    case MARK_SECONDS:
+    case MARK_FINE: break;
+    }
+    return mark != 0 && mark_age_ms(eviction_of(keys), mark, now_ms) < HOT_MS;
 }

@@ -59,7 +59,8 @@ size_t item_read_trailer(struct bytes bytes, struct item *out)
 
 bool object_is_item(const struct object *object)
 {
-    return (object->kind & OBJECT_KIND_FORM) == OBJECT_STRING + ENCODING_ITEM;
+    const unsigned form = object->kind & OBJECT_KIND_FORM;
+    return form == OBJECT_STRING + ENCODING_ITEM || form == COMPRESSED_ITEM;
 }
 
 struct item object_item(const struct object *string)
@@ -100,7 +101,7 @@ static int extend(struct keyspace *keys, struct bytes key, uint64_t hash,
                   const struct item_change *change, struct bytes trailer, struct object **out)
 {
     const struct place place = keyspace_place(keys, key, hash);
-    const struct object *old = place_object(place);
+    const struct object *old = keyspace_plain_at(keys, place);
     if (old == NULL || object_type(old) != OBJECT_STRING) {
         return old == NULL ? TORC_ENOTFOUND : TORC_ETYPE;
     }

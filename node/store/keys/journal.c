@@ -112,7 +112,7 @@ bool journal_replace(struct keyspace *keys, struct bytes key, uint64_t hash)
     const struct place place = keyspace_place(keys, key, hash);
     const struct object *old = place_object(place);
     const bool stays = old != NULL && object_type(old) == OBJECT_STRING &&
-                       key.size + object_value(old).size <= OVERWRITTEN_SIZE_MAX;
+                       key.size + object_stored(old).size <= OVERWRITTEN_SIZE_MAX;
     if (!put_aside(keys, place, hash, stays)) {
         note_absence(keys, key, hash);
     }

@@ -89,7 +89,7 @@ static void dispose(struct keyspace *keys, struct object *object)
     if (TORC_UNLIKELY(object_may_remain(object))) {
         store_leave_object(keyspace_store(keys), object);
     } else {
-        store_release(object);
+        object_release(object);
     }
 }
 
@@ -412,7 +412,7 @@ int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash,
     if (place.at == SEGMENT_NOT_FOUND) {
         return create_zeros(keys, key, hash, size, data);
     }
-    struct object *object = segment_object(place.segment, place.at);
+    struct object *object = keyspace_plain_at(keys, place);
     if (object_type(object) != OBJECT_STRING) {
         return TORC_ETYPE;
     }
@@ -527,7 +527,7 @@ int keyspace_rename(struct keyspace *keys, struct bytes key, uint64_t hash, stru
     /* What is outside belongs to the target now. The key may be the source's own. */
     struct object *rest = keyspace_take_out(keys, keyspace_place(keys, key, hash), hash);
     if (object_is_outside(rest)) {
-        store_release(rest);
+        object_release(rest);
     } else {
         dispose(keys, rest);
     }

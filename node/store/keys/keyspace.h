@@ -6,6 +6,7 @@
 #define TORC_NODE_STORE_KEYS_KEYSPACE_H
 
 #include "base/limits.h"
+#include "node/store/keys/compress.h"
 #include "node/store/keys/marks.h"
 #include "node/store/store.h"
 #include "node/store/table/table.h"
@@ -79,6 +80,15 @@ void database_init(struct database *database, struct store *store, unsigned numb
 static inline struct place keyspace_place(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     return table_place(&keys->table, key, hash);
+}
+
+/* As place_object, for a caller that is about to edit the value in place. The place stays valid. */
+static inline struct object *keyspace_plain_at(struct keyspace *keys, struct place place)
+{
+    struct object *object = place_object(place);
+    return TORC_UNLIKELY(object != NULL && object_is_compressed(object))
+               ? keyspace_expand(keys, object)
+               : object;
 }
 
 /* Defined in snapshot.c. Call them only through the two functions below. */

@@ -12,9 +12,7 @@
 #define GHOSTS_MAIN 25u
 #define FINE_SHIFT 6u /* 64 ms */
 #define MINUTE_MS 60000u
-/* Redis's lfu-log-factor and its count of a new key. */
-#define FREQUENCY_FACTOR 10u
-#define FREQUENCY_NEW 5u
+#define FREQUENCY_FACTOR 10u /* Redis's lfu-log-factor */
 #define FREQUENCY_MAX 255u
 
 static uint32_t seconds_mark(uint64_t now_ms)

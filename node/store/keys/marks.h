@@ -33,6 +33,7 @@
 #define MARK_HITS_MAX 3u
 #define MARK_TIME 0x1fffffu /* of the queues' clock; never 0 */
 #define HITS_PROMOTING 2u   /* hits that move an object from the small queue to the main queue */
+#define FREQUENCY_NEW 5u    /* the count of a new key, as in Redis */
 
 enum mark_kind { MARK_SECONDS, MARK_FINE, MARK_QUEUES, MARK_FREQUENCY };
 

@@ -111,7 +111,7 @@ static bool free_some(struct remains *remains, struct freeing *freeing)
     if (object_is_outside(object)) {
         return object_free_some(object, freeing);
     }
-    const size_t size = object_value(object).size;
+    const size_t size = object_stored(object).size;
     if (size >= BLOCK_HUGE && (size - remains->released) / FREEING_PAGE_SIZE > freeing->budget) {
         freeing->bytes = freeing->budget * FREEING_PAGE_SIZE;
         block_consume(object_value_data(object), remains->released, freeing->bytes);

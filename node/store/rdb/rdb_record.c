@@ -78,7 +78,9 @@ static void begin_value(struct rdb_record_writer *writer, enum rdb_family family
         rdb_module_write_id(out, writer->type);
     }
     if (format->write_head != NULL) {
+        const size_t mark = object_begin_read(object);
         format->write_head(writer, object, out);
+        object_end_read(mark);
     }
 }
 
@@ -95,7 +97,9 @@ void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
 bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *object,
                          size_t budget, struct buf *out)
 {
+    const size_t mark = object_begin_read(object);
     const bool is_whole = value_type_of(object)->rdb->write_some(writer, object, budget, out);
+    object_end_read(mark);
     if (is_whole && rdb_type_byte(writer->type) == RDB_MODULE) {
         rdb_module_write_end(out);
     }

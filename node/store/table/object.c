@@ -3,10 +3,31 @@
 #include "base/consume.h"
 #include "node/store/algorithms/integer.h"
 #include "node/store/allocate.h"
+#include "node/store/compression/dictionary.h"
+#include "node/store/compression/expansions.h"
 #include "node/store/freeing.h"
 #include "node/store/value_type.h"
 
 #include <assert.h>
+
+/* Sets of forms */
+#define STRING_FORM(encoding) (1u << (OBJECT_STRING + (encoding)))
+#define PLAIN_TEXTS                                                                                \
+    (STRING_FORM(ENCODING_TEXT) | STRING_FORM(ENCODING_EDITED) | STRING_FORM(ENCODING_ITEM))
+#define PLAIN_STRINGS (PLAIN_TEXTS | STRING_FORM(ENCODING_INTEGER))
+#define COMPRESSED_FORMS (1u << COMPRESSED_HASH | 1u << COMPRESSED_TEXT | 1u << COMPRESSED_ITEM)
+
+#define NO_MARK SIZE_MAX
+
+static bool has_form(const struct object *object, uint32_t forms)
+{
+    return (forms >> (object->kind & OBJECT_KIND_FORM) & 1) != 0;
+}
+
+bool object_is_compressed(const struct object *object)
+{
+    return has_form(object, COMPRESSED_FORMS);
+}
 
 static size_t round_up(size_t size)
 {
@@ -111,8 +132,44 @@ struct object *object_clone(const struct object *object)
     struct object *clone = store_allocate(size);
     if (clone != NULL) {
         memcpy(clone, object, size);
+        if (TORC_UNLIKELY(object_is_compressed(clone))) {
+            compressed_retain(object_stored(clone));
+        }
     }
     return clone;
+}
+
+bool object_may_be_compressed(const struct object *object)
+{
+    return has_form(object, PLAIN_TEXTS | 1u << OBJECT_HASH);
+}
+
+struct object *object_create_compressed(const struct object *plain, struct bytes compressed)
+{
+    assert(object_may_be_compressed(plain));
+    const unsigned form = object_type(plain) == OBJECT_HASH         ? COMPRESSED_HASH
+                          : object_encoding(plain) == ENCODING_ITEM ? COMPRESSED_ITEM
+                                                                    : COMPRESSED_TEXT;
+    struct object *object = object_create(&(struct object_draft){
+        .type = OBJECT_STRING, .key = object_key(plain), .value = compressed});
+    if (object != NULL) {
+        object->kind = (uint8_t)((object->kind & ~OBJECT_KIND_FORM) | form);
+        compressed_retain(compressed);
+    }
+    return object;
+}
+
+static void leave_dictionary(const struct object *object)
+{
+    if (TORC_UNLIKELY(object_is_compressed(object))) {
+        compressed_release(object_stored(object));
+    }
+}
+
+void object_release(struct object *object)
+{
+    leave_dictionary(object);
+    store_release(object);
 }
 
 void object_destroy(struct object *object)
@@ -120,7 +177,7 @@ void object_destroy(struct object *object)
     if (TORC_UNLIKELY(object_is_outside(object))) {
         container_destroy(container_of(object), object_outside(object));
     }
-    store_release(object);
+    object_release(object);
 }
 
 bool object_free_some(struct object *object, struct freeing *freeing)
@@ -129,6 +186,7 @@ bool object_free_some(struct object *object, struct freeing *freeing)
         container_of(object)->free_some(object_outside(object), freeing)) {
         return true;
     }
+    leave_dictionary(object);
     freeing_release(freeing, object);
     return false;
 }
@@ -136,8 +194,7 @@ bool object_free_some(struct object *object, struct freeing *freeing)
 bool object_overwrite(struct object *object, const struct object_draft *draft)
 {
     size_t key_size = object_key_size(object);
-    /* Types begin at 1, which is a string's: the bits of both are its own only if both are one. */
-    if (((unsigned)object_type(object) | (unsigned)draft->type) != OBJECT_STRING ||
+    if (!has_form(object, PLAIN_STRINGS) || draft->type != OBJECT_STRING ||
         object_width_for(key_size, draft->value.size) != object_width(object)) {
         return false;
     }
@@ -160,12 +217,15 @@ bool object_overwrite(struct object *object, const struct object_draft *draft)
 
 size_t object_string_capacity(const struct object *object)
 {
-    return store_allocated_size(object) -
-           (size_t)(object_value(object).data - (const char *)object);
+    return object_is_compressed(object)
+               ? 0
+               : store_allocated_size(object) -
+                     (size_t)(object_stored(object).data - (const char *)object);
 }
 
 bool object_resize(struct object *object, size_t size)
 {
+    assert(!object_is_compressed(object));
     size_t key_size = object_key_size(object);
     size_t old_size = object_value_size(object);
     /* After object_truncate the lengths may be wider than the value needs. */
@@ -190,6 +250,7 @@ bool object_resize(struct object *object, size_t size)
 
 void object_truncate(struct object *object, size_t size)
 {
+    assert(!object_is_compressed(object));
     assert(size <= object_value_size(object));
     write_value_size(object, size);
 }
@@ -252,17 +313,41 @@ int64_t object_unpack_integer(struct bytes packed)
 
 int64_t object_stored_integer(const struct object *object)
 {
-    return object_unpack_integer(object_value(object));
+    return object_unpack_integer(object_stored(object));
 }
 
-inline struct bytes object_value(const struct object *object)
+inline struct bytes object_stored(const struct object *object)
 {
     return (struct bytes){object_key_data(object) + object_key_size(object),
                           object_value_size(object)};
 }
 
+static __attribute__((noinline, cold)) struct bytes expand(const struct object *object)
+{
+    return expansions_add(expansions_of_thread(), object_stored(object));
+}
+
+inline struct bytes object_value(const struct object *object)
+{
+    return TORC_UNLIKELY(object_is_compressed(object)) ? expand(object) : object_stored(object);
+}
+
+size_t object_begin_read(const struct object *object)
+{
+    return TORC_UNLIKELY(object_is_compressed(object)) ? expansions_mark(expansions_of_thread())
+                                                       : NO_MARK;
+}
+
+void object_end_read(size_t mark)
+{
+    if (TORC_UNLIKELY(mark != NO_MARK)) {
+        expansions_release(expansions_of_thread(), mark);
+    }
+}
+
 char *object_value_data(struct object *object)
 {
+    assert(!object_is_compressed(object));
     return (char *)object + object_offset_of_key(object_width(object)) + object_key_size(object);
 }
 
@@ -270,14 +355,16 @@ void *object_outside(const struct object *object)
 {
     assert(object_is_outside(object));
     void *outside;
-    memcpy((void *)&outside, object_value(object).data, sizeof(outside));
+    memcpy((void *)&outside, object_stored(object).data, sizeof(outside));
     return outside;
 }
 
 enum object_type object_type(const struct object *object)
 {
+    /* One hexadecimal digit for each form, from the right. */
+    const uint64_t types = UINT64_C(0x11111a9876543213);
     const unsigned form = object->kind & (OBJECT_KIND_FORM & ~(unsigned)ENCODING_OUTSIDE);
-    return form <= OBJECT_TYPE_MAX ? (enum object_type)form : OBJECT_STRING;
+    return (enum object_type)(types >> (4 * form) & 0xf);
 }
 
 const char *object_type_name(const struct object *object)
@@ -293,7 +380,7 @@ const char *object_encoding_name(const struct object *object)
 uint64_t object_next_field_expiry_ms(const struct object *object)
 {
     const struct field_expiry *expiry = value_type_of(object)->field_expiry;
-    return expiry == NULL ? 0 : expiry->next_ms(object);
+    return expiry == NULL || object_is_compressed(object) ? 0 : expiry->next_ms(object);
 }
 
 struct bytes object_key(const struct object *object)
@@ -303,7 +390,7 @@ struct bytes object_key(const struct object *object)
 
 size_t object_members_memory(const struct object *object, size_t count, size_t total)
 {
-    const size_t all = object_memory(object);
+    const size_t all = object_plain_memory(object);
     const size_t largest =
         object_is_outside(object) ? container_of(object)->largest(object_outside(object)) : 0;
     const size_t likely = all / total * count > largest ? all / total * count : largest;
@@ -319,34 +406,64 @@ size_t object_memory(const struct object *object)
     return memory;
 }
 
+/* For a compressed object. */
+static size_t plain_object_size(const struct object *object)
+{
+    const size_t key_size = object_key_size(object);
+    const size_t size = compressed_plain_size(object_stored(object));
+    return round_up(object_offset_of_key(object_width_for(key_size, size)) + key_size + size);
+}
+
+size_t object_plain_memory(const struct object *object)
+{
+    if (TORC_LIKELY(!object_is_compressed(object))) {
+        return object_memory(object);
+    }
+    /* Only the allocator knows how it rounds. */
+    const size_t size = plain_object_size(object);
+    void *block = store_allocate(size);
+    const size_t memory = block == NULL ? size : store_allocated_size(block);
+    store_release(block);
+    return memory;
+}
+
 size_t object_weight(const struct object *object)
 {
+    if (TORC_UNLIKELY(object_is_compressed(object))) {
+        return plain_object_size(object);
+    }
     /* To ask the allocator for a block's size would cost a cache miss. */
     if (object_width(object) != WIDTH_KEY8_VALUE8 || object_is_outside(object)) {
         return object_memory(object);
     }
     return OBJECT_HEAD_SIZE + object_lengths_size(WIDTH_KEY8_VALUE8) + object_key_size(object) +
-           object_value(object).size;
+           object_value_size(object);
 }
 
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE])
 {
     const unsigned form = object->kind & OBJECT_KIND_FORM;
     if (TORC_LIKELY(form == OBJECT_STRING + ENCODING_TEXT)) {
-        return object_value(object);
+        return object_stored(object);
     }
     if (object_is_stored_integer(object)) {
         return (struct bytes){scratch, integer_format(object_stored_integer(object), scratch)};
     }
     struct bytes text = object_value(object);
-    text.size -= form == OBJECT_STRING + ENCODING_ITEM ? item_trailer_size(text) : 0;
+    text.size -= object_encoding(object) == ENCODING_ITEM ? item_trailer_size(text) : 0;
     return text;
 }
 
 size_t object_string_size(const struct object *object)
 {
+    if ((object->kind & OBJECT_KIND_FORM) == COMPRESSED_TEXT) {
+        return compressed_plain_size(object_stored(object));
+    }
     char scratch[OBJECT_SCRATCH_SIZE];
-    return object_string(object, scratch).size;
+    const size_t mark = object_begin_read(object);
+    const size_t size = object_string(object, scratch).size;
+    object_end_read(mark);
+    return size;
 }
 
 bool object_integer(const struct object *object, int64_t *out)

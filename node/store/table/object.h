@@ -28,6 +28,9 @@
  *      1, 11, 14, 15    a string: text, item, integer, edited
  *      2 to 10          a small container of that type
  *      18 to 26         a large one
+ *      0, 12, 13        compressed: a small hash, a text, an item
+ *
+ * A compressed object has the type and encoding of its plain form.
  */
 enum object_encoding {
     /* of a string */
@@ -39,6 +42,8 @@ enum object_encoding {
     ENCODING_PACKED = 0,   /* it lies in the object; there may be unused bytes after it */
     ENCODING_OUTSIDE = 16, /* a pointer to its structure: see struct container_type */
 };
+
+enum compressed_form { COMPRESSED_HASH = 0, COMPRESSED_TEXT = 12, COMPRESSED_ITEM = 13 };
 
 #define OBJECT_TYPE_MAX 10 /* that a form can hold */
 static_assert(OBJECT_TYPE_LAST <= OBJECT_TYPE_MAX, "the type would be read as a string");
@@ -79,7 +84,11 @@ static inline enum object_width object_width(const struct object *object)
 
 static inline enum object_encoding object_encoding(const struct object *object)
 {
-    return (enum object_encoding)((object->kind & OBJECT_KIND_FORM) - object_type(object));
+    const unsigned form = object->kind & OBJECT_KIND_FORM;
+    if (TORC_UNLIKELY(object_is_compressed(object))) {
+        return form == COMPRESSED_ITEM ? ENCODING_ITEM : ENCODING_TEXT; /* or ENCODING_PACKED */
+    }
+    return (enum object_encoding)(form - object_type(object));
 }
 
 static inline bool object_is_stored_integer(const struct object *object)
@@ -166,9 +175,12 @@ static inline bool object_has_key(const struct object *object, struct bytes key)
            object_bytes_same(object_key_data(object), key.data, key.size);
 }
 
-/* The value as stored: text, or the bytes of an integer. */
+/* The value's bytes in its encoding, such as text or the bytes of an integer. This is the one place
+ * where a compressed value is expanded: see object_begin_read. */
 struct bytes object_value(const struct object *object);
-char *object_value_data(struct object *object);
+/* The bytes that lie in the object, compressed or not. */
+struct bytes object_stored(const struct object *object);
+char *object_value_data(struct object *object);             /* not for a compressed object */
 void *object_outside(const struct object *object);          /* ENCODING_OUTSIDE only */
 int64_t object_stored_integer(const struct object *object); /* ENCODING_INTEGER only */
 
@@ -177,9 +189,14 @@ struct object *object_create(const struct object_draft *draft);
 /* Copies an object that has no structure outside and does not expire. NULL if there is no
  * memory. */
 struct object *object_clone(const struct object *object);
-/* Frees the object and the structure that it owns. If another object has taken that structure over,
- * use store_release instead. */
+/* True for the forms that have a compressed form. */
+bool object_may_be_compressed(const struct object *object);
+/* An object with the same key and that compressed value. NULL if there is no memory. */
+struct object *object_create_compressed(const struct object *plain, struct bytes compressed);
+/* Frees the object and the structure that it owns. */
 void object_destroy(struct object *object);
+/* Frees an object that has no structure outside, or whose structure another object has taken. */
+void object_release(struct object *object);
 /* The same in steps: see freeing.h. */
 bool object_free_some(struct object *object, struct freeing *freeing);
 /* Overwrites a string object in place with another string, as the draft says. The draft's key is

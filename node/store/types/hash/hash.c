@@ -287,7 +287,7 @@ static struct change change_begin(struct keyspace *keys, struct bytes key, uint6
         journal_hash_field(keys, key, hash, name);
     }
     const struct place place = keyspace_place(keys, key, hash);
-    const struct object *object = place_object(place);
+    const struct object *object = keyspace_plain_at(keys, place);
     return (struct change){
         place, object, keys->timed_hashes > 0 && object != NULL && object_is_timed_hash(object)};
 }

@@ -220,7 +220,7 @@ static const char *encoding_name(const struct object *object)
         return "int";
     }
     return object_encoding(object) == ENCODING_TEXT &&
-                   object_value(object).size <= EMBEDDED_SIZE_MAX
+                   object_string_size(object) <= EMBEDDED_SIZE_MAX
                ? "embstr"
                : "raw";
 }

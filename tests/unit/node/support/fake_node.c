@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/access/access.h"
+#include "node/compression/compression.h"
 #include "node/control/slots/view_install.h"
 #include "node/core/script_cache.h"
 #include "node/hotkeys/key_stats.h"
@@ -89,6 +90,7 @@ struct fake_node *fake_node_create(void)
     ck_assert(node->copy_audit != NULL && node->tracking != NULL);
     ck_assert_int_eq(pubsub_create(node), TORC_OK);
     ck_assert_int_eq(access_create(node), TORC_OK);
+    ck_assert_int_eq(compression_create(node), TORC_OK);
     make_slots(node);
     make_worker(fake);
     fake->control.thread.node = node;
@@ -129,6 +131,8 @@ void fake_node_destroy(struct fake_node *fake)
     free(node->slots);
     store_destroy(node->incoming_store);
     store_destroy(node->store);
+    compression_end_thread(&fake->worker);
+    compression_destroy(node);
     view_release(fake->worker.view);
     argument_list_deinit(&fake->worker.arguments);
     argument_list_deinit(&fake->worker.replayed);

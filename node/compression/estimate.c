@@ -1,0 +1,123 @@
+#include "node/compression/estimate.h"
+
+#include "node/compression/walks.h"
+#include "node/store/keys/compress.h"
+
+#include <stdlib.h>
+
+#define EVERY_MS (10u * 60 * 1000)
+#define STEPS_PER_TICK 16
+#define STEPS_MAX 4096 /* if these give too few samples, there is little to gain */
+#define ENTRY_SIZE 12  /* what a key takes in its table, on average */
+
+struct estimate_task {
+    struct task task;
+    struct node *node;
+    unsigned permille;
+};
+
+static void finish(struct node *node, unsigned permille)
+{
+    struct estimate *estimate = &node->compression->estimate;
+    const uint64_t saved = estimate->value_bytes * (1000 - permille) / 1000;
+    atomic_store(
+        &node->compression->estimate_percent,
+        estimate->all_bytes == 0 ? 0 : estimate->all_bytes * 100 / (estimate->all_bytes - saved));
+    samples_deinit(&estimate->samples);
+    estimate->is_sampling = estimate->is_training = false;
+}
+
+static void train(struct task *task, struct worker *helper, bool stopping)
+{
+    struct estimate_task *self = (struct estimate_task *)task;
+    if (!stopping) {
+        const struct trained trained =
+            dictionary_train(&helper->node->compression->estimate.samples, NULL);
+        dictionary_destroy(trained.dictionary);
+        self->permille = trained.permille;
+    }
+}
+
+static void on_trained(struct task *task)
+{
+    struct estimate_task *self = (struct estimate_task *)task;
+    finish(self->node, self->permille);
+    free(self);
+}
+
+static void post_training(struct worker *worker)
+{
+    struct estimate_task *self = malloc(sizeof(*self));
+    if (self == NULL) {
+        finish(worker->node, 1000);
+        return;
+    }
+    *self = (struct estimate_task){
+        {.slot = SLOT_COUNT, .run = train, .done = on_trained}, worker->node, 1000};
+    worker->node->compression->estimate.is_sampling = false;
+    worker->node->compression->estimate.is_training = true;
+    helpers_post(worker, &self->task);
+}
+
+static void collect(void *context, const struct object *object)
+{
+    buf_append(context, (const void *)&object, sizeof(const struct object *));
+}
+
+/* Slot lock held. True: there are enough samples. */
+static bool sample_slot(struct node *node, struct slot *slot)
+{
+    struct estimate *estimate = &node->compression->estimate;
+    struct buf found = {0};
+    struct keyspace *keys = walk_visit(slot, &estimate->place, collect, &found);
+    const struct object *const *objects = (const struct object *const *)buf_head(&found);
+    bool is_enough = false;
+    for (size_t i = 0; i < buf_size(&found) / sizeof(const struct object *) && !is_enough; i++) {
+        const struct bytes plain = compression_candidate(node, keys, objects[i]);
+        estimate->all_bytes += object_memory(objects[i]) + ENTRY_SIZE;
+        if (plain.size > 0 && kind_of(0, object_key(objects[i]), plain) != KIND_NOISE) {
+            estimate->value_bytes += plain.size;
+            is_enough = samples_add(&estimate->samples, plain);
+        }
+    }
+    buf_deinit(&found);
+    return is_enough;
+}
+
+static void sample_some(struct worker *worker)
+{
+    struct node *node = worker->node;
+    struct estimate *estimate = &node->compression->estimate;
+    for (unsigned i = 0; i < STEPS_PER_TICK; i++) {
+        /* No value may be sampled twice, or the dictionary would know the ones that test it. */
+        if (++estimate->steps > STEPS_MAX || !walk_find_slot(node, &estimate->place)) {
+            finish(node, 1000);
+            return;
+        }
+        struct slot *slot = &node->slots[estimate->place.slot];
+        if (!slot_try_lock(slot)) {
+            walk_skip_slot(&estimate->place);
+            continue;
+        }
+        const bool is_enough = sample_slot(node, slot);
+        slot_unlock(slot);
+        if (is_enough) {
+            post_training(worker);
+            return;
+        }
+    }
+}
+
+void estimate_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct node *node = worker->node;
+    struct estimate *estimate = &node->compression->estimate;
+    if (estimate->is_sampling) {
+        sample_some(worker);
+    } else if (!estimate->is_training && now_ms >= estimate->due_ms && !compression_is_on(node) &&
+               compression_fill(node) >= FILL_LED &&
+               NODE_STAT(node, evicted) != estimate->evicted) {
+        *estimate = (struct estimate){
+            .is_sampling = true, .due_ms = now_ms + EVERY_MS, .evicted = NODE_STAT(node, evicted)};
+    }
+}

@@ -1,0 +1,33 @@
+/*
+ * Walks through all keys, a few at each step, for the values that no write has pointed to. A
+ * *round* visits each slot once. It goes on only while the fill calls for it, so no more is
+ * compressed than necessary. A first round spares hot values. If those take too much, a second
+ * round takes them too.
+ *
+ * Any worker may take steps, one at a time. No slot lock may be held.
+ */
+#ifndef TORC_NODE_COMPRESSION_WALKS_H
+#define TORC_NODE_COMPRESSION_WALKS_H
+
+#include "node/compression/compressor.h"
+
+/* How much the walk is needed at this fill. Any thread. */
+enum walk_need walk_need(const struct node *node, enum walk_goal goal, int fill);
+/* Takes at most so many steps, until the slots have shrunk by `wanted` bytes. Returns by how many
+ * they have. */
+int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned steps,
+                  int64_t wanted);
+/* Compresses all values of a slot, whose lock the caller holds. */
+void walk_whole_slot(struct compressor *compressor, struct slot *slot);
+
+/* ---- for other walks ---- */
+
+/* Moves to the first slot with keys, from here on. False: the round has ended. */
+bool walk_find_slot(const struct node *node, struct walk_place *place);
+/* Visits a few objects of that slot, whose lock the caller holds, and moves on. Returns the
+ * keyspace that has them, or NULL. */
+struct keyspace *walk_visit(struct slot *slot, struct walk_place *place, keyspace_visitor *visit,
+                            void *context);
+void walk_skip_slot(struct walk_place *place);
+
+#endif
