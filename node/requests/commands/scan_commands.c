@@ -20,6 +20,8 @@
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
 
+#include <strings.h>
+
 /* The state of a scan. The keys of the present slot are written to `keys` as bulks. */
 struct scan_walk {
     const struct scan_options *options;
@@ -31,13 +33,19 @@ struct scan_walk {
     bool failed; /* the call is deferred, or an error was replied */
 };
 
+/* Both names may have capitals, as ReJSON-RL does. */
+static bool names_type(struct bytes word, const char *type)
+{
+    return word.size == strlen(type) && strncasecmp(word.data, type, word.size) == 0;
+}
+
 static void scan_visit(void *context, const struct viewed_key *key)
 {
     struct scan_walk *walk = context;
     const struct scan_options *options = walk->options;
     walk->visited++;
     if (object_expired_at(key->expire_at_ms, walk->visit.now_ms) ||
-        (options->has_type && !bytes_equal_nocase(options->type, key->type)) ||
+        (options->has_type && !names_type(options->type, key->type)) ||
         (options->has_pattern && !glob_match(options->pattern, key->name, false))) {
         return;
     }
