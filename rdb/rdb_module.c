@@ -3,6 +3,7 @@
 #include "rdb/rdb_string.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <string.h>
 
 #define CHARACTER_BITS 6
@@ -49,6 +50,15 @@ bool rdb_module_name_is_known(const char *name)
     return i < KNOWN_COUNT;
 }
 
+static uint64_t pack_id(struct rdb_module_id id)
+{
+    uint64_t packed = 0;
+    for (const char *at = id.name; *at != '\0'; at++) {
+        packed = packed << CHARACTER_BITS | (uint64_t)(strchr(characters, *at) - characters);
+    }
+    return packed << ENCODING_BITS | id.encoding;
+}
+
 void rdb_module_write_id(struct buf *out, enum rdb_type type)
 {
     size_t row = 0;
@@ -56,11 +66,23 @@ void rdb_module_write_id(struct buf *out, enum rdb_type type)
         row++;
     }
     assert(row < KNOWN_COUNT);
-    uint64_t packed = 0;
-    for (const char *at = known[row].id.name; *at != '\0'; at++) {
-        packed = packed << CHARACTER_BITS | (uint64_t)(strchr(characters, *at) - characters);
+    rdb_write_length(out, pack_id(known[row].id));
+}
+
+void rdb_modules_add(struct rdb_modules *modules, enum rdb_type type)
+{
+    modules->has_json = modules->has_json || type == RDB_JSON_TEXT || type == RDB_JSON_CBOR;
+    modules->has_bloom = modules->has_bloom || type == RDB_TORC_BLOOM;
+}
+
+void rdb_modules_search(struct rdb_modules *modules, struct bytes bytes)
+{
+    for (size_t i = 0; i < KNOWN_COUNT && bytes.size > 0; i++) {
+        const uint64_t id = htobe64(pack_id(known[i].id)); /* as in a length of 64 bits */
+        if (memmem(bytes.data, bytes.size, &id, sizeof(id)) != NULL) {
+            rdb_modules_add(modules, known[i].type);
+        }
     }
-    rdb_write_length(out, packed << ENCODING_BITS | known[row].id.encoding);
 }
 
 static void expect_tag(struct reader *in, enum rdb_module_tag tag)

@@ -39,6 +39,15 @@ bool rdb_module_name_is_known(const char *name);
 /* `type` is a result of rdb_module_type, but not RDB_MODULE. */
 void rdb_module_write_id(struct buf *out, enum rdb_type type);
 
+/* Which of these types a file has. They decide who can load the file. */
+struct rdb_modules {
+    bool has_json, has_bloom;
+};
+void rdb_modules_add(struct rdb_modules *modules, enum rdb_type type);
+/* Adds each type whose id occurs in these bytes of a file, without splitting the file into records.
+ * So a dump that is stored in a string counts too. */
+void rdb_modules_search(struct rdb_modules *modules, struct bytes bytes);
+
 /* These read one field. The reader fails if the next field has another tag. */
 uint64_t rdb_module_read_unsigned(struct reader *in);
 struct bytes rdb_module_read_string(struct reader *in,

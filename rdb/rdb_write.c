@@ -35,11 +35,21 @@ void rdb_write_end(struct buf *out, uint64_t crc)
     write_u64(out, rdb_crc_continue(crc, (struct bytes){&end, 1}));
 }
 
-const char *rdb_name_readers(uint16_t version)
+static const char *name_releases(uint16_t version)
 {
     return version >= RDB_VERSION_OF_VALKEY      ? "Valkey 9 or later"
            : version >= RDB_VERSION_OF_REDIS_7_4 ? "Redis 7.4 or later"
            : version >= RDB_VERSION_OF_REDIS_7_2 ? "Redis 7.2 or later, and Valkey"
            : version >= RDB_VERSION_OF_REDIS_7_0 ? "Redis 7.0 or later, and Valkey"
                                                  : "Redis 4.0 or later, and Valkey";
+}
+
+void rdb_name_readers(uint16_t version, struct rdb_modules modules, char out[RDB_READERS_SIZE])
+{
+    if (modules.has_bloom) {
+        (void)snprintf(out, RDB_READERS_SIZE, "Torc only, because it has Bloom filters");
+    } else {
+        (void)snprintf(out, RDB_READERS_SIZE, "%s%s", name_releases(version),
+                       modules.has_json ? ", with a JSON module" : "");
+    }
 }

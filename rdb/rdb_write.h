@@ -8,6 +8,7 @@
 #define TORC_RDB_RDB_WRITE_H
 
 #include "base/buf.h"
+#include "rdb/rdb_module.h"
 
 #include <stdint.h>
 
@@ -24,7 +25,8 @@ void rdb_write_header(struct buf *out, const struct rdb_header *header);
  */
 void rdb_write_end(struct buf *out, uint64_t crc);
 
-/* The servers that load a file of this version, as words for a message. Static storage. */
-const char *rdb_name_readers(uint16_t version);
+/* The servers that load a file of this version with these types, as words for a message. */
+#define RDB_READERS_SIZE 64
+void rdb_name_readers(uint16_t version, struct rdb_modules modules, char out[RDB_READERS_SIZE]);
 
 #endif

@@ -32,7 +32,8 @@ struct download {
     struct buf in; /* received, and not yet written */
     char mark[RDB_SYNC_MARK_SIZE];
     struct new_file file;
-    uint64_t crc; /* of the bytes written so far */
+    uint64_t crc;               /* of the bytes written so far */
+    struct rdb_modules modules; /* in these bytes */
 };
 
 /* ---- the file ---- */
@@ -55,6 +56,8 @@ static int write_some(struct download *download, size_t size)
 {
     const struct bytes bytes = {buf_head(&download->in), size};
     download->crc = rdb_crc_continue(download->crc, bytes);
+    /* The unwritten tail is searched too, because an id may lie across the end of `bytes`. */
+    rdb_modules_search(&download->modules, buf_bytes(&download->in));
     const int result = check_file(download, new_file_append(&download->file, bytes), "write");
     if (result == TORC_OK) {
         buf_consume(&download->in, size);
@@ -183,6 +186,7 @@ static int begin_again(struct transfer *transfer, struct download *download)
     job_recover(download->job, "beginning again");
     link_close(&download->link);
     download->crc = 0;
+    download->modules = (struct rdb_modules){0};
     if (check_file(download, new_file_empty(&download->file), "write") != TORC_OK) {
         return TORC_EIO;
     }
@@ -200,14 +204,14 @@ static int begin_again(struct transfer *transfer, struct download *download)
 static void show_result(struct transfer *transfer, const struct download *download)
 {
     char header[RDB_HEADER_SIZE] = "";
-    char size[CELL_SIZE];
+    char size[CELL_SIZE], readers[RDB_READERS_SIZE];
     struct rdb_file file = {0};
     (void)!pread(download->file.fd, header, sizeof(header), 0);
     (void)!rdb_file_next(&file, (struct bytes){header, sizeof(header)}, &(struct rdb_record){0});
+    rdb_name_readers(file.version, download->modules, readers);
     cells_number(size, (double)download->job->done, 1024);
     transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
-                 rdb_name_readers(file.version),
-                 (double)(clock_now_ms() - transfer->begun_ms) / 1000);
+                 readers, (double)(clock_now_ms() - transfer->begun_ms) / 1000);
     if (file.version == RDB_VERSION_OF_REDIS_7_4) {
         transfer_say(transfer, "for Valkey 9, export with --for valkey\n");
     } else if (file.version == RDB_VERSION_OF_REDIS_7_2) {

@@ -122,8 +122,10 @@ enum export_outcome export_report(const struct rdb_output *output, const struct 
     if (slot_set_count(&missing.slots) > 0) {
         list_missing(&missing.slots);
     }
+    char readers[RDB_READERS_SIZE];
+    rdb_name_readers(output->header.version, output->counts.modules, readers);
     printf("%-9s %s: %" PRIu64 " keys, %" PRIu64 " bytes, for %s\n", "written", output->file.path,
-           output->counts.keys, output->counts.bytes, rdb_name_readers(output->header.version));
+           output->counts.keys, output->counts.bytes, readers);
     bool is_outdated = report_keys(output);
     report_current(plan);
     for (size_t node = 0; node < count; node++) {

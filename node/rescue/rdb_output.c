@@ -57,6 +57,7 @@ static void write_key(struct rdb_output *output, struct keyspace *keys, const st
     }
     output->header.version =
         writer.version > output->header.version ? writer.version : output->header.version;
+    rdb_modules_add(&output->counts.modules, writer.type);
     output->counts.keys++;
 }
 
