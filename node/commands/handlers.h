@@ -13,6 +13,17 @@
  * node-wide commands. */
 #define COMMAND_HANDLERS_OF_KEYS(X)                                                                \
     X(append)                                                                                      \
+    X(bf_add)                                                                                      \
+    X(bf_card)                                                                                     \
+    X(bf_debug)                                                                                    \
+    X(bf_exists)                                                                                   \
+    X(bf_info)                                                                                     \
+    X(bf_insert)                                                                                   \
+    X(bf_loadchunk)                                                                                \
+    X(bf_madd)                                                                                     \
+    X(bf_mexists)                                                                                  \
+    X(bf_reserve)                                                                                  \
+    X(bf_scandump)                                                                                 \
     X(bitcount)                                                                                    \
     X(bitfield)                                                                                    \
     X(bitop)                                                                                       \
@@ -166,6 +177,7 @@
     X(strlen)                                                                                      \
     X(sunion)                                                                                      \
     X(sunionstore)                                                                                 \
+    X(torc_bfinsert)                                                                               \
     X(torc_deliver)                                                                                \
     X(torc_flushslot)                                                                              \
     X(torc_keysslot)                                                                               \

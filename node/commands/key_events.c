@@ -70,6 +70,7 @@ static const struct {
     {"setex", "set"},
     {"setnx", "set"},
     {"sort", "sortstore"},
+    {"torc.bfinsert", "bf.add"},
     {"torc.deliver", NULL},
     {"torc.hexpired", "hexpired"},
     {"torc.swapslot", NULL},

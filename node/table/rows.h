@@ -15,6 +15,7 @@
     X(stream)                                                                                      \
     X(bitmap)                                                                                      \
     X(hyperloglog)                                                                                 \
+    X(bloom)                                                                                       \
     X(geo)                                                                                         \
     X(key)                                                                                         \
     X(transaction)                                                                                 \

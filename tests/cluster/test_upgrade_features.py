@@ -144,6 +144,12 @@ def expect_level_2_works(cluster):
             assert transaction(raw, ("DBSIZE",)) == [count]
 
 
+def expect_bloom_filters(node, allowed):
+    reply = node.ask("BF.ADD", "filter", node.index)
+    assert reply == 1 if allowed else "all nodes" in str(reply)
+    assert bool(node.ask("MODULE", "LIST")) == allowed
+
+
 def expect_level_3_settings(node, allowed):
     for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own")):
         reply = node.ask("CONFIG", "SET", name, value)
@@ -162,6 +168,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         upgrade(cluster, node)
         expect_features(cluster)
         expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
+        expect_bloom_filters(node, allowed=node is cluster.nodes[-1])
         if old.level >= 2:
             expect_level_2_works(cluster)
         elif node is not cluster.nodes[-1]:

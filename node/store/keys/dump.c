@@ -48,17 +48,25 @@ void object_dump(const struct object *object, struct buf *out)
     dump_seal(out, before);
 }
 
-int dump_open(struct bytes dump, uint8_t *type, struct reader *payload)
+int dump_unseal(struct bytes dump, struct reader *content)
 {
     if (dump.size <= DUMP_CHECKSUM_SIZE) {
         return TORC_ECORRUPT;
     }
     struct bytes body = {dump.data, dump.size - DUMP_CHECKSUM_SIZE};
-    reader_init(payload, (struct bytes){dump.data + body.size, DUMP_CHECKSUM_SIZE});
-    if (read_u64(payload) != checksum(body.data, body.size)) {
+    reader_init(content, (struct bytes){dump.data + body.size, DUMP_CHECKSUM_SIZE});
+    if (read_u64(content) != checksum(body.data, body.size)) {
         return TORC_ECORRUPT;
     }
-    reader_init(payload, body);
+    reader_init(content, body);
+    return TORC_OK;
+}
+
+int dump_open(struct bytes dump, uint8_t *type, struct reader *payload)
+{
+    if (dump_unseal(dump, payload) != TORC_OK) {
+        return TORC_ECORRUPT;
+    }
     uint8_t version = read_u8(payload);
     *type = read_u8(payload);
     return version == DUMP_VERSION ? 0 : TORC_EVERSION;

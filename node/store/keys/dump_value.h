@@ -20,6 +20,8 @@ uint8_t dump_type(const struct object *object);
 void dump_begin(struct buf *out, uint8_t type);
 /* Appends the checksum. The dump began at byte `begin` of *out. */
 void dump_seal(struct buf *out, size_t begin);
+/* Verifies the checksum, and makes *content read the bytes before it. 0 or TORC_ECORRUPT. */
+int dump_unseal(struct bytes dump, struct reader *content);
 /* Splits a dump into its type, which is not checked, and its payload. 0, TORC_ECORRUPT,
  * TORC_EVERSION. */
 int dump_open(struct bytes dump, uint8_t *type, struct reader *payload);

@@ -45,8 +45,15 @@ size_t store_allocated_size(const void *block)
 
 /* What is there before each command: small and large ones of every type. */
 static const char *const before[] = {
-    "SET text 0123456789", "SET number 41",  "SET timed x EX 100",  "RPUSH list a b c",
-    "HSET hash f 1 g 2",   "SADD set a b c", "SADD integers 1 2 3", "ZADD zset 1 a 2 b 3 c",
+    "SET text 0123456789",
+    "SET number 41",
+    "SET timed x EX 100",
+    "RPUSH list a b c",
+    "HSET hash f 1 g 2",
+    "SADD set a b c",
+    "SADD integers 1 2 3",
+    "ZADD zset 1 a 2 b 3 c",
+    "BF.INSERT filter CAPACITY 2 EXPANSION 32768 ITEMS a b",
 };
 
 #define LARGE_MEMBERS 600 /* past what any small form holds */
@@ -100,6 +107,11 @@ static const char *const commands[] = {
     "BITOP XOR number number text",
     "PFADD new a b c",
     "PFMERGE new",
+    "BF.RESERVE new 0.01 200000",
+    "BF.ADD new a",
+    "BF.ADD filter beyond-its-capacity",
+    "BF.INSERT new CAPACITY 1 EXPANSION 300 ITEMS a b c",
+    "COPY filter filter-copy",
     "GEOADD new 1 2 a",
     "GEORADIUSBYMEMBER zset a 1 km STORE text",
     "SORT large-set ALPHA STORE list",

@@ -78,6 +78,8 @@ static const struct {
     {"ZREMRANGEBYRANK", OBJECT_ZSET, PIECE_EFFECT_RESTART, false},
     {"XACK", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
     {"RESTORE", OBJECT_STREAM, PIECE_EFFECT_RESTART, false},
+    {"torc.bfinsert", OBJECT_BLOOM, PIECE_EFFECT_FORWARD, true},
+    {"BF.LOADCHUNK", OBJECT_BLOOM, PIECE_EFFECT_RESTART, false},
 };
 
 START_TEST(each_type_judges_writes_between_its_pieces)
