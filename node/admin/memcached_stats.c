@@ -94,6 +94,7 @@ static void add_settings(struct pairs *pairs, struct node *node)
     add(pairs, "verbosity", 0);
     add(pairs, "num_threads", node->worker_count);
     add(pairs, "item_size_max", MEMCACHED_VALUE_SIZE_MAX);
+    add(pairs, "client_flags_size", sizeof(uint32_t));
     add(pairs, "idle_timeout", atomic_load(&config->idle_timeout_s));
     reply_bulk_text(add_name(pairs, "evictions"), node_may_evict(node) ? "on" : "off");
     reply_bulk_text(add_name(pairs, "cas_enabled"), "yes");

@@ -205,11 +205,12 @@ void meta_set(struct translator *self, const struct line *line)
     struct meta meta;
     struct item_options *options = &meta.options;
     size_t size = 0;
-    if (!check_line(self, line, "CLIENT_ERROR options flags too long")) {
+    if (!word_to_size(line->words[2], &size)) {
+        refuse(self, TEXT_BAD_FORMAT);
         return;
     }
-    if (line->count < 3 || !word_to_size(line->words[2], &size)) {
-        refuse(self, TEXT_BAD_FORMAT);
+    if (!check_line(self, line, "CLIENT_ERROR options flags too long")) {
+        translator_skip(self, size + 2);
         return;
     }
     const char *error = read_flags(&meta, line, 3);

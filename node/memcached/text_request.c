@@ -129,6 +129,7 @@ static bool check_key(struct translator *self, const struct line *line, struct p
     return true;
 }
 
+/* The value of a line that is refused is skipped, so that it is not taken for commands. */
 static void store(struct translator *self, const struct line *line, enum item_mode mode,
                   enum operation operation)
 {
@@ -136,11 +137,14 @@ static void store(struct translator *self, const struct line *line, enum item_mo
     const struct pending pending = {.head = head_of(line, operation)};
     struct item_options options = {.mode = mode};
     size_t size = 0;
-    if (words[1].size > MEMCACHED_KEY_SIZE_MAX ||
+    const bool has_size = word_to_size(words[4], &size);
+    if (!has_size || line->count > (operation == OPERATION_CAS ? 7 : 6) ||
+        words[1].size > MEMCACHED_KEY_SIZE_MAX ||
         !word_to_uint32(words[2], &options.client_flags) ||
-        !word_to_int64(words[3], &options.expiry) || !word_to_size(words[4], &size) ||
+        !word_to_int64(words[3], &options.expiry) ||
         (operation == OPERATION_CAS && !word_to_uint64(words[5], &options.compare))) {
         translator_answer(self, pending.head, TEXT_BAD_FORMAT);
+        translator_skip(self, has_size ? size + 2 : 0);
         return;
     }
     options.given = (options.client_flags != 0 ? ITEM_CLIENT_FLAGS : 0u) |
@@ -270,21 +274,21 @@ static const struct text_command {
     void (*handle)(struct translator *self, const struct line *line);
     const char *reply; /* if there is no `handle` */
 } commands[] = {
-    {NAME("set"), 5, 6, set, NULL},
+    {NAME("set"), 5, LINE_WORDS_MAX, set, NULL},
     {NAME("mg"), 2, LINE_WORDS_MAX, meta_get, NULL},
     {NAME("ms"), 2, LINE_WORDS_MAX, meta_set, NULL},
     {NAME("mn"), 1, LINE_WORDS_MAX, NULL, "MN"},
     {NAME("md"), 2, LINE_WORDS_MAX, meta_delete, NULL},
     {NAME("ma"), 2, LINE_WORDS_MAX, meta_arithmetic, NULL},
     {NAME("delete"), 2, 4, delete_key, NULL},
-    {NAME("add"), 5, 6, add, NULL},
-    {NAME("cas"), 6, 7, cas, NULL},
+    {NAME("add"), 5, LINE_WORDS_MAX, add, NULL},
+    {NAME("cas"), 5, LINE_WORDS_MAX, cas, NULL},
     {NAME("incr"), 3, 4, count, NULL},
     {NAME("decr"), 3, 4, count, NULL},
     {NAME("touch"), 3, 4, touch, NULL},
-    {NAME("replace"), 5, 6, replace, NULL},
-    {NAME("append"), 5, 6, append, NULL},
-    {NAME("prepend"), 5, 6, prepend, NULL},
+    {NAME("replace"), 5, LINE_WORDS_MAX, replace, NULL},
+    {NAME("append"), 5, LINE_WORDS_MAX, append, NULL},
+    {NAME("prepend"), 5, LINE_WORDS_MAX, prepend, NULL},
     {NAME("me"), 1, LINE_WORDS_MAX, meta_debug, NULL},
     {NAME("version"), 1, LINE_WORDS_MAX, NULL, "VERSION " MEMCACHED_VERSION},
     {NAME("stats"), 1, LINE_WORDS_MAX, stats, NULL},

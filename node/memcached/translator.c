@@ -231,7 +231,6 @@ void translator_refuse(struct translator *self, struct pending_head head, const 
 
 void translator_refuse_http(struct translator *self)
 {
-    refuse_as(self, (struct pending_head){0},
-              "CLIENT_ERROR this port speaks the protocol of memcached, not HTTP",
+    refuse_as(self, (struct pending_head){.traits = TRAIT_QUIET}, "",
               BYTES_LITERAL("GET / HTTP/1.1\r\n"));
 }

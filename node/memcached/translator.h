@@ -121,7 +121,7 @@ void translator_answer(struct translator *self, struct pending_head head, const 
 void translator_quit(struct translator *self, struct pending_head head, const char *text);
 /* Likewise, for input that cannot be parsed. The node counts a protocol error. */
 void translator_refuse(struct translator *self, struct pending_head head, const char *text);
-/* Likewise, for an HTTP request. The node also logs a warning. */
+/* Closes the connection without a reply, as memcached does for HTTP. The node logs a warning. */
 void translator_refuse_http(struct translator *self);
 
 /* Completes the ITEM.SET whose value has been passed on. If the value was not valid, the command

@@ -12,7 +12,7 @@
 
 struct line {
     struct bytes words[LINE_WORDS_MAX];
-    size_t count; /* further words are left out */
+    size_t count; /* further words are left out; below the maximum, words[count] is empty */
 };
 
 /* Takes the first word off the text. Only spaces separate words. Empty if there is none. */

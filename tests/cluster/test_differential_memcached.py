@@ -140,15 +140,17 @@ def meta(run):
 
 def mistake(run):
     key = run.key()
+    # Older releases of memcached execute the value of a refused line. Newer ones skip it, as Torc does.
+    silent = b"\r\nverbosity 0 noreply"
     return run.rng.choice([
         b"", b" ", b"g", b"bogus", b"GET " + key, b"get", b"get  ", b"gat", b"gat 1", b"gat x " + key,
         # Without mn, memcached would drop the replies to earlier requests.
         b"mn\r\nget " + LONG_KEY, b"mn\r\ngets %s %s" % (key, LONG_KEY),
         b"get " + LONG_KEY[1:], b"set " + key,
-        b"set %s 0 0 1\r\nx" % LONG_KEY, b"set %s x 0 1\r\nx" % key, b"set %s 0 x 1 noreply\r\nx" % key,
-        b"set %s -1 0 1\r\nx" % key, b"set %s 0 0 -1" % key, b"set %s 0 0 2147483647" % key,
+        b"set %s 0 0 19" % LONG_KEY + silent, b"set %s x 0 19" % key + silent,
+        b"set %s 0 x 19 noreply" % key + silent, b"cas %s 0 0 19 x" % key + silent,
+        b"set %s -1 0 19" % key + silent, b"set %s 0 0 -1" % key, b"set %s 0 0 2147483647" % key,
         b"set %s 0 0 1\r\nxy" % key, b"add %s 0 0 1 noreply\r\nxyz" % key, b"set %s +1 00 01\r\nx" % key,
-        b"set %s 0 0 1 x y\r\nx" % key, b"cas %s 0 0 1\r\nx" % key, b"cas %s 0 0 1 x\r\nx" % key,
         b"delete", b"delete %s 1" % key, b"delete %s 1 noreply" % key, b"delete " + LONG_KEY,
         b"delete %s 0 noreply x" % key, b"incr " + key, b"incr %s x" % key, b"decr %s -1" % key,
         b"incr %s %d" % (key, 2**64), b"incr %s 1" % LONG_KEY, b"touch %s x" % key, b"touch %s 1" % LONG_KEY,
@@ -159,7 +161,7 @@ def mistake(run):
         b"mg YWJzZW50 b k", b"mg absent O" + b"o" * 31, b"mg absent O" + b"o" * 32,
         b"mg " + key + b" v" * 18, b"ms " + key, b"ms %s x" % key, b"ms %s 1 Fx\r\nx" % key,
         b"ms %s 1 MX\r\nx" % key, b"ms %s 1 MSS\r\nx" % key, b"ms %s 1 q\r\nxy" % key,
-        b"ms %s 1 ?\r\nx" % key, b"ms %s 1\r\nx" % LONG_KEY, b"md %s Cx" % key, b"md %s q q" % key,
+        b"ms %s 1 ?\r\nx" % key, b"ms %s 19" % LONG_KEY + silent, b"md %s Cx" % key, b"md %s q q" % key,
         b"ma %s MX" % key, b"ma %s Dx" % key, b"ma " + LONG_KEY,
     ]) + b"\r\n"
 

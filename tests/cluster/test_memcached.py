@@ -1,0 +1,426 @@
+"""The memcached port beside the node's other features. test_differential_memcached.py compares its protocols
+with a real memcached, and tests/clients has real clients."""
+
+import contextlib
+import signal
+import socket
+import ssl
+import time
+
+import pytest
+
+import memcached_wire as wire
+from memcached_wire import Memcached, found, packet, storing
+from netns import Network
+from recovery import fast_arguments
+from released import LATER, each_of, released
+from secure_cluster import Keys, TlsCluster
+from seeds import random_bytes
+from test_upgrade_features import upgrade
+from torc_cluster import MEMCACHED_PORT, Cluster, Raw, parse_info, run_node, wait_until
+from users import LockedCluster, add_user, http_get
+
+OPTIONS = ["--memcached-port", MEMCACHED_PORT]
+MEGABYTE = 2**20
+KEYS = [f"key{number}" for number in range(30)]  # some at each node
+
+
+def connect(node, **options):
+    return Memcached(node.memcached_port, **options)
+
+
+def info(node):
+    return parse_info(node.ask("INFO", "torc", "memory", "clients"))
+
+
+def fill(client, keys=KEYS):
+    client.send(b"".join(storing(key, key) for key in keys))
+    client.expect(b"STORED\r\n" * len(keys))
+
+
+@pytest.fixture(scope="module")
+def shared_nodes():
+    with Cluster(3, OPTIONS) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def nodes(shared_nodes):
+    assert shared_nodes[0].ask("FLUSHALL") == b"OK"
+    return shared_nodes
+
+
+@pytest.fixture(scope="module")
+def tls_node(tmp_path_factory):
+    """With --port 0, --memcached-port speaks TLS."""
+    with TlsCluster(Keys(tmp_path_factory.mktemp("keys")), 1, OPTIONS) as cluster:
+        yield cluster[0]
+
+
+@pytest.fixture(params=["plain", "tls"])
+def any_client(request):
+    fixture = request.getfixturevalue
+    node = fixture("nodes")[0] if request.param == "plain" else fixture("tls_node")
+    assert node.ask("FLUSHALL") == b"OK"
+    with connect(node, context=getattr(node.cluster, "context", None), limit=60) as client:
+        client.node = node
+        yield client
+
+
+# ---- keys ----
+
+def test_every_node_has_every_key_for_both_kinds_of_clients(nodes):
+    with connect(nodes[0]) as writer, connect(nodes[1]) as reader:
+        fill(writer)
+        assert nodes[2].ask("MGET", *KEYS) == [key.encode() for key in KEYS]
+        assert nodes[2].ask("SET", "plain", "1") == b"OK" and nodes[2].ask("RPUSH", "list", "1") == 1
+        reader.send(f"get absent {' '.join(KEYS)} list plain\r\n".encode())
+        reader.expect(b"".join(found(key, key) for key in KEYS) + found("plain", "1") + b"END\r\n")
+
+
+def test_keys_and_values_are_never_commands(nodes):
+    command = b"\r\n*1\r\n$8\r\nFLUSHALL\r\n"
+    with connect(nodes[0]) as text, connect(nodes[0]) as binary:
+        fill(text)
+        assert text.ask(storing("*1\r$8\0", command)) == b"STORED"
+        assert binary.call(wire.SET, command, command, bytes(8)).status == 0
+        assert binary.call(wire.GETK, command)[-2:] == (command, command)
+        for request in storing("k" * 251, "flush_all"), b"ms %s 9\r\nflush_all\r\n" % (b"k" * 251):
+            assert text.ask(request) == b"CLIENT_ERROR bad command line format"
+        for line in ("FLUSHALL", "flushall", "*1", "$8", "item.flush 0"):
+            assert text.ask(line) == b"ERROR"
+    assert nodes[0].ask("MGET", command, "*1\r$8\0") == [command, command]
+    assert nodes[0].ask("DBSIZE") == len(KEYS) + 2
+
+
+def test_the_keys_are_in_one_database_which_flush_all_empties(new_cluster):
+    cluster = new_cluster(2, [*OPTIONS, "--memcached-database", 3])
+    with connect(cluster[0]) as client, cluster[1].raw() as raw:
+        assert raw.command("SET", "other", 1) == raw.command("SELECT", 3) == b"OK"
+        fill(client)
+        assert raw.command("DBSIZE") == len(KEYS) and client.get("other") is None
+        assert client.ask("flush_all") == b"OK"
+        assert raw.command("DBSIZE") == 0
+        fill(client)
+        assert client.ask("flush_all 1") == b"OK"
+        wait_until(lambda: raw.command("DBSIZE") == 0)
+        wait_until(lambda: info(cluster[1])["memcached_flush_at"] == "0")
+        assert "only the memcached port" in str(raw.command("ITEM.FLUSH", 0))
+    assert cluster[0].ask("GET", "other") == b"1"
+
+
+def test_a_database_that_does_not_exist_is_refused(tmp_path):
+    code, said = run_node("--state-dir", tmp_path, "--memcached-database", 16)
+    assert code != 0 and "--memcached-database must be below --databases" in said
+
+
+def test_each_flush_all_replaces_the_pending_one(nodes):
+    def pending():
+        return [int(info(node)["memcached_flush_at"]) for node in nodes.nodes]
+
+    later = int(time.time()) + 50000
+    with connect(nodes[0]) as first, connect(nodes[1]) as second:
+        fill(first)
+        assert first.ask("flush_all 1000") == second.ask(f"flush_all {later}") == b"OK"
+        assert pending() == [later] * 3 and nodes[0].ask("DBSIZE") == len(KEYS)
+        assert first.ask("flush_all") == b"OK"
+        wait_until(lambda: pending() == [0] * 3)
+
+
+@pytest.mark.failover
+def test_a_delayed_flush_survives_the_node_that_was_asked(new_cluster):
+    cluster = new_cluster(3, [*OPTIONS, *fast_arguments(lease_ms=2000)])
+    # The node that is first in the view would also carry the flush out.
+    asked = min(cluster.nodes, key=lambda node: node.ask("CLUSTER", "MYID"))
+    with connect(asked) as client:
+        fill(client)
+        assert client.ask("flush_all 2") == b"OK"
+    asked.kill()
+    wait_until(lambda: cluster.running()[0].ask("DBSIZE") == 0, 30)
+    wait_until(lambda: info(cluster.running()[0])["memcached_flush_at"] == "0", 30)
+
+
+# ---- large requests, and clients that do not read ----
+
+def test_large_values(any_client):
+    for size in (20000, 700000, 3 * MEGABYTE):
+        value = random_bytes(size)
+        for key in KEYS[:3]:
+            any_client.send(storing(key, value, flags=7) + f"get {key} absent {key}\r\n".encode())
+            any_client.expect(b"STORED\r\n" + found(key, value, 7) * 2 + b"END\r\n")
+        assert any_client.ask(storing(KEYS[0], value[::-1])[:-2] + b"??") == b"CLIENT_ERROR bad data chunk"
+        assert any_client.get(KEYS[0]) == value
+
+
+def test_a_value_beyond_the_limit_is_refused_and_deletes_the_old_one(nodes):
+    with connect(nodes[0]) as client:
+        fill(client)
+        limit = int(client.stats("settings")["item_size_max"])
+        assert client.ask(f"set {KEYS[0]} 0 0 {limit + 1}") == b"SERVER_ERROR object too large for cache"
+    assert nodes[0].ask("GET", KEYS[0]) is None
+
+
+def test_a_get_of_very_many_keys(any_client):
+    fill(any_client)
+    any_client.send(b"get" + f" {' '.join(KEYS)} absent".encode() * 1000 + b"\r\n")
+    any_client.expect(b"".join(found(key, key) for key in KEYS) * 1000 + b"END\r\n")
+
+
+def test_a_client_that_writes_all_before_it_reads(any_client):
+    value = random_bytes(100000)
+    any_client.send((storing("key", value) + b"get key\r\nversion\r\n") * 300 + b"quit\r\nversion\r\n")
+    for _ in range(300):
+        any_client.expect(b"STORED\r\n" + found("key", value) + b"END\r\n")
+        assert any_client.line().startswith(b"VERSION 1.6.")
+    assert any_client.rest() == b""
+    wait_until(lambda: info(any_client.node)["memory_reserved"] == "0")
+
+
+def test_what_a_client_sent_before_it_hung_up_is_executed(nodes):
+    with connect(nodes[0]) as client:
+        client.send(b"".join(storing(key, key, tail=" noreply") for key in KEYS))
+        client.send(storing("half", "value")[:-3])
+    wait_until(lambda: nodes[1].ask("DBSIZE") == len(KEYS))
+    with connect(nodes[0]) as client:
+        client.send(f"get {' '.join(KEYS)}\r\n".encode() + storing("half", "value")[:-2])
+        client.socket.shutdown(socket.SHUT_WR)
+        assert client.rest() == b"".join(found(key, key) for key in KEYS) + b"END\r\n"
+    assert nodes[1].ask("GET", "half") is None
+    wait_until(lambda: info(nodes[0])["memcached_clients"] == "0")
+
+
+def test_the_notes_for_unread_replies_count_as_unread(new_cluster):
+    """A miss is five bytes from the node, but the port keeps its key until the reply leaves."""
+    node = new_cluster(1, OPTIONS)[0]
+    key = b"k" * 250
+    with connect(node, limit=60) as client:
+        client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        client.send(b"mg %s k\r\n" % key * 100000)
+        wait_until(lambda: any(int(each["qbuf"]) > 10 * MEGABYTE for each in node.client().client_list()),
+                   30, "the node has stopped executing, and has read ahead")
+        assert MEGABYTE <= int(info(node)["clients_output_bytes"]) < 2 * MEGABYTE
+        client.expect(b"EN k%s\r\n" % key * 100000)
+
+
+def test_at_the_memory_limit_the_connection_stays_in_step(new_cluster):
+    node = new_cluster(1, [*OPTIONS, "--memory", "64mb", "--threads", 1, "--eviction", "none"])[0]
+    full = b"SERVER_ERROR out of memory storing object"
+    with connect(node, limit=60) as client, connect(node, limit=60) as binary:
+        assert client.ask(storing("huge", bytes(80 * MEGABYTE))) == full
+        assert binary.call(wire.SET, b"huge", bytes(80 * MEGABYTE), bytes(8)).status == 0x82
+        assert binary.call(wire.NOOP).status == 0
+        value = random_bytes(200000)
+        replies = [client.ask(storing(f"key{number}", value)) for number in range(400)]
+        assert replies[0] == b"STORED" and set(replies) == {b"STORED", full}
+        assert client.get("key0") == value
+        assert int(client.stats()["store_no_memory"]) == replies.count(full) + 2
+
+
+# ---- who may connect ----
+
+@pytest.mark.parametrize("head", [b"POST / HTTP/1.1", b"get /a HTTP/1.1",
+                                  b"gets /%s HTTP/1.1" % (b"a" * 9000), b"POST /%s HTTP/1.1" % (b"a" * 9000)],
+                         ids=lambda head: head[:7].decode())
+def test_an_http_request_executes_nothing(nodes, head):
+    with connect(nodes[0]) as client:
+        fill(client)
+    with connect(nodes[0]) as browser:
+        browser.send(head + b"\r\nHost: localhost\r\n\r\n" + storing("planted", "1") + b"flush_all\r\n")
+        assert all(line.startswith(b"CLIENT_ERROR") for line in browser.rest().splitlines())
+    assert nodes[0].ask("DBSIZE") == len(KEYS)
+    assert "sent an HTTP request to a port for memcached clients" in nodes[0].log()
+
+
+def test_the_wrong_kind_of_port_is_explained(nodes, tls_node):
+    with connect(tls_node) as client:
+        assert client.ask("version") == b"SERVER_ERROR this port requires TLS"
+    with pytest.raises(ssl.SSLError):
+        connect(nodes[0], context=tls_node.cluster.context)
+
+
+def test_too_many_clients(new_cluster):
+    node = new_cluster(1, OPTIONS)[0]
+    with node.raw() as raw:
+        assert raw.command("CONFIG", "SET", "maxclients", 1) == b"OK"
+        with connect(node) as client:
+            assert client.rest() == b"ERROR Too many open connections\r\n"
+
+
+@pytest.fixture(scope="module")
+def locked():
+    with LockedCluster(1, [*OPTIONS, "--requirepass", "admin pw"], ["admin pw"]) as cluster:
+        add_user(cluster[0], "app", "~app:*", "+@read", "+@write", "-flushdb")
+        yield cluster[0]
+
+
+def test_the_login_of_the_text_protocol(locked):
+    with connect(locked) as client:
+        assert client.ask("get app:1") == client.ask("flush_all") == b"CLIENT_ERROR unauthenticated"
+        assert client.ask(storing("any", "app")) == b"CLIENT_ERROR bad authentication token format"
+        client.send(storing("any", "app wrong") + storing("app:1", "early") + b"get app:1 app:2\r\n")
+        client.expect(b"CLIENT_ERROR authentication failure\r\n" + b"CLIENT_ERROR unauthenticated\r\n" * 2)
+        client.send(storing("any", "app pw") + storing("app:1", "1") + b"get app:1 other app:1\r\nmn\r\n")
+        client.expect(b"STORED\r\nSTORED\r\n" + found("app:1", "1"))
+        assert client.line() == b"CLIENT_ERROR NOPERM No permissions to access a key"
+        assert client.line() == b"MN"
+        for line in ("flush_all", "flush_all 5", "stats", "stats reset", "mg b3RoZXI= b", "delete other"):
+            assert client.ask(line).startswith(b"CLIENT_ERROR NOPERM"), line
+    with connect(locked) as client:
+        assert client.ask(storing("any", "default admin pw")) == b"STORED"
+        assert client.get("any") is None and client.get("app:1") == b"1"
+
+
+def test_sasl_and_rate_limits(locked):
+    add_user(locked, "slow", "~*", "+@string")
+    assert locked.ask("TORC.LIMIT", "SET", "USER", "slow", 1, "BURST", 3) == b"OK"
+    with connect(locked) as client:
+        assert client.call(wire.GET, b"key").status == 0x20
+        assert client.call(wire.SASL_LIST).value == b"PLAIN"
+        for mechanism, message in (b"PLAIN", b"\0slow\0no"), (b"PLAIN", b"slow"), (b"MD5", b"\0slow\0pw"):
+            assert client.call(wire.SASL_AUTH, mechanism, message).status == 0x20
+        assert client.call(wire.SASL_AUTH, b"PLAIN", b"slow\0slow\0pw").value == b"Authenticated"
+        client.send(packet(wire.GET, b"key") * 200)
+        responses = [client.response() for _ in range(200)]
+        assert [response.status for response in responses[:3]] == [1] * 3
+        assert any(each.status == 0x86 and each.value.startswith(b"LIMITED") for each in responses)
+        assert locked.ask("ACL", "DELUSER", "slow") == 1
+        assert client.rest() == b""
+
+
+def test_protected_mode():
+    with Network(1) as network, network.namespaces[0], Cluster(1, [*OPTIONS, "--bind", "0.0.0.0"]) as cluster:
+        for request in storing("key", "default any"), b"version\r\n", packet(wire.SET, b"k", b"1", bytes(8)):
+            with Raw(cluster[0].memcached_port, host=network.address(0)) as client:
+                client.send(request * 2)
+                assert client.rest().count(b"DENIED") == 1
+        assert cluster[0].ask("DBSIZE") == 0
+
+
+# ---- a cluster that cannot serve ----
+
+@pytest.mark.failover
+def test_without_a_majority_the_reason_is_a_server_error(new_cluster):
+    cluster = new_cluster(3, [*OPTIONS, *fast_arguments(lease_ms=1000), "--proxy-timeout-ms", 300])
+    cluster[1].kill()
+    cluster[2].kill()
+    with connect(cluster[0]) as client, connect(cluster[0]) as binary:
+        wait_until(lambda: client.ask("mg key").startswith(b"SERVER_ERROR CLUSTERDOWN"))
+        client.send(storing("key", "1", tail=" noreply") + f"get {' '.join(KEYS)}\r\nmn\r\n".encode())
+        assert client.line().startswith(b"SERVER_ERROR CLUSTERDOWN") and client.line() == b"MN"
+        assert binary.call(wire.GETQ, b"key").status == 0x86
+
+
+@pytest.fixture
+def old(request):
+    return released(request.param)
+
+
+@pytest.mark.failover
+@each_of(LATER[-1:])
+def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
+    for node in cluster.nodes:
+        node.arguments += ["--memcached-port", node.memcached_port]
+        upgrade(cluster, node)
+        if node is cluster[0]:
+            with connect(node) as client:
+                for request in [*(storing(key, key) for key in KEYS), *(f"get {key}" for key in KEYS),
+                                "flush_all", "flush_all 9"]:
+                    reply = client.ask(request)
+                    assert reply.startswith(b"SERVER_ERROR") and b"release" in reply, request
+    with connect(cluster[0]) as client:
+        wait_until(lambda: client.ask("flush_all") == b"OK")
+        fill(client)
+
+
+# ---- what an operator sees ----
+
+def test_stats_info_and_metrics(nodes):
+    with connect(nodes[0]) as client, connect(nodes[0]) as binary:
+        assert client.ask("stats reset") == b"RESET"
+        fill(client)
+        client.send(b"mg key0 q\r\nmg no q\r\ntouch no 1\r\nincr no 1\r\n")
+        client.send(b"delete key1\r\ncas key2 0 0 0 1\r\n\r\n")
+        client.expect(b"HD\r\nNOT_FOUND\r\nNOT_FOUND\r\nDELETED\r\nEXISTS\r\n")
+        binary.send(packet(wire.STAT))
+        end = (wire.STAT, 0, 0, 0, b"", b"", b"")
+        by_binary = {each.key.decode(): each.value.decode() for each in iter(binary.response, end)}
+        wanted = {"cmd_get": 2, "get_hits": 1, "get_misses": 1, "cmd_set": 31, "total_items": 30,
+                  "touch_misses": 1, "incr_misses": 1, "delete_hits": 1, "cas_badval": 1, "cas_hits": 0,
+                  "cmd_touch": 1, "cmd_meta": 2, "pid": nodes[0].process.pid}
+        for stats in (client.stats(), by_binary):
+            assert {name: int(stats[name]) for name in wanted} == wanted
+        assert client.stats("items") == {}
+        wait_until(lambda: client.stats()["curr_connections"] == info(nodes[0])["memcached_clients"] == "2")
+        assert nodes[0].ask("CLIENT", "LIST", "FLAGS", "m").count(b" flags=m ") == 2
+    assert "\ntorc_memcached_sets_total 31\n" in http_get(nodes[0], "/metrics").text
+    counts = []
+    for node in nodes.nodes:
+        with connect(node) as client:
+            counts.append(int(client.stats()["curr_items"]))
+    assert sum(counts) == len(KEYS) - 1
+
+
+def test_a_memcached_client_gets_no_invalidations_of_others(nodes):
+    with connect(nodes[0]) as client, nodes[0].raw() as raw:
+        fill(client)
+        shown = max(int(each["id"]) for each in nodes[0].client().client_list() if each["flags"] == "m")
+        assert raw.command("CLIENT", "TRACKING", "on", "REDIRECT", shown) == b"OK"
+        raw.command("MGET", *KEYS)
+        fill(client)
+        assert client.ask("flush_all") == b"OK" and client.ask("mn") == b"MN"
+
+
+def test_monitors_and_the_slow_log_show_the_commands_on_items(nodes):
+    with connect(nodes[0]) as client, nodes[0].raw() as monitor:
+        assert monitor.command("MONITOR") == b"OK"
+        assert client.ask(storing("watched", "value", flags=3)) == b"STORED"
+        assert monitor.reply().endswith(b'] "item.set" "watched" "value" "F3"')
+        threshold = nodes[0].ask("CONFIG", "GET", "slowlog-log-slower-than")[1]
+        assert nodes[0].ask("CONFIG", "SET", "slowlog-log-slower-than", 0) == b"OK"
+        assert client.ask("delete watched") == b"DELETED"
+        assert nodes[0].ask("CONFIG", "SET", "slowlog-log-slower-than", threshold) == b"OK"
+    logged = [entry[3] for node in nodes.nodes for entry in node.ask("SLOWLOG", "GET", 100)]
+    assert [b"item.del", b"watched"] in logged
+
+
+def test_a_client_can_be_paused_and_killed(nodes):
+    with connect(nodes[0]) as client:
+        fill(client)
+        assert nodes[0].ask("CLIENT", "PAUSE", 60000, "WRITE") == b"OK"
+        assert client.get(KEYS[0]) == KEYS[0].encode()
+        client.send(storing("paused", "1") + b"get paused\r\n")
+        wait_until(lambda: info(nodes[0])["blocked_clients"] == "1")
+        assert nodes[0].ask("EXISTS", "paused") == 0 and nodes[0].ask("CLIENT", "UNPAUSE") == b"OK"
+        client.expect(b"STORED\r\n" + found("paused", "1") + b"END\r\n")
+        assert nodes[0].ask("CLIENT", "KILL", "ADDR", "%s:%d" % client.socket.getsockname()) == 1
+        assert client.rest() == b""
+
+
+def test_a_client_that_does_not_read_is_disconnected_at_its_limit(new_cluster):
+    node = new_cluster(1, OPTIONS)[0]
+    assert node.ask("CONFIG", "SET", "client-output-buffer-limit", "normal 500000 0 0") == b"OK"
+    with connect(node) as client:
+        client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        assert client.ask(storing("key", bytes(100000))) == b"STORED"
+        client.send(b"get" + b" key" * 1000 + b"\r\n")
+        wait_until(lambda: info(node)["memcached_clients"] == "0")
+    assert info(node)["clients_output_bytes"] == "0"
+
+
+@pytest.mark.failover
+def test_a_node_that_stops_answers_each_write_that_it_executes(new_cluster):
+    cluster = new_cluster(3, OPTIONS)
+    assert cluster[1].ask("MSET", *(word for key in KEYS for word in (key, 0))) == b"OK"
+    answered = 0
+    with connect(cluster[0]) as client, contextlib.suppress(ConnectionError, EOFError):
+        for round_number in range(100000):
+            if round_number == 5:
+                cluster[0].expected_to_end = True
+                cluster[0].signal(signal.SIGTERM)
+            client.send("".join(f"incr {key} 1\r\n" for key in KEYS).encode())
+            for _ in KEYS:
+                assert int(client.line()) == round_number + 1
+                answered += 1
+    assert cluster[0].process.wait(30) == 0
+    assert sum(map(int, cluster[1].ask("MGET", *KEYS))) == answered
