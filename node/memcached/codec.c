@@ -34,7 +34,7 @@ static inline size_t read_input(struct translator *self, struct bytes input)
     case EXPECTING_REQUEST:
         return self->dialect == DIALECT_TEXT ? text_read_request(self, input)
                                              : binary_read_request(self, input);
-    case EXPECTING_KEY: return text_read_key(self, input);
+    case EXPECTING_KEY: return text_read_keys(self, input);
     case EXPECTING_LINE_END: {
         const char *end = memchr(input.data, '\n', input.size);
         self->expecting = end == NULL ? EXPECTING_LINE_END : EXPECTING_REQUEST;
@@ -197,10 +197,47 @@ static inline void note_reply(struct translator *self, enum operation operation,
     }
 }
 
+/* True if the next reply is the head of the array that answers a command for several keys. */
+static inline bool begins_values(const struct translator *self, struct bytes input)
+{
+    return input.data[0] == '*' && buf_size(&self->pending) > 0 &&
+           (pending_first_traits(&self->pending) & TRAIT_JOINED) != 0;
+}
+
+/* Each element of the array is then translated as a reply of its own. Returns as read_reply does.
+ */
+static ssize_t read_array_head(struct translator *self, struct bytes input)
+{
+    const char *line_end = memchr(input.data, '\n', input.size);
+    if (line_end == NULL) {
+        return 0;
+    }
+    struct bytes elements;
+    self->elements_left = (size_t)element_number(input, &elements);
+    return line_end + 1 - input.data;
+}
+
+/* The entry for the next reply. An error in place of an array answers all keys of its command. */
+static inline struct pending take_pending(struct translator *self)
+{
+    struct pending pending = pending_take(&self->pending);
+    if (self->elements_left > 0) {
+        self->elements_left--;
+        return pending;
+    }
+    while (TORC_UNLIKELY(pending_has(&pending, TRAIT_JOINED))) {
+        pending = pending_take(&self->pending);
+    }
+    return pending;
+}
+
 /* Translates the next reply up to its value. Returns as read_reply does. */
 static inline ssize_t begin_reply(struct translator *self, struct bytes input)
 {
     struct buf *out = &self->codec.wire_out;
+    if (begins_values(self, input)) {
+        return read_array_head(self, input);
+    }
     struct node_reply reply;
     const ssize_t used = read_reply(input, &reply);
     if (used <= 0) {
@@ -212,8 +249,7 @@ static inline ssize_t begin_reply(struct translator *self, struct bytes input)
     /* Before it closes a connection, the node may send an error that answers no command. */
     struct pending pending = {0};
     if (TORC_LIKELY(buf_size(&self->pending) > 0)) {
-        pending = pending_first(&self->pending);
-        self->pending.start += pending_size(&pending);
+        pending = take_pending(self);
     } else if (reply.kind != REPLY_ERROR) {
         return -EPROTO;
     }
@@ -225,6 +261,7 @@ static inline ssize_t begin_reply(struct translator *self, struct bytes input)
         /* In the text protocol a value ends as in RESP, with a line end. */
         self->to_pass = has_value ? reply.value_size + (is_text ? 2 : 0) : 0;
         self->to_drop = reply.value_size + 2 - self->to_pass;
+        self->last_value_size = has_value ? reply.value_size : self->last_value_size;
     }
     return used;
 }
@@ -297,7 +334,8 @@ struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic ui
     }
     *self = (struct translator){.codec = {.decode = decode, .encode = encode, .destroy = destroy},
                                 .anonymous = anonymous,
-                                .counters = counters};
+                                .counters = counters,
+                                .last_value_size = COMMAND_REPLY_BYTES / 16};
     translator_count(self, MEMCACHED_TOTAL_CONNECTIONS, 1);
     return &self->codec;
 }

@@ -1,6 +1,7 @@
 /*
  * The queue of replies that a memcached client is owed. The node answers each of its commands once
- * and in order. So each command has one entry here, with all that is needed to translate the reply.
+ * and in order. So each command has one entry here, or one for each of its keys, with all that is
+ * needed to translate the reply.
  */
 #ifndef TORC_NODE_MEMCACHED_PENDING_H
 #define TORC_NODE_MEMCACHED_PENDING_H
@@ -9,6 +10,7 @@
 #include "base/error.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -36,6 +38,7 @@ enum trait {
     TRAIT_CONTINUED = 1 << 4, /* the next entry belongs to the same get of several keys */
     TRAIT_REFUSED = 1 << 5,   /* the node's error is expected, and `detail` is the reply */
     TRAIT_BAD_CHUNK = 1 << 6, /* the value had no line end behind it */
+    TRAIT_JOINED = 1 << 7,    /* the next entry belongs to the same command of the node */
 };
 
 struct pending_head {
@@ -87,12 +90,19 @@ static inline void pending_push(struct buf *queue, const struct pending *pending
     buf_commit(queue, size);
 }
 
-/* The oldest entry of a queue that is not empty. It borrows from the queue. */
-static inline struct pending pending_first(const struct buf *queue)
+/* Of the oldest entry in a queue that is not empty. */
+static inline unsigned pending_first_traits(const struct buf *queue)
+{
+    return (uint8_t)buf_head(queue)[offsetof(struct stored_pending, head.traits)];
+}
+
+/* Takes the oldest entry off a queue that is not empty. The entry is valid until the next push. */
+static inline struct pending pending_take(struct buf *queue)
 {
     struct stored_pending stored;
     memcpy(&stored, buf_head(queue), sizeof(stored));
     const char *key = buf_head(queue) + sizeof(stored);
+    queue->start += sizeof(stored) + stored.key_size + stored.detail_size;
     return (struct pending){
         stored.head, {key, stored.key_size}, {key + stored.key_size, stored.detail_size}};
 }

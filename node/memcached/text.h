@@ -18,7 +18,7 @@
 /* Each of these reads from input that is not empty, and returns how many bytes it has used. 0: it
  * needs more input. */
 size_t text_read_request(struct translator *self, struct bytes input);
-size_t text_read_key(struct translator *self, struct bytes input);
+size_t text_read_keys(struct translator *self, struct bytes input);
 
 /* Handle one line each. */
 void meta_get(struct translator *self, const struct line *line);

@@ -4,6 +4,7 @@
 #include "node/resp/request.h"
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
+#define COMMAND_KEYS_MAX 128
 #define BAD_EXPIRY "CLIENT_ERROR invalid exptime argument"
 
 static const struct pending_head plain;
@@ -25,10 +26,14 @@ static inline size_t line_end_size(const char *at, const char *end)
     return end - at >= 2 && at[0] == '\r' && at[1] == '\n' ? 2 : 0;
 }
 
-size_t text_read_key(struct translator *self, struct bytes input)
+enum key_end { KEY_CUT_SHORT, KEY_TOO_LONG, KEY_BEFORE_MORE, KEY_BEFORE_LINE_END };
+
+/* Takes the next key off the input, with the spaces and the line end behind it. The key is empty if
+ * the input has none that is whole and valid. */
+static inline enum key_end take_key(struct bytes *input, struct bytes *key)
 {
-    const char *end = input.data + input.size;
-    const char *at = input.data;
+    const char *end = input->data + input->size;
+    const char *at = input->data;
     while (at < end && *at == ' ') {
         at++;
     }
@@ -38,30 +43,54 @@ size_t text_read_key(struct translator *self, struct bytes input)
     while (at < limit && ((unsigned char)*at > ' ' || (*at != ' ' && *at != '\n'))) {
         at++;
     }
+    *input = (struct bytes){start, (size_t)(end - start)};
+    *key = (struct bytes){start, 0};
     if (at == end && at - start < MEMCACHED_KEY_SIZE_MAX + 2) {
-        return (size_t)(start - input.data);
+        return KEY_CUT_SHORT;
     }
     at -= at < limit && at > start && at[0] == '\n' && at[-1] == '\r';
-    const struct bytes key = {start, (size_t)(at - start)};
-    if (TORC_UNLIKELY(key.size > MEMCACHED_KEY_SIZE_MAX)) {
-        end_get(self, TEXT_BAD_FORMAT, EXPECTING_LINE_END);
-        return (size_t)(at - input.data);
+    if (TORC_UNLIKELY(at - start > MEMCACHED_KEY_SIZE_MAX)) {
+        return KEY_TOO_LONG;
     }
+    key->size = (size_t)(at - start);
     while (at < end && *at == ' ') {
         at++;
     }
     const size_t line_end = line_end_size(at, end);
-    if (TORC_UNLIKELY(key.size == 0)) {
+    *input = (struct bytes){at + line_end, (size_t)(end - at) - line_end};
+    return line_end == 0 ? KEY_BEFORE_MORE : KEY_BEFORE_LINE_END;
+}
+
+/* True if the next key may go into the same command. Keys share a command so that each other node
+ * is asked once. But the node builds a command's reply whole, so large values are fetched singly.
+ */
+static inline bool may_add_key(const struct translator *self, size_t count)
+{
+    return self->get.operation == OPERATION_GET && count < COMMAND_KEYS_MAX &&
+           count * self->last_value_size < COMMAND_REPLY_BYTES;
+}
+
+size_t text_read_keys(struct translator *self, struct bytes input)
+{
+    struct bytes keys[COMMAND_KEYS_MAX];
+    struct bytes rest = input;
+    size_t count = 0;
+    enum key_end end;
+    do {
+        end = take_key(&rest, &keys[count]);
+        count += keys[count].size > 0;
+    } while (end == KEY_BEFORE_MORE && may_add_key(self, count));
+    const bool is_last = end == KEY_BEFORE_LINE_END;
+    self->expecting = is_last ? EXPECTING_REQUEST : EXPECTING_KEY;
+    if (TORC_LIKELY(count > 0)) {
+        translator_send_keys(self, keys, count, is_last);
+    } else if (is_last) {
         end_get(self, "END", EXPECTING_REQUEST);
-    } else {
-        struct pending pending = {.head = self->get, .key = key};
-        pending.head.traits |= line_end == 0 ? TRAIT_CONTINUED : 0;
-        translator_send_item(
-            self, &pending,
-            self->get.operation == OPERATION_GET ? ITEM_COMMAND_GET : ITEM_COMMAND_GETEX, key);
-        self->expecting = line_end == 0 ? EXPECTING_KEY : EXPECTING_REQUEST;
     }
-    return (size_t)(at - input.data) + line_end;
+    if (TORC_UNLIKELY(end == KEY_TOO_LONG)) {
+        end_get(self, TEXT_BAD_FORMAT, EXPECTING_LINE_END);
+    }
+    return input.size - rest.size;
 }
 
 static bool has_long_key(struct bytes keys)

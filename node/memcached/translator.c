@@ -84,6 +84,36 @@ void translator_send_item(struct translator *self, const struct pending *pending
     pending_push(&self->pending, pending);
 }
 
+void translator_send_keys(struct translator *self, const struct bytes *keys, size_t count,
+                          bool ends_get)
+{
+    struct pending last = {.head = self->get, .key = keys[count - 1]};
+    last.head.traits |= ends_get ? 0 : TRAIT_CONTINUED;
+    const bool touches = self->get.operation == OPERATION_TOUCH;
+    if (count == 1) {
+        translator_send_item(self, &last, touches ? ITEM_COMMAND_GETEX : ITEM_COMMAND_GET, keys[0]);
+        return;
+    }
+    assert(!touches);
+    char spare[COMMAND_SIZE_MAX];
+    char *start = begin_writing(self, spare);
+    *start = '*';
+    end_writing(self, start,
+                put_bytes(put_number(start + 1, count + 1),
+                          pending_has(&last, TRAIT_TOKEN)
+                              ? BYTES_LITERAL("\r\n$10\r\nitem.mgets\r\n")
+                              : BYTES_LITERAL("\r\n$9\r\nitem.mget\r\n")));
+    struct pending joined = last;
+    joined.head.traits |= TRAIT_CONTINUED | TRAIT_JOINED;
+    for (size_t i = 0; i < count; i++) {
+        assert(keys[i].size <= MEMCACHED_KEY_SIZE_MAX);
+        start = begin_writing(self, spare);
+        end_writing(self, start, put_argument(start, keys[i]));
+        joined.key = keys[i];
+        pending_push(&self->pending, i + 1 < count ? &joined : &last);
+    }
+}
+
 /* As in memcached, a set that is refused deletes the old value, which the client meant to
  * replace. */
 static void refuse_large(struct translator *self, struct pending_head head, struct bytes key,

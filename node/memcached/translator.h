@@ -14,8 +14,11 @@
 #include "node/memcached/pending.h"
 #include "node/resp/number.h"
 
-/* Of a line, or of a login. Only a get may be longer: its keys are read one by one. */
+/* Of a line, or of a login. Only a get may be longer: its keys are read as they come. */
 #define LINE_SIZE_MAX 8192
+
+/* The size of a reply that a command for several keys should not exceed. */
+#define COMMAND_REPLY_BYTES ((size_t)1024 * 1024)
 
 /* The client's first byte decides, as in memcached. */
 enum dialect { DIALECT_UNKNOWN, DIALECT_TEXT, DIALECT_BINARY };
@@ -61,6 +64,8 @@ struct translator {
 
     /* replies */
     size_t to_pass, to_drop; /* bytes of the present reply that are still to come, in this order */
+    size_t elements_left;    /* of the array that answers a command for several keys */
+    size_t last_value_size;  /* of the last hit; an estimate for the next ones */
     bool owes_end;           /* END follows the value */
     bool get_has_failed;     /* the replies for the remaining keys of a get are dropped */
 };
@@ -104,6 +109,10 @@ static inline void translator_set_options(struct translator *self,
 /* Not for ITEM_COMMAND_SET. */
 void translator_send_item(struct translator *self, const struct pending *pending,
                           enum item_command command, struct bytes key);
+/* Fetches keys for the get in self->get, and queues an entry for each. A get that touches has one
+ * key in each command. */
+void translator_send_keys(struct translator *self, const struct bytes *keys, size_t count,
+                          bool ends_get);
 /* Begins an ITEM.SET, whose value of `size` bytes is the next input. A value that is too large is
  * refused and skipped. */
 void translator_begin_store(struct translator *self, const struct pending *pending,

@@ -166,6 +166,18 @@ def test_a_get_of_very_many_keys(any_client):
     any_client.expect(b"".join(found(key, key) for key in KEYS) * 1000 + b"END\r\n")
 
 
+def test_a_get_of_more_than_fits_into_memory(new_cluster):
+    node = new_cluster(1, [*OPTIONS, "--memory", "64mb", "--threads", 1])[0]
+    value = random_bytes(MEGABYTE)
+    with connect(node, limit=60) as client:
+        assert client.ask(storing("key", value)) == b"STORED"
+        for _ in range(2):  # the second time, the port knows how large the values are
+            client.send(b"get" + b" key" * 100 + b"\r\n")
+            for _ in range(100):
+                client.expect(found("key", value))
+            assert client.line() == b"END"
+
+
 def test_a_client_that_writes_all_before_it_reads(any_client):
     value = random_bytes(100000)
     any_client.send((storing("key", value) + b"get key\r\nversion\r\n") * 300 + b"quit\r\nversion\r\n")
@@ -259,8 +271,8 @@ def test_the_login_of_the_text_protocol(locked):
         assert client.ask(storing("any", "app")) == b"CLIENT_ERROR bad authentication token format"
         client.send(storing("any", "app wrong") + storing("app:1", "early") + b"get app:1 app:2\r\n")
         client.expect(b"CLIENT_ERROR authentication failure\r\n" + b"CLIENT_ERROR unauthenticated\r\n" * 2)
-        client.send(storing("any", "app pw") + storing("app:1", "1") + b"get app:1 other app:1\r\nmn\r\n")
-        client.expect(b"STORED\r\nSTORED\r\n" + found("app:1", "1"))
+        client.send(storing("any", "app pw") + storing("app:1", "1") + b"get other app:1\r\nmn\r\n")
+        client.expect(b"STORED\r\nSTORED\r\n")
         assert client.line() == b"CLIENT_ERROR NOPERM No permissions to access a key"
         assert client.line() == b"MN"
         for line in ("flush_all", "flush_all 5", "stats", "stats reset", "mg b3RoZXI= b", "delete other"):

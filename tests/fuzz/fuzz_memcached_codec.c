@@ -71,6 +71,12 @@ static void execute(struct fake_node *node, const struct bytes *argv, size_t arg
     } else if (bytes_equal_nocase(argv[0], "auth")) {
         node->anonymous = false;
         reply_ok(&writer);
+    } else if (bytes_equal_nocase(argv[0], "item.mget") ||
+               bytes_equal_nocase(argv[0], "item.mgets")) {
+        reply_array(&writer, argc - 1);
+        for (size_t i = 1; i < argc; i++) {
+            execute_on_item(&writer, (struct bytes[]){BYTES_LITERAL("item.get"), argv[i]}, 2);
+        }
     } else if (bytes_equal_nocase(argv[0], "item.noop") || bytes_equal_nocase(argv[0], "quit") ||
                bytes_equal_nocase(argv[0], "item.flush") ||
                (bytes_equal_nocase(argv[0], "config") &&

@@ -41,10 +41,11 @@ struct conversation {
 
 static const struct conversation conversations[] = {
     /* text */
-    {TEXT("get a  b c\r\ngets d\n"),
+    {TEXT("get  a\r\nget b\r\nget c\r\ngets d\n"),
      "item.get a ;item.get b ;item.get c ;item.get d c ;",
      {"=1", MISS, "=", "=four"},
-     TEXT("VALUE a 7 1\r\n1\r\nVALUE c 7 0\r\n\r\nEND\r\nVALUE d 7 4 258\r\nfour\r\nEND\r\n"),
+     TEXT("VALUE a 7 1\r\n1\r\nEND\r\nEND\r\nVALUE c 7 0\r\n\r\nEND\r\nVALUE d 7 4 "
+          "258\r\nfour\r\nEND\r\n"),
      false},
     {TEXT("gat 9 a b c\r\nmn\r\n"),
      "item.getex a T9 ;item.getex b T9 ;item.getex c T9 ;item.noop ;",
@@ -196,11 +197,12 @@ static void answer(struct transport_codec *codec, struct buf *replies, size_t cu
     ck_assert_int_eq(codec->encode(codec, buf_bytes(replies)), (ssize_t)buf_size(replies));
 }
 
-static void play(const struct conversation *self, size_t cut, size_t room_size)
+/* `cut` divides the replies, and `input_cut` the input. */
+static void play(const struct conversation *self, size_t input_cut, size_t cut, size_t room_size)
 {
     _Atomic uint64_t counters[MEMCACHED_COUNTER_COUNT] = {0};
     struct transport_codec *codec = memcached_codec_create(&self->is_anonymous, counters);
-    const size_t first = cut < self->input.size ? cut : self->input.size;
+    const size_t first = input_cut < self->input.size ? input_cut : self->input.size;
     struct buf resp = {0};
     feed(codec, (struct bytes){self->input.data, first}, room_size, &resp);
     feed(codec, (struct bytes){self->input.data + first, self->input.size - first}, room_size,
@@ -226,7 +228,34 @@ static void play(const struct conversation *self, size_t cut, size_t room_size)
 START_TEST(a_conversation_does_not_depend_on_how_it_is_cut)
 {
     for (size_t cut = 0; cut < 120; cut++) {
-        play(&conversations[_i], cut, cut % 3 == 0 ? 1 + cut / 3 : 4096);
+        play(&conversations[_i], cut, cut, cut % 3 == 0 ? 1 + cut / 3 : 4096);
+    }
+}
+END_TEST
+
+/* Keys that arrive together share a command. */
+static const struct conversation joint_gets[] = {
+    {TEXT("get a  b c \r\ngets d e\n"),
+     "item.mget a b c ;item.mgets d e ;",
+     {"*3\r\n", "=1", MISS, "=", "*2\r\n" MISS, "=five"},
+     TEXT("VALUE a 7 1\r\n1\r\nVALUE c 7 0\r\n\r\nEND\r\nVALUE e 7 4 258\r\nfive\r\nEND\r\n"),
+     false},
+    {TEXT("get a b c\r\nget d e f\r\nmn\r\n"),
+     "item.mget a b c ;item.mget d e f ;item.noop ;",
+     {"-TRYAGAIN all\r\n", "*3\r\n", "=4", "-OOM one\r\n", "=6", OK},
+     TEXT("SERVER_ERROR TRYAGAIN all\r\nVALUE d 7 1\r\n4\r\nSERVER_ERROR OOM one\r\nMN\r\n"),
+     false},
+    {TEXT("get a b c d e f g h i j k l m n o p q r\r\nmn\r\n"),
+     "item.mget a b c d e f g h i j k l m n o p ;item.mget q r ;item.noop ;",
+     {"-TRYAGAIN first\r\n", "*2\r\n", "=q", "=r", OK},
+     TEXT("SERVER_ERROR TRYAGAIN first\r\nMN\r\n"),
+     false},
+};
+
+START_TEST(keys_share_a_command)
+{
+    for (size_t cut = 0; cut < 120; cut++) {
+        play(&joint_gets[_i], 0, cut, cut % 3 == 0 ? 1 + cut / 3 : 4096);
     }
 }
 END_TEST
@@ -258,6 +287,7 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_loop_test(tests, a_conversation_does_not_depend_on_how_it_is_cut, 0,
                         sizeof(conversations) / sizeof(conversations[0]));
+    tcase_add_loop_test(tests, keys_share_a_command, 0, sizeof(joint_gets) / sizeof(joint_gets[0]));
     tcase_add_loop_test(tests, long_requests_stream_through, 0, 3);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
