@@ -78,6 +78,14 @@ def test_every_node_has_every_key_for_both_kinds_of_clients(nodes):
         reader.expect(b"".join(found(key, key) for key in KEYS) + found("plain", "1") + b"END\r\n")
 
 
+def test_the_example_of_a_stampede(nodes):
+    with connect(nodes[0]) as first, connect(nodes[1]) as second:
+        assert first.ask("mg report v N30") + first.line() == b"VA 0 W"
+        assert second.ask("mg report v N30") + second.line() == b"VA 0 Z"
+        assert first.ask(b"ms report 2 T600\r\nok\r\n") == second.ask("md report I") == b"HD"
+        assert (second.ask("mg report v"), second.line()) == (b"VA 2 X W", b"ok")
+
+
 def test_keys_and_values_are_never_commands(nodes):
     command = b"\r\n*1\r\n$8\r\nFLUSHALL\r\n"
     with connect(nodes[0]) as text, connect(nodes[0]) as binary:
@@ -282,6 +290,20 @@ def test_the_login_of_the_text_protocol(locked):
         assert client.get("any") is None and client.get("app:1") == b"1"
 
 
+def test_the_permissions_that_the_manual_names(locked):
+    def answers(*rules):
+        add_user(locked, "some", "reset", "on", ">pw", "~*", *rules)
+        with connect(locked) as client:
+            assert client.ask(storing("any", "some pw")) == b"STORED"
+            client.send(storing("key", "1") + b"get key key\r\ngat 0 key\r\nincr key 1\r\ndelete key\r\n")
+            client.send(b"stats sizes\r\nstats reset\r\nflush_all\r\nmn\r\n")
+            return client.until(b"MN\r\n").count(b"CLIENT_ERROR NOPERM")
+
+    assert answers("+@string") == 3
+    assert answers("+@string", "+item.stats", "+config|resetstat", "+item.flush", "+flushdb") == 0
+    assert answers("+@string", "+item.flush", "+flushdb", "db=1") == 8
+
+
 def test_sasl_and_rate_limits(locked):
     add_user(locked, "slow", "~*", "+@string")
     assert locked.ask("TORC.LIMIT", "SET", "USER", "slow", 1, "BURST", 3) == b"OK"
@@ -337,9 +359,12 @@ def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
         if node is cluster[0]:
             with connect(node) as client:
                 for request in [*(storing(key, key) for key in KEYS), *(f"get {key}" for key in KEYS),
+                                f"get {' '.join(KEYS)}", f"gets {' '.join(KEYS)}", "mg key N9", "incr key 1",
                                 "flush_all", "flush_all 9"]:
                     reply = client.ask(request)
                     assert reply.startswith(b"SERVER_ERROR") and b"release" in reply, request
+            with connect(node) as client:
+                assert {client.call(wire.GET, key).status for key in KEYS} == {0x84}
     with connect(cluster[0]) as client:
         wait_until(lambda: client.ask("flush_all") == b"OK")
         fill(client)
