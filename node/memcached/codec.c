@@ -26,7 +26,7 @@ static void note_backlog(struct translator *self)
 
 /* ---- requests ---- */
 
-/* Returns how many bytes of the input it has used. That may be 0 if self->expecting has changed. */
+/* Returns how many bytes of the input it has used. 0: it needs more input. */
 static inline size_t read_input(struct translator *self, struct bytes input)
 {
     size_t used = 0;

@@ -50,6 +50,7 @@ static inline enum key_end take_key(struct bytes *input, struct bytes *key)
     }
     at -= at < limit && at > start && at[0] == '\n' && at[-1] == '\r';
     if (TORC_UNLIKELY(at - start > MEMCACHED_KEY_SIZE_MAX)) {
+        *input = (struct bytes){at, (size_t)(end - at)};
         return KEY_TOO_LONG;
     }
     key->size = (size_t)(at - start);

@@ -172,6 +172,8 @@ def test_a_get_of_very_many_keys(any_client):
     fill(any_client)
     any_client.send(b"get" + f" {' '.join(KEYS)} absent".encode() * 1000 + b"\r\n")
     any_client.expect(b"".join(found(key, key) for key in KEYS) * 1000 + b"END\r\n")
+    any_client.send(b"get" + b" absent" * 2000 + b" " + b"k" * 251 + b" absent\r\nmn\r\n")
+    any_client.expect(b"CLIENT_ERROR bad command line format\r\nMN\r\n")
 
 
 def test_a_get_of_more_than_fits_into_memory(new_cluster):

@@ -16,7 +16,7 @@
     {                                                                                              \
         literal, sizeof(literal) - 1                                                               \
     }
-#define REPLIES_MAX 6
+#define REPLIES_MAX 7
 #define TOKEN 258
 
 /* Headers of the binary protocol. Each argument is one byte, as a string. */
@@ -237,7 +237,7 @@ END_TEST
 static const struct conversation joint_gets[] = {
     {TEXT("get a  b c \r\ngets d e\n"),
      "item.mget a b c ;item.mgets d e ;",
-     {"*3\r\n", "=1", MISS, "=", "*2\r\n" MISS, "=five"},
+     {"*3\r\n", "=1", MISS, "=", "*2\r\n", MISS, "=five"},
      TEXT("VALUE a 7 1\r\n1\r\nVALUE c 7 0\r\n\r\nEND\r\nVALUE e 7 4 258\r\nfive\r\nEND\r\n"),
      false},
     {TEXT("get a b c\r\nget d e f\r\nmn\r\n"),
