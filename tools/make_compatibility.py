@@ -52,7 +52,7 @@ GROUPS = {
     "sorted-set": "Sorted sets", "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLogs",
     "geo": "Geo", "pubsub": "Pub/sub", "transactions": "Transactions", "scripting": "Scripts and functions",
     "connection": "Connection", "server": "Server", "cluster": "Cluster",
-    "newer": "Of Redis 8 and Valkey 9", "bf": "Bloom filters",
+    "newer": "Of Redis 8 and Valkey 9", "json": "JSON", "bf": "Bloom filters",
 }
 
 ROW = re.compile(r'\{"([a-z._|-]+)",\s*(-?\d+),\s*([A-Z_|\s0]+),\s*(ROUTE_\w+),\s*([\w, -]+?),\s*(GROUP_\w+),'

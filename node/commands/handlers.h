@@ -105,6 +105,31 @@
     X(item_mgets)                                                                                  \
     X(item_set)                                                                                    \
     X(torc_item)                                                                                   \
+    X(json_arrappend)                                                                              \
+    X(json_arrindex)                                                                               \
+    X(json_arrinsert)                                                                              \
+    X(json_arrlen)                                                                                 \
+    X(json_arrpop)                                                                                 \
+    X(json_arrtrim)                                                                                \
+    X(json_clear)                                                                                  \
+    X(json_debug_help)                                                                             \
+    X(json_debug_memory)                                                                           \
+    X(json_del)                                                                                    \
+    X(json_get)                                                                                    \
+    X(json_merge)                                                                                  \
+    X(json_mget)                                                                                   \
+    X(json_mset)                                                                                   \
+    X(json_numincrby)                                                                              \
+    X(json_nummultby)                                                                              \
+    X(json_numpowby)                                                                               \
+    X(json_objkeys)                                                                                \
+    X(json_objlen)                                                                                 \
+    X(json_resp)                                                                                   \
+    X(json_set)                                                                                    \
+    X(json_strappend)                                                                              \
+    X(json_strlen)                                                                                 \
+    X(json_toggle)                                                                                 \
+    X(json_type)                                                                                   \
     X(keys)                                                                                        \
     X(lcs)                                                                                         \
     X(lindex)                                                                                      \
@@ -180,6 +205,8 @@
     X(torc_bfinsert)                                                                               \
     X(torc_deliver)                                                                                \
     X(torc_flushslot)                                                                              \
+    X(torc_jsoncheck)                                                                              \
+    X(torc_jsonedit)                                                                               \
     X(torc_keysslot)                                                                               \
     X(torc_lock)                                                                                   \
     X(torc_scan)                                                                                   \

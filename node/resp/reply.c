@@ -171,6 +171,19 @@ void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct b
     buf_commit(writer->out, (size_t)(at - start));
 }
 
+void reply_bulk_begin(struct reply_writer *writer, size_t size)
+{
+    assert(size <= SIZE_MAX / 2);
+    if (make_room(writer->out, LINE_SIZE_MAX + size + 2) != NULL) {
+        append_number_line(writer->out, '$', size);
+    }
+}
+
+void reply_bulk_end(struct reply_writer *writer)
+{
+    APPEND_LITERAL(writer->out, "\r\n");
+}
+
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes)
 {
     char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);

@@ -32,6 +32,9 @@ void reply_named_count(struct reply_writer *writer, const char *name, uint64_t c
 void reply_bulk(struct reply_writer *writer, struct bytes bytes);
 /* One bulk string of two parts. */
 void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct bytes second);
+/* Between these two calls, append exactly `size` bytes to writer->out. */
+void reply_bulk_begin(struct reply_writer *writer, size_t size);
+void reply_bulk_end(struct reply_writer *writer);
 /* As reply_bulk, for bytes that nobody needs afterwards: see base/consume.h. */
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes);
 void reply_bulk_text(struct reply_writer *writer, const char *text);

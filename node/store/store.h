@@ -288,6 +288,11 @@ size_t keyspace_expired(struct keyspace *keys, uint64_t now_ms, size_t budget,
 int keyspace_journal_begin(struct keyspace *keys) TORC_MUST_USE;
 void keyspace_journal_undo(struct keyspace *keys);
 void keyspace_journal_end(struct keyspace *keys);
+/* The same for a part of one command, in this keyspace alone, whether or not a journal is open.
+ * Savepoints do not nest. `begin` returns 0 or TORC_ENOMEM. */
+int keyspace_savepoint_begin(struct keyspace *keys) TORC_MUST_USE;
+void keyspace_savepoint_undo(struct keyspace *keys);
+void keyspace_savepoint_end(struct keyspace *keys);
 /* Bytes that the journal uses; part of store_memory. */
 size_t keyspace_journal_memory(const struct keyspace *keys);
 

@@ -70,6 +70,8 @@ struct piece_effects {
     /* As piece_effect, for all other writes. NULL: they restart the pieces. */
     enum piece_effect (*judge)(const struct object *object, const struct bytes *argv, size_t argc,
                                uint64_t *cursor);
+    /* Writes for `judge` for which piece_effect_is_combinable is true. */
+    const char *const *judged_combinable;
 };
 
 /* Nodes of older releases cannot read a newer format, so no value may have that format before the

@@ -17,6 +17,7 @@
     X(hyperloglog)                                                                                 \
     X(bloom)                                                                                       \
     X(geo)                                                                                         \
+    X(json)                                                                                        \
     X(key)                                                                                         \
     X(transaction)                                                                                 \
     X(script)                                                                                      \
@@ -59,6 +60,8 @@ COMMAND_FAMILIES(DECLARE_ROWS)
 #define TWO_KEYS 1, 2, 1
 #define ALL_KEYS 1, -1, 1
 #define KEY_VALUE_PAIRS 1, -1, 2
+#define KEY_PATH_VALUE_TRIPLES 1, -1, 3
+#define KEYS_BEFORE_PATH 1, -2, 1
 #define SECOND_IS_KEY 2, 2, 1
 #define COUNTED_BEHIND_TEXT 4, -1, 1
 #define COUNTED_BEHIND_SCRIPT 3, -1, 1

@@ -11,6 +11,7 @@
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
+#include "node/transactions/combine_json.h"
 #include "node/transactions/combine_msetex.h"
 #include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"
@@ -37,6 +38,7 @@ enum kind {
     KIND_FIRST,
     KIND_STREAMS,
     KIND_MSETEX,
+    KIND_JSON,
     KIND_SORT,
     KIND_FETCH
 };
@@ -71,6 +73,7 @@ static enum kind kind_of(const struct command *command)
            : strcmp(command->name, "smove") == 0         ? KIND_MOVE_MEMBER
            : strcmp(command->name, "copy") == 0          ? KIND_COPY
            : combine_msetex_handles(command)             ? KIND_MSETEX
+           : command->group == GROUP_JSON                ? KIND_JSON
            : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
            : strstr(command->name, "pop") != NULL        ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
@@ -349,6 +352,20 @@ static enum plan_state next_of_msetex(const struct combine *combine, struct plan
     const int result = combine_msetex_next(&call, combine->round, plan);
     return result == TORC_OK && plan_steps(plan) == NULL ? PLAN_DONE
                                                          : steps_or_failure(result, reply);
+}
+
+/* ---- JSON.MGET and JSON.MSET ---- */
+
+static enum plan_state next_of_json(const struct combine *combine, struct plan *plan,
+                                    struct buf *reply)
+{
+    struct reply_writer writer = writer_to(combine, reply);
+    const struct call call = {.command = combine->command,
+                              .argv = combine->argv,
+                              .argc = combine->argc,
+                              .reply = &writer,
+                              .worker = combine->worker};
+    return combine_json_next(&call, combine->round, plan);
 }
 
 /* ---- from one set to another ---- */
@@ -680,6 +697,7 @@ enum plan_state combine_next(struct combine *combine, struct worker *thread, str
     case KIND_FIRST: return next_of_first(combine, plan, reply);
     case KIND_STREAMS: return combine_streams_next(&streams, combine->round, plan, reply);
     case KIND_MSETEX: return next_of_msetex(combine, plan, reply);
+    case KIND_JSON: return next_of_json(combine, plan, reply);
     case KIND_SORT: return next_of_sort(combine, plan, reply);
     case KIND_FETCH: break;
     }

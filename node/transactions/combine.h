@@ -6,6 +6,7 @@
  *      LMPOP, BLPOP, ZMPOP    ask for each key's length, then pop from the first nonempty key
  *      XREAD, XREADGROUP      read each stream on its own: see combine_streams.h
  *      MSETEX                 set each key on its own: see combine_msetex.h
+ *      JSON.MGET, JSON.MSET   one command for each slot: see combine_json.h
  *      SORT                   read the elements, then the keys that they name: see combine_sort.h
  *      all others             fetch the values (DUMP), execute the command on these copies, and
  *                             write back what has changed (RESTORE)

@@ -14,7 +14,8 @@
 
 struct keyspace_journal {
     struct note *last;
-    size_t memory; /* that is in the store's memory because of the journal */
+    size_t memory;     /* that is in the store's memory because of the journal */
+    bool is_savepoint; /* keyspace_savepoint_begin has opened the journal */
 };
 
 static struct keyspace_journal *journal_of(const struct keyspace *keys)
@@ -66,6 +67,9 @@ static bool is_covered(const struct keyspace *keys, struct bytes key, uint64_t h
         }
         if (note->kind == NOTE_RENAME) {
             return false; /* what the key holds now may be another's before */
+        }
+        if (note->kind == NOTE_SAVEPOINT) {
+            return false; /* older notes are not undone with the savepoint */
         }
         if (note->kind <= NOTE_DELETE && note->hash == hash && bytes_equal(note_key(note), key)) {
             return true;
@@ -192,7 +196,7 @@ bool journal_has_note(const struct keyspace *keys, enum object_type type, unsign
 {
     const struct note *note = journal_of(keys)->last;
     for (unsigned i = 0; i < LOOK_BACK && note != NULL; i++, note = note->before) {
-        if (note->kind == NOTE_CLEAR || note->kind == NOTE_RENAME) {
+        if (note->kind == NOTE_CLEAR || note->kind == NOTE_RENAME || note->kind == NOTE_SAVEPOINT) {
             return false;
         }
         if (note->hash == hash && bytes_equal(note_key(note), key) &&
@@ -236,6 +240,7 @@ static void undo(struct keyspace *keys, struct note *note)
         break;
     case NOTE_CLEAR: put_table_back(keys, note); break;
     case NOTE_EDIT: value_types[note->type]->undo(keys, note); break;
+    case NOTE_SAVEPOINT: break;
     }
 }
 
@@ -332,6 +337,41 @@ void keyspace_journal_undo(struct keyspace *keys)
 void keyspace_journal_end(struct keyspace *keys)
 {
     end_all(keys, false);
+}
+
+int keyspace_savepoint_begin(struct keyspace *keys)
+{
+    if (keys->journaled) {
+        (void)add_note(keys, NOTE_SAVEPOINT, NOTE_NOTHING, 0, NOTE_NOTHING, NOTE_NOTHING);
+        return TORC_OK;
+    }
+    const int result = keyspace_journal_begin(keys);
+    if (result == TORC_OK) {
+        journal_of(keys)->is_savepoint = true;
+    }
+    return result;
+}
+
+void keyspace_savepoint_undo(struct keyspace *keys)
+{
+    struct keyspace_journal *journal = journal_of(keys);
+    if (journal->is_savepoint) {
+        end(keys, true);
+        return;
+    }
+    keys->journaled = false;
+    while (journal->last->kind != NOTE_SAVEPOINT) {
+        undo(keys, journal->last);
+        pop(keys, true);
+    }
+    keys->journaled = true;
+}
+
+void keyspace_savepoint_end(struct keyspace *keys)
+{
+    if (journal_of(keys)->is_savepoint) {
+        end(keys, false);
+    }
 }
 
 size_t keyspace_journal_memory(const struct keyspace *keys)

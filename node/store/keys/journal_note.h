@@ -15,12 +15,13 @@
 #define NOTE_NOTHING ((struct bytes){NULL, 0})
 
 enum note_kind {
-    NOTE_PUT,    /* put `object` under its key, whatever that holds */
-    NOTE_DELETE, /* delete the key */
-    NOTE_RENAME, /* give the key `data` the name `key` */
-    NOTE_EXPIRY, /* the key expires at `number` */
-    NOTE_CLEAR,  /* put all keys of `table` back, instead of those that are there */
-    NOTE_EDIT,   /* `type` knows what `step` and the other fields mean */
+    NOTE_PUT,       /* put `object` under its key, whatever that holds */
+    NOTE_DELETE,    /* delete the key */
+    NOTE_RENAME,    /* give the key `data` the name `key` */
+    NOTE_EXPIRY,    /* the key expires at `number` */
+    NOTE_CLEAR,     /* put all keys of `table` back, instead of those that are there */
+    NOTE_EDIT,      /* `type` knows what `step` and the other fields mean */
+    NOTE_SAVEPOINT, /* nothing: keyspace_savepoint_undo stops here */
 };
 
 struct note {

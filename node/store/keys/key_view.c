@@ -83,6 +83,7 @@ static void undo(struct key_view *view, const struct note *note)
         view->table = note->table;
         view->count = table_count(note->table);
         break;
+    case NOTE_SAVEPOINT:
     case NOTE_EDIT: break; /* an edit changes neither name, type nor expiry */
     }
 }

@@ -75,8 +75,8 @@ enum piece_effect piece_effect(const struct object *object, const struct bytes *
 bool piece_effect_is_combinable(struct bytes name)
 {
     for (unsigned type = OBJECT_STRING; type <= OBJECT_TYPE_LAST; type++) {
-        if (value_types[type] != NULL &&
-            is_among(name, value_types[type]->piece_effects->combinable)) {
+        const struct piece_effects *effects = value_types[type]->piece_effects;
+        if (is_among(name, effects->combinable) || is_among(name, effects->judged_combinable)) {
             return true;
         }
     }

@@ -15,9 +15,6 @@
 static const struct rdb_format *find_format(unsigned rdb_type, uint8_t *dump_type)
 {
     for (unsigned type = OBJECT_STRING; type <= OBJECT_TYPE_LAST; type++) {
-        if (value_types[type] == NULL) {
-            continue;
-        }
         const struct rdb_format *format = value_types[type]->rdb;
         const struct rdb_variant *variant = rdb_find_variant(format, rdb_type);
         if (variant != NULL) {

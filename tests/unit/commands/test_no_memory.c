@@ -53,6 +53,7 @@ static const char *const before[] = {
     "SADD set a b c",
     "SADD integers 1 2 3",
     "ZADD zset 1 a 2 b 3 c",
+    "JSON.SET document $ [[1],[2]]",
     "BF.INSERT filter CAPACITY 2 EXPANSION 32768 ITEMS a b",
 };
 
@@ -107,6 +108,8 @@ static const char *const commands[] = {
     "BITOP XOR number number text",
     "PFADD new a b c",
     "PFMERGE new",
+    "JSON.SET new $ [1]",
+    "JSON.ARRAPPEND document $[*] [1.2345678901,1.2345678901,1.2345678901,1.2345678901]",
     "BF.RESERVE new 0.01 200000",
     "BF.ADD new a",
     "BF.ADD filter beyond-its-capacity",

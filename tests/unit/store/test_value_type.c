@@ -15,9 +15,6 @@ static void expect_complete(const struct value_format *format)
 START_TEST(every_type_has_all_its_functions)
 {
     const struct value_type *type = value_types[_i];
-    if (type == NULL) {
-        return;
-    }
     ck_assert(type->name != NULL && type->encoding_name != NULL && type->count != NULL);
     ck_assert(type->digest != NULL && type->undo != NULL);
     expect_complete(value_format_find((uint8_t)_i));
@@ -38,7 +35,7 @@ END_TEST
 START_TEST(no_other_byte_names_a_format)
 {
     for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
-        const bool known = (byte <= OBJECT_TYPE_LAST && value_types[byte] != NULL) ||
+        const bool known = (byte >= OBJECT_STRING && byte <= OBJECT_TYPE_LAST) ||
                            byte == DUMP_TIMED_HASH || byte == DUMP_ITEM;
         ck_assert_int_eq(value_format_find((uint8_t)byte) != NULL, known);
     }
@@ -47,14 +44,10 @@ END_TEST
 
 START_TEST(no_two_types_read_the_same_rdb_type)
 {
-    if (value_types[_i] == NULL) {
-        return;
-    }
     const struct rdb_format *format = value_types[_i]->rdb;
     for (size_t i = 0; i < format->variant_count; i++) {
         for (int other = OBJECT_STRING; other < _i; other++) {
-            ck_assert(value_types[other] == NULL ||
-                      rdb_find_variant(value_types[other]->rdb, format->variants[i].type) == NULL);
+            ck_assert(rdb_find_variant(value_types[other]->rdb, format->variants[i].type) == NULL);
         }
     }
 }

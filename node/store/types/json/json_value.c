@@ -179,7 +179,9 @@ bool json_member(struct json_value object, struct bytes name, struct json_value 
 
 /* ---- comparing ---- */
 
-static bool children_equal(struct json_value a, struct json_value b)
+static bool are_equal(struct json_value a, struct json_value b, bool kinds_count);
+
+static bool children_equal(struct json_value a, struct json_value b, bool kinds_count)
 {
     if (json_count(a) != json_count(b)) {
         return false;
@@ -190,17 +192,18 @@ static bool children_equal(struct json_value a, struct json_value b)
     json_cursor_init(&in_b, b, 0);
     while (json_next(&in_a, &x) && json_next(&in_b, &y)) {
         const bool same_name = bytes_equal(json_name(x), json_name(y));
-        if ((!same_name && !json_member(b, json_name(x), &y)) || !json_values_equal(x, y)) {
+        if ((!same_name && !json_member(b, json_name(x), &y)) || !are_equal(x, y, kinds_count)) {
             return false;
         }
     }
     return true;
 }
 
-bool json_values_equal(struct json_value a, struct json_value b)
+static bool are_equal(struct json_value a, struct json_value b, bool kinds_count)
 {
     if (json_is_number(a) && json_is_number(b)) {
-        return json_number_compare(json_number(a), json_number(b)) == 0;
+        return (!kinds_count || json_kind(a) == json_kind(b)) &&
+               json_number_compare(json_number(a), json_number(b)) == 0;
     }
     const enum json_kind kind = json_kind(a);
     if (kind != json_kind(b)) {
@@ -209,5 +212,15 @@ bool json_values_equal(struct json_value a, struct json_value b)
     if (kind == JSON_STRING) {
         return bytes_equal(json_string_bytes(a), json_string_bytes(b));
     }
-    return kind >= JSON_ARRAY ? children_equal(a, b) : *a.packed == *b.packed;
+    return kind >= JSON_ARRAY ? children_equal(a, b, kinds_count) : *a.packed == *b.packed;
+}
+
+bool json_values_equal(struct json_value a, struct json_value b)
+{
+    return are_equal(a, b, false);
+}
+
+bool json_values_identical(struct json_value a, struct json_value b)
+{
+    return are_equal(a, b, true);
 }

@@ -62,6 +62,10 @@ static inline bool json_is_number(struct json_value value)
 /* The bytes that the value and all values in it take when packed: a little less than its text. They
  * have the offsets from value.offset up to value.offset + json_size. In constant time. */
 uint32_t json_size(struct json_value value);
+static inline uint32_t json_end_offset(struct json_value value)
+{
+    return value.offset + json_size(value);
+}
 
 /* Each of these asserts the value's kind. */
 bool json_boolean(struct json_value value);
@@ -103,5 +107,7 @@ double json_number_real(struct json_number number); /* rounded */
 /* As RFC 9535 compares: 1 equals 1.0, and the order of members does not count. The values may be of
  * different documents. The time grows with the size of the smaller value. */
 bool json_values_equal(struct json_value a, struct json_value b);
+/* The same, but an integer never equals a float. */
+bool json_values_identical(struct json_value a, struct json_value b);
 
 #endif

@@ -26,7 +26,7 @@ void json_writer_init(struct json_writer *writer, json_sink *sink, void *context
     writer->sink = sink;
     writer->context = context;
     writer->flushed = 0;
-    writer->level = 0;
+    writer->depth = 0;
     writer->at = writer->chunk;
 }
 
@@ -182,12 +182,18 @@ void json_write_string(struct json_writer *writer, struct bytes string)
     write_byte(writer, '"');
 }
 
+void json_write_number(struct json_writer *writer, struct json_number number)
+{
+    char *out = reserve(writer, JSON_NUMBER_TEXT_MAX);
+    writer->at = out + json_number_write(number, out);
+}
+
 static void begin_line(struct json_writer *writer)
 {
     const struct json_layout *layout = writer->layout;
     if (layout != NULL) {
         json_write_raw(writer, layout->newline);
-        for (uint32_t i = 0; i < writer->level && layout->indent.size > 0; i++) {
+        for (uint32_t i = 0; i < writer->depth && layout->indent.size > 0; i++) {
             json_write_raw(writer, layout->indent);
         }
     }
@@ -196,7 +202,7 @@ static void begin_line(struct json_writer *writer)
 void json_write_open(struct json_writer *writer, enum json_kind kind)
 {
     write_byte(writer, kind == JSON_OBJECT ? '{' : '[');
-    writer->level++;
+    writer->depth++;
 }
 
 void json_write_child(struct json_writer *writer, bool is_first, struct bytes name)
@@ -216,7 +222,7 @@ void json_write_child(struct json_writer *writer, bool is_first, struct bytes na
 
 void json_write_close(struct json_writer *writer, enum json_kind kind, bool is_empty)
 {
-    writer->level--;
+    writer->depth--;
     if (!is_empty) {
         begin_line(writer);
     }
@@ -259,7 +265,7 @@ void json_write_part(struct json_writer *writer, struct json_value value, uint32
     assert(writer->layout == NULL);
     const enum json_kind kind = json_kind(value);
     const uint32_t body = value.offset + JSON_HEAD_SIZE;
-    const uint32_t end = value.offset + json_size(value);
+    const uint32_t end = json_end_offset(value);
     const bool has_start = from <= value.offset && value.offset < to;
     if (has_start && (end <= to || kind < JSON_STRING)) {
         json_write(writer, value);

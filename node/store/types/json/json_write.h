@@ -29,7 +29,7 @@ struct json_writer {
     json_sink *sink;
     void *context;
     uint64_t flushed;
-    uint32_t level;
+    uint32_t depth;
     char *at;
     char chunk[JSON_CHUNK_SIZE];
 };
@@ -61,6 +61,7 @@ void json_write_open(struct json_writer *writer, enum json_kind kind);
 void json_write_child(struct json_writer *writer, bool is_first, struct bytes name);
 void json_write_close(struct json_writer *writer, enum json_kind kind, bool is_empty);
 void json_write_string(struct json_writer *writer, struct bytes string); /* adds quotes, escapes */
+void json_write_number(struct json_writer *writer, struct json_number number);
 void json_write_raw(struct json_writer *writer, struct bytes text);
 
 #endif

@@ -1,0 +1,18 @@
+/* JSON Merge Patch (RFC 7396), as edits of a document. Pure. */
+#ifndef TORC_NODE_STORE_TYPES_JSON_JSON_MERGE_H
+#define TORC_NODE_STORE_TYPES_JSON_JSON_MERGE_H
+
+#include "node/store/types/json/json_edits.h"
+
+/* The edits of a merge take at most about so many times the bytes of the patch's text. */
+#define JSON_MERGE_EXPANSION 4
+
+/* Adds the edits that merge `patch` into `target`. The time grows with the size of the patch. */
+void json_edits_merge(struct json_edits *edits, struct json_value target, struct json_value patch);
+
+/* What merging the patch gives where there is no object yet: the patch without its null members.
+ * The text is borrowed from `scratch`, which is emptied first. Out of memory shows in
+ * scratch->failed. */
+struct json_text json_merge_into_nothing(struct json_value patch, struct buf *scratch);
+
+#endif
