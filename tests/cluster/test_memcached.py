@@ -17,7 +17,7 @@ from released import LATER, each_of, released
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
 from test_upgrade_features import upgrade
-from torc_cluster import MEMCACHED_PORT, Cluster, Raw, parse_info, run_node, wait_until
+from torc_cluster import MEMCACHED_PORT, Cluster, Raw, free_port_base, parse_info, run_node, wait_until
 from users import LockedCluster, add_user, http_get
 
 OPTIONS = ["--memcached-port", MEMCACHED_PORT]
@@ -172,7 +172,7 @@ def test_a_get_of_very_many_keys(any_client):
     fill(any_client)
     any_client.send(b"get" + f" {' '.join(KEYS)} absent".encode() * 1000 + b"\r\n")
     any_client.expect(b"".join(found(key, key) for key in KEYS) * 1000 + b"END\r\n")
-    any_client.send(b"get" + b" absent" * 2000 + b" " + b"k" * 251 + b" absent\r\nmn\r\n")
+    any_client.send(b"gat 0" + b" absent" * 2000 + b" " + b"k" * 251 + b" absent\r\nmn\r\n")
     any_client.expect(b"CLIENT_ERROR bad command line format\r\nMN\r\n")
 
 
@@ -258,6 +258,29 @@ def test_the_wrong_kind_of_port_is_explained(nodes, tls_node):
         assert client.ask("version") == b"SERVER_ERROR this port requires TLS"
     with pytest.raises(ssl.SSLError):
         connect(nodes[0], context=tls_node.cluster.context)
+
+
+def test_a_tls_port_beside_the_plain_one_asks_for_certificates(tmp_path):
+    keys, twin = Keys(tmp_path), free_port_base(1)
+    options = [*OPTIONS, "--tls-memcached-port", twin, "--tls-clients", "required"]
+    with TlsCluster(keys, 1, options, plain=True) as cluster:
+        with connect(cluster[0]) as plain, Memcached(twin, cluster.context) as binary:
+            fill(plain)
+            assert binary.call(wire.GET, KEYS[0]).value == KEYS[0].encode()
+        with pytest.raises((ssl.SSLError, EOFError, ConnectionError)):
+            with Memcached(twin, keys.context()) as stranger:
+                stranger.ask("flush_all")
+        with connect(cluster[0]) as plain:
+            assert plain.get(KEYS[0]) == KEYS[0].encode()
+
+
+def test_a_client_that_stops_within_a_request_is_idle(new_cluster):
+    node = new_cluster(1, [*OPTIONS, "--idle-timeout", 1])[0]
+    with connect(node) as in_line, connect(node) as in_value:
+        in_line.send(b"set key 0")
+        in_value.send(storing("key", "value")[:-4])
+        assert in_line.rest() == in_value.rest() == b""
+    assert node.ask("DBSIZE") == 0
 
 
 def test_too_many_clients(new_cluster):
