@@ -46,7 +46,8 @@ static bool is_allowed(const struct command *command)
 {
     return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == ping_command ||
            command->handler == torc_clearslot_command ||
-           command->handler == torc_writeback_command || command->handler == torc_probe_command;
+           command->handler == torc_writeback_command || command->handler == torc_probe_command ||
+           command->handler == torc_jsoncheck_command;
 }
 
 /* Executes one command of the batch as part of `call`. */
