@@ -4,6 +4,8 @@
 torc-bench replays a trace: GET, and SET after a miss. A size is a share of the
 trace's distinct objects, which all have one size. Each server gets what so many
 take in Torc, above what it takes when empty. Lower is better.
+
+With --corpus the values are real ones, and Torc also runs with --compress auto.
 """
 
 import argparse
@@ -12,10 +14,11 @@ import functools
 import pathlib
 import time
 
+import corpora
 import harness
 import servers
 from report import Report
-from servers import Target
+from servers import Target, Words
 
 TORC_POLICIES = ("s3fifo", "lru", "lfu", "random")
 RELEASE_POLICIES = ("allkeys-lru", "allkeys-lfu")
@@ -31,10 +34,10 @@ def used_bytes(server: Target) -> int:
     return int(info["used_memory"]) + (int(info["used_memory_overhead"]) if "torc_version" in info else 0)
 
 
-def replay(server: Target, path: pathlib.Path, value_bytes: int, objects: int) -> float:
+def replay(server: Target, path: pathlib.Path, values: Words, objects: int) -> float:
     flight = max(1, min(FLIGHT_MAX, objects // FLIGHT_SHARE))
     clients = min(4, flight)
-    return 1 - float(server.bench("--trace", path, "--size", value_bytes, "--clients", clients,
+    return 1 - float(server.bench("--trace", path, *values, "--clients", clients,
                                   "--pipeline", flight // clients)["hit_ratio"])
 
 
@@ -43,17 +46,20 @@ class Trace:
         self.path = path
         # Only torc-bench reads the file, so that what is counted is what is replayed.
         with servers.start_torc() as server:
-            replay(server, path, 1, FLIGHT_MAX * FLIGHT_SHARE)
+            replay(server, path, ["--size", 1], FLIGHT_MAX * FLIGHT_SHARE)
             self.objects = int(server.command("DBSIZE"))
         smallest = max(1, int(self.objects * min(options.sizes) / 100))
-        self.value_bytes = 64
-        while self.value_bytes < VALUE_MAX and self.value_bytes * smallest < options.megabytes << 20:
-            self.value_bytes *= 2
+        size = 64
+        while size < VALUE_MAX and size * smallest < options.megabytes << 20:
+            size *= 2
         # The header and the key are to end in the same class of the allocator as the value.
-        self.value_bytes -= 48 if self.value_bytes > 64 else 0
+        size -= 48 if size > 64 else 0
+        self.values: Words = ["--size", size]
+        if options.corpus:
+            self.values = ["--values", corpora.path(options.corpus)]
         with servers.start_torc() as server:
             empty = used_bytes(server)
-            replay(server, path, self.value_bytes, self.objects)
+            replay(server, path, self.values, self.objects)
             self.object_bytes = (used_bytes(server) - empty) / self.objects
 
     def miss_ratio(self, server: servers.Server, percent: float) -> float:
@@ -62,7 +68,7 @@ class Trace:
             time.sleep(SETTLE_SECONDS)
             limit = used_bytes(server) + int(objects * self.object_bytes)
             server.command("CONFIG", "SET", "maxmemory", limit)
-            return replay(server, self.path, self.value_bytes, objects)
+            return replay(server, self.path, self.values, objects)
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
@@ -71,6 +77,8 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
               for name, program in options.releases.items() for policy in RELEASE_POLICIES}
     starts |= {f"Torc `{policy}`": functools.partial(servers.start_torc, "--eviction", policy)
                for policy in options.policies}
+    if options.corpus:
+        starts["Torc `--compress auto`"] = functools.partial(servers.start_torc, "--compress", "auto")
     report.table("miss ratio", starts)
     for path in options.traces:
         trace = Trace(path.resolve(), options)
@@ -95,5 +103,6 @@ if __name__ == "__main__":
                    8, 8, 32)
     benchmark.add_argument("--policies", nargs="+", choices=TORC_POLICIES, default=TORC_POLICIES[:1],
                            help="of Torc (s3fifo)")
+    benchmark.add_argument("--corpus", choices=corpora.MAKERS, help="of the values; see bench/corpora.py")
     benchmark.peers(servers.VALKEY)
     benchmark.run(measure)

@@ -8,6 +8,7 @@
 #define REST_PER_MINUTE_MIN 600       /* fewer transactions over slots cost too little to matter */
 #define REST_OPS_PER_SECOND_MAX 50000 /* leaves the one core of a slot room to spare */
 #define REST_GROWTH 2                 /* the keys must fit so many times */
+#define COMPRESSION_PERCENT_MIN 125   /* a smaller gain is hardly worth the CPU */
 
 void advice_deinit(struct advice *advice)
 {
@@ -85,6 +86,10 @@ void advice_read(struct advice *advice, struct bytes info)
 
 void advice_count(struct advice *advice, const struct node_info *info)
 {
+    if (info->keys_percent_if_compressed != INFO_UNKNOWN) {
+        advice->estimate_count++;
+        advice->estimate_percent_sum += info->keys_percent_if_compressed;
+    }
     const uint64_t memory = info->memory_limit != 0 ? info->memory_limit : info->machine_bytes;
     if (info->transaction_calls == INFO_UNKNOWN || info->crossing_calls == INFO_UNKNOWN ||
         info->crossing_per_minute == INFO_UNKNOWN || info->ops_per_second == INFO_UNKNOWN ||
@@ -125,15 +130,37 @@ void advice_consider_rest(struct advice *advice, const struct view *view)
     }
 }
 
+uint64_t advice_compression_percent(const struct advice *advice, const struct view *view)
+{
+    const uint64_t percent =
+        advice->estimate_count == 0 ? 0 : advice->estimate_percent_sum / advice->estimate_count;
+    return percent >= COMPRESSION_PERCENT_MIN && level_has(view->level, FEATURE_COMPRESSION)
+               ? percent
+               : 0;
+}
+
+static const struct view_node *node_to_ask(const struct view *view)
+{
+    const struct view_node *node = view->nodes;
+    while (node->status != NODE_UP && node + 1 < view->nodes + view->node_count) {
+        node++;
+    }
+    return node;
+}
+
+void advice_write_compress_command(struct buf *out, const struct view *view)
+{
+    const struct view_node *node = node_to_ask(view);
+    buf_append_format(out, "redis-cli -h %s -p %u CONFIG SET compress auto", node->host,
+                      node->client_port);
+}
+
 void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view)
 {
     const struct bytes words = buf_bytes(&group->prefixes);
     out->failed = out->failed || group->prefixes.failed;
-    const struct view_node *node = view->nodes;
-    while (node->status != NODE_UP && node + 1 < view->nodes + view->node_count) {
-        node++;
-    }
+    const struct view_node *node = node_to_ask(view);
     buf_append_format(out,
                       strchr(node->host, ':') != NULL ? "torc-ring -s '[%s]:%u' group add %s"
                                                       : "torc-ring -s %s:%u group add %s",

@@ -1,6 +1,7 @@
 /*
  * Collects the key groups that the nodes suggest in `INFO advice`. Each node sees only the
- * transactions that it coordinates, so suggestions that share a prefix are merged. Pure.
+ * transactions that it coordinates, so suggestions that share a prefix are merged. Also collects
+ * what compression would gain. Pure.
  */
 #ifndef TORC_CLIENT_RING_ADVICE_H
 #define TORC_CLIENT_RING_ADVICE_H
@@ -29,6 +30,10 @@ struct advice {
     uint64_t transaction_calls, crossing_calls, crossing_per_minute;
     uint64_t memory_bytes, ops_per_second;
     uint64_t least_memory; /* that any node may use; 0 = not known yet */
+
+    /* Over the nodes that evict, and have measured what compression would gain. */
+    size_t estimate_count;
+    uint64_t estimate_percent_sum;
 };
 
 void advice_deinit(struct advice *advice);
@@ -39,9 +44,13 @@ void advice_count(struct advice *advice, const struct node_info *info);
 /* After all nodes were read: advises a group for the rest if most transactions cross slots, the
  * other advice would not end that, and one node could take all keys and all requests. */
 void advice_consider_rest(struct advice *advice, const struct view *view);
+/* How many keys would fit with --compress auto, in percent of now. 0 = it is not worth advising. */
+uint64_t advice_compression_percent(const struct advice *advice, const struct view *view);
 /* Appends the command that adds the group. It names a node of the view, because the operator's own
  * -s may hold a password. */
 void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view);
+/* The same for the command that switches compression on. */
+void advice_write_compress_command(struct buf *out, const struct view *view);
 
 #endif

@@ -73,6 +73,7 @@ void info_read(struct node_info *out, struct bytes text)
         {"transactions_committed:", &out->crossing_calls},
         {"crossing_per_minute:", &out->crossing_per_minute},
         {"evicted_keys:", &out->evicted_keys},
+        {"compress_estimated_keys_perc:", &out->keys_percent_if_compressed},
         {"memory_lacking_bytes:", &out->lacking_bytes},
         {"instantaneous_ops_per_sec:", &out->ops_per_second},
         {"evicted_queues:", &out->evicted_queues},

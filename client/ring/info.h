@@ -33,9 +33,10 @@ struct node_info {
     uint64_t memory_overhead;         /* the part of the limit that keys cannot use */
     uint64_t machine_bytes;
     uint64_t evicted_keys;
-    uint64_t transaction_calls;        /* of EXEC and of scripts, since the node began */
-    uint64_t crossing_calls;           /* transactions over several slots, likewise */
-    uint64_t crossing_per_minute;      /* lately */
+    uint64_t keys_percent_if_compressed; /* how many keys would fit with --compress auto */
+    uint64_t transaction_calls;          /* of EXEC and of scripts, since the node began */
+    uint64_t crossing_calls;             /* transactions over several slots, likewise */
+    uint64_t crossing_per_minute;        /* lately */
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
     uint64_t ops_per_second;

@@ -84,7 +84,10 @@ json_t *render_status_json(const struct summary *summary)
                              json_parts_count(summary->ops_per_second), "imbalance",
                              imbalance_json(&summary->imbalance), "nodes", nodes, "warnings",
                              json_parts_lines(buf_bytes(&summary->warnings)));
-    more = json_parts_join(more, json_pack("{s:o}", "advice", advice_json(summary)));
+    const uint64_t percent = advice_compression_percent(&summary->advice, view);
+    more = json_parts_join(more, json_pack("{s:o, s:o}", "advice", advice_json(summary),
+                                           "keys_percent_if_compressed",
+                                           json_parts_count(percent > 0 ? percent : INFO_UNKNOWN)));
     more = json_parts_join(more,
                            json_pack("{s:s, s:o}", "persist",
                                      persist_mode_name((enum persist_mode)view->persistence.mode),

@@ -205,6 +205,16 @@ static void render_advice(struct buf *out, const struct summary *summary, struct
         advice_write_command(out, &advice->groups[i], summary->view);
         buf_append_text(out, "\n");
     }
+    const uint64_t percent = advice_compression_percent(advice, summary->view);
+    if (percent > 0) {
+        buf_append_format(out,
+                          "\n%sadvice:%s Nodes evict keys. Compressed, about %.1f times as many "
+                          "would fit:\n  ",
+                          cells_colour(look, COLOUR_BOLD), cells_colour(look, COLOUR_NONE),
+                          (double)percent / 100);
+        advice_write_compress_command(out, summary->view);
+        buf_append_text(out, "\n");
+    }
 }
 
 static void render_persistence(struct buf *out, const struct summary *summary)

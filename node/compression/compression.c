@@ -250,6 +250,9 @@ static void follow_options(struct node *node, int fill)
         shared->forgotten_version = shared->kinds.version;
         ask_to_compress(shared, NEED_URGENT);
     }
+    if (!LOAD(shared->is_loading) && !LOAD(shared->is_forced)) {
+        kinds_retire_unused(&shared->kinds);
+    }
     const bool has_condemned = kinds_tidy(&shared->kinds);
     const bool has_dictionaries = shared->kinds.count > 0;
     unlock_kinds(shared);

@@ -53,7 +53,10 @@ struct estimate {
     bool is_sampling, is_training;
     uint64_t due_ms, evicted;
     struct walk_place place;
-    uint64_t steps, all_bytes, value_bytes;
+    uint64_t steps;
+    /* Of the keys that were visited: their memory, the values that could be compressed, and what
+     * would stay as it is. */
+    uint64_t all_bytes, value_bytes, fixed_bytes;
     struct samples samples;
 };
 

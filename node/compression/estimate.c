@@ -7,8 +7,10 @@
 
 #define EVERY_MS (10u * 60 * 1000)
 #define STEPS_PER_TICK 16
-#define STEPS_MAX 4096 /* if these give too few samples, there is little to gain */
-#define ENTRY_SIZE 12  /* what a key takes in its table, on average */
+#define STEPS_MAX 4096    /* if these give too few samples, there is little to gain */
+#define ENTRY_SIZE 12     /* what a key takes in its table, on average */
+#define HEAD_SIZE 12      /* of a compressed object, with the allocator's least rounding */
+#define ROUNDING_SHARE 12 /* of a value, that the allocator adds on average */
 
 struct estimate_task {
     struct task task;
@@ -19,10 +21,11 @@ struct estimate_task {
 static void finish(struct node *node, unsigned permille)
 {
     struct estimate *estimate = &node->compression->estimate;
-    const uint64_t saved = estimate->value_bytes * (1000 - permille) / 1000;
-    atomic_store(
-        &node->compression->estimate_percent,
-        estimate->all_bytes == 0 ? 0 : estimate->all_bytes * 100 / (estimate->all_bytes - saved));
+    const uint64_t values = estimate->value_bytes * permille / 1000;
+    const uint64_t after = estimate->fixed_bytes + values + values / ROUNDING_SHARE;
+    const bool gains = compression_pays(1000, permille) && after < estimate->all_bytes;
+    atomic_store(&node->compression->estimate_percent,
+                 gains ? estimate->all_bytes * 100 / after : 100);
     samples_deinit(&estimate->samples);
     estimate->is_sampling = estimate->is_training = false;
 }
@@ -74,8 +77,12 @@ static bool sample_slot(struct node *node, struct slot *slot)
     bool is_enough = false;
     for (size_t i = 0; i < buf_size(&found) / sizeof(const struct object *) && !is_enough; i++) {
         const struct bytes plain = compression_candidate(node, keys, objects[i]);
-        estimate->all_bytes += object_memory(objects[i]) + ENTRY_SIZE;
-        if (plain.size > 0 && kind_of(0, object_key(objects[i]), plain) != KIND_NOISE) {
+        const struct bytes key = object_key(objects[i]);
+        const size_t memory = object_memory(objects[i]);
+        const bool is_candidate = plain.size > 0 && kind_of(0, key, plain) != KIND_NOISE;
+        estimate->all_bytes += ENTRY_SIZE + memory;
+        estimate->fixed_bytes += ENTRY_SIZE + (is_candidate ? HEAD_SIZE + key.size : memory);
+        if (is_candidate) {
             estimate->value_bytes += plain.size;
             is_enough = samples_add(&estimate->samples, plain);
         }

@@ -410,6 +410,8 @@ class Cluster:
             for _ in range(self.count):
                 self.add()
             self.wait_formed()
+            if os.environ.get("TORC_TEST_COMPRESS_ALL"):
+                self.compress_all()
         except BaseException:
             self.close(check=False)
             raise
@@ -427,6 +429,11 @@ class Cluster:
         node.start()
         node.wait_answers()
         return node
+
+    def compress_all(self):
+        """The nodes compress every string and small hash, until they end."""
+        for node in self.running():
+            assert node.program != NODE or node.ask("DEBUG", "COMPRESS-ALL", 1) == b"OK"
 
     def join_words(self):
         """The option by which a node joins those that run; nothing when none does."""

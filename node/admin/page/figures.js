@@ -101,6 +101,9 @@ export function summarize(nodes) {
     keys: value('keys_primary'),
     memory: value('used_memory_rss'),
     dataset: value('used_memory'),
+    beforeCompression: value('compressed_bytes_before'),
+    afterCompression: value('compressed_bytes_after'),
+    compressionCpu: (rate('compress_cpu_usec') + rate('expand_cpu_usec')) / 1e6,
     memoryLimit: all.every((figures) => figures.value('maxmemory') > 0) ? value('maxmemory') : NaN,
     lag: total((figures) => sum(figures.list('replica'), (replica) => Number(replica.lag_bytes))),
   };

@@ -40,12 +40,15 @@ export function tiles(history) {
   const tile = (title, field, show, ...details) => html('div', { class: 'card tile', id: `tile-${field}` },
     html('h3', {}, title), html('strong', {}, show(now[field])),
     note(details.map((detail) => html('span', {}, detail))), trend(history, field, show));
+  const compression = now.beforeCompression > 0
+    ? [`${bytes(now.beforeCompression)} compressed to ${bytes(now.afterCompression)}`,
+      `for ${percent(now.compressionCpu)} of a core`] : [];
   return [
     tile('Commands per second', 'commands', count, format.plural(now.clients, 'client'), `${count(now.errors)} errors/s`),
     tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
     tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`),
     tile('Memory', 'memory', bytes,
-      now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data`),
+      now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data`, ...compression),
   ];
 }
 

@@ -1,6 +1,6 @@
 // What is wrong with the cluster, in words, and what to do about it.
 
-import { summarize } from './figures.js';
+import { sum, summarize } from './figures.js';
 import * as format from './format.js';
 
 const SEVERITIES = ['critical', 'warning', 'notice'];
@@ -9,6 +9,7 @@ const LAG_BYTES_MAX = 16 * 2 ** 20;
 const OVERDUE_MS_MAX = 10000;
 const DISK_BUSY_MS_MAX = 2000;
 const CERTIFICATE_SECONDS_MIN = 14 * 86400;
+const COMPRESSION_PERCENT_MIN = 125; // as for torc-ring status
 
 const isSilent = (node) => node.status !== 'down' && node.figures.state === 'silent';
 const isRecovering = ({ figures }) => figures.value('loading') === 1;
@@ -127,9 +128,18 @@ function* groupAdvice(nodes) {
   }
 }
 
+function* compressionAdvice(nodes) {
+  const estimates = nodes.map(({ figures }) => figures.value('compress_estimated_keys_perc')).filter(Number.isFinite);
+  const percent = sum(estimates, Number) / estimates.length;
+  if (percent >= COMPRESSION_PERCENT_MIN) {
+    yield ['notice', 'Nodes evict keys.', `Compressed, about ${(percent / 100).toFixed(1)} times as many would fit:`,
+      'CONFIG SET compress auto'];
+  }
+}
+
 // Returns [severity, problem, advice, command] for each, the gravest first. Most have no command.
 export function warningsOf(cluster) {
   return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster), ...persistenceWarnings(cluster.nodes),
-    ...groupAdvice(cluster.nodes)]
+    ...groupAdvice(cluster.nodes), ...compressionAdvice(cluster.nodes)]
     .sort(([a], [b]) => SEVERITIES.indexOf(a) - SEVERITIES.indexOf(b));
 }

@@ -119,6 +119,7 @@ static void set_dictionary(struct kinds *kinds, struct kind *kind, struct dictio
         dictionary_retain(dictionary);
     }
     kind->dictionary = dictionary;
+    kind->peak_bytes = 0;
     kinds->version++;
 }
 
@@ -146,6 +147,27 @@ void kinds_deinit(struct kinds *kinds)
     kinds_forget(kinds);
     (void)kinds_tidy(kinds);
     assert(kinds->count == 0);
+}
+
+/* True if the dictionary's values save less than it takes. */
+static bool is_too_few(const struct dictionary *dictionary, uint64_t stored_bytes)
+{
+    return stored_bytes < dictionary_memory(dictionary) / 8;
+}
+
+void kinds_retire_unused(struct kinds *kinds)
+{
+    for (struct kind *kind = kinds->kinds; kind < kinds->kinds + KINDS; kind++) {
+        if (kind->dictionary == NULL) {
+            continue;
+        }
+        const uint64_t bytes = dictionary_values(kind->dictionary).stored_bytes;
+        kind->peak_bytes = bytes > kind->peak_bytes ? bytes : kind->peak_bytes;
+        if (is_too_few(kind->dictionary, bytes) &&
+            !is_too_few(kind->dictionary, kind->peak_bytes / 4)) {
+            set_dictionary(kinds, kind, NULL);
+        }
+    }
 }
 
 static bool is_retired(const struct kinds *kinds, const struct dictionary *dictionary)
@@ -185,7 +207,7 @@ bool kinds_tidy(struct kinds *kinds)
     uint64_t bytes;
     struct dictionary *least = least_used(kinds, &bytes);
     return least != NULL && bytes > 0 &&
-           (bytes < dictionary_memory(least) / 2 || kinds->count == DICTIONARIES_MAX) &&
+           (is_too_few(least, bytes) || kinds->count == DICTIONARIES_MAX) &&
            dictionary_condemn(least);
 }
 

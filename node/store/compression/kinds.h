@@ -35,6 +35,7 @@ struct kind {
     struct dictionary *dictionary; /* retained; NULL = none */
     unsigned expected_permille;    /* of the plain size, as measured on samples */
     unsigned failures;             /* trainings in a row that found nothing better */
+    uint64_t peak_bytes;           /* the most that the dictionary's values have taken */
     struct kind_tally watched;
     struct samples samples;
 };
@@ -57,6 +58,8 @@ void kinds_sample(struct kinds *kinds, unsigned kind, struct bytes value);
 void kinds_preset(struct kinds *kinds, unsigned kind, struct dictionary *dictionary);
 /* Retires all dictionaries, and drops the samples, also those of a training under way. */
 void kinds_forget(struct kinds *kinds);
+/* Retires the dictionaries of kinds that once had many values, and now have few. */
+void kinds_retire_unused(struct kinds *kinds);
 /* Frees the retired dictionaries that nothing uses. True if it has condemned one that has only a
  * few values left: see compressed_is_outdated. */
 bool kinds_tidy(struct kinds *kinds);

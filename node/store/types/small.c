@@ -10,8 +10,7 @@ struct packed small_run(const struct object *container)
     uint16_t count;
     memcpy(&count, value.data, sizeof(count));
     uint32_t size = (uint32_t)(value.size - SMALL_HEAD_SIZE);
-    return (struct packed){.data = object_value_data((struct object *)(uintptr_t)container) +
-                                   SMALL_HEAD_SIZE,
+    return (struct packed){.data = (char *)(uintptr_t)value.data + SMALL_HEAD_SIZE,
                            .capacity = size,
                            .end = size,
                            .count = count};

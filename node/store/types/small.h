@@ -22,7 +22,8 @@
 #define SMALL_MEMBERS_MAX 128
 #define SMALL_MEMBER_SIZE_MAX 64
 
-/* The run of a small container. Its capacity is the space in the object. */
+/* The run of a small container. Its capacity is the space in the object. To change the run, get
+ * the container from keyspace_plain_at. */
 struct packed small_run(const struct object *container);
 
 /* Creates a small container, and replaces what the key held. The caller writes the run of `count`

@@ -6,7 +6,8 @@ file(GLOB_RECURSE node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/rdb/*.c 
 list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
-                           CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u STREAM_BACKLOG_SIZE_SHORT=16384u)
+                           CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u STREAM_BACKLOG_SIZE_SHORT=16384u
+                           DICTIONARY_SIZE=8192u)
 # So that a few writes fill batches and generations, and meet a checkpoint.
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
@@ -36,7 +37,7 @@ target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jump
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set(replacing disk.c network.c planted.c planted_files.c signals.c system.c threads.c waits.c)
+set(replacing compression.c disk.c network.c planted.c planted_files.c signals.c system.c threads.c waits.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")

@@ -5,6 +5,7 @@
 #ifndef TORC_TESTS_SIM_REAL_FIBER_H
 #define TORC_TESTS_SIM_REAL_FIBER_H
 
+#include "node/store/compression/expansions.h"
 #include "tests/sim/real/world.h"
 
 #include <setjmp.h>
@@ -36,6 +37,8 @@ struct fiber {
     uint64_t turn; /* counts its waits; events for an earlier one are stale */
     uint64_t frozen_until;
     uint64_t polls_since; /* it has waited in no other way than by sleeps since; 0 = it has */
+
+    struct expansions expansions; /* thread-local in a real node */
 
     /* While it waits for a lock. */
     const char *lock_kind;

@@ -111,7 +111,7 @@ static void watch_node(struct client *client)
     }
 }
 
-static void watch_nodes(void)
+void memory_watch_nodes(void)
 {
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
         struct client *watcher = scenario_add_listener("memory watcher", watch_node);
@@ -145,7 +145,7 @@ static void start(struct client *client)
     if (!scenario.memory_is_limited || scenario.has_large_values) {
         return;
     }
-    watch_nodes();
+    memory_watch_nodes();
     /* The voters would misjudge such slots in a ring change. */
     if (scenario.is_calm && chance(0.5)) {
         tags = (unsigned)draw(2, 6);
@@ -248,7 +248,7 @@ void memory_beside_a_hanging_disk(struct client *client)
 {
     struct client saver = {.name = "saver", .is_steady = true};
     fill_to(client, 45);
-    watch_nodes();
+    memory_watch_nodes();
     disk_misbehave(scenario_any_host(), DISK_STALLS, 3 * PATIENCE);
     if (scenario.persist == PERSIST_SNAPSHOT) {
         (void)ask(&saver, host_at(0), "BGSAVE");
@@ -273,7 +273,7 @@ void memory_beside_a_slow_replica(struct client *client)
 {
     struct route *route = network_route(host_at(1), host_at(0));
     fill_to(client, 45);
-    watch_nodes();
+    memory_watch_nodes();
     for (unsigned i = 0, slot = 0; i == 0 || !slot_leads(&host_at(0)->node->slots[slot]); i++) {
         snprintf(hot_tag, sizeof(hot_tag), "{%u}", i);
         slot = (unsigned)must(client, client_call(client, "CLUSTER KEYSLOT %s", hot_tag))->number;

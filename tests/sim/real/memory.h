@@ -5,6 +5,9 @@
 
 #include "tests/sim/real/scenario.h"
 
+/* Fails the run if a node outgrows --memory and its overshoot, until the load has ended. */
+void memory_watch_nodes(void);
+
 /* For the workloads, under faults. */
 void memory_set_up_disks(void);
 

@@ -115,6 +115,9 @@ const struct planted_fault planted_faults[] = {
     [WIN_UNSENT] = {"win-unsent", "items-during-a-crash"},
     [TOKEN_UNSENT] = {"token-unsent", "items-during-a-crash"},
     [WIN_UNACKED] = {"win-unacked", "items-during-a-crash"},
+    [EVICTS_FIRST] = {"evicts-first", "compression-of-a-full-cache"},
+    [LOAD_STAYS_PLAIN] = {"load-stays-plain", "compression-through-kills"},
+    [REFILL_STAYS_PLAIN] = {"refill-stays-plain", "compression-through-kills"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

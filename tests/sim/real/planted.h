@@ -9,89 +9,92 @@
 
 /* Each with the rule that it breaks. */
 enum {
-    LOOK_SKIPS_LOCKED, /* a look waits for a slot that is locked */
-    WAIT_SKIPS_LOCKED, /* a wait also begins in a slot that is locked */
-    OUTDATED_IS_EMPTY, /* a wait that was taken out of its queues begins again */
-    STAY_AT_NODE,      /* a wait follows its slots to other nodes */
-    LEAVE_UNCANCELLED, /* a wait that moves is cancelled at the old node */
-    TAKE_KEPT,         /* a pop from many keys leaves the values that are kept for others */
-    KEEP_SPARE,        /* such a pop passes on the values that were kept for it in vain */
-    NO_LAST_LOOK,      /* such a pop does not time out beside a value that is only kept */
-    ERROR_DROPPED,     /* a script stops at a failed `redis.call`, also if it drops the reply */
-    GUESS_TRUSTED,     /* a script is repeated if a guessed reply was wrong */
-    LOOP_TRUSTED,      /* a transaction begins again if its script cannot be repeated */
-    MISLED_COMMITS,    /* what a script has written on a wrong guess is undone */
-    READ_FORGOTTEN,    /* a transaction's time is not before a read of a key that it then writes */
-    NO_TURNS,          /* commands that wait get their turn between two transactions */
-    LEASE_IGNORED,     /* a replica answers reads only with a lease */
-    PREPARED_IGNORED,  /* a replica does not answer for a prepared key */
-    VOTE_FREES,        /* a slot that a writer has only read stays locked until the decision */
-    FORMER_FORGOTTEN,  /* replies wait until a former owner has stopped answering */
-    WRITE_UNRECALLED,  /* a write that may use the time waits until no replica answers reads */
-    HOLD_UNRECALLED,   /* a transaction that uses the time does so too */
-    STEPS_FREE,        /* a vote heeds replicas that read in other slots of its request */
-    SHARE_UNCOMMITTED, /* shares end only when what they have read is acknowledged */
-    COUNT_UNHEARD,     /* a node raises its counter for cuts to what other nodes send */
-    CHANGE_UNSAVED,    /* during an export, a key's old value is saved before it changes */
-    COMMIT_ACROSS_CUT, /* a transaction that began before a cut is not decided after it */
-    SETTLE_AFTER_CUT,  /* a slot passes a cut only when its prepared transaction has settled */
-    SWITCH_EARLY,      /* keys get their new slots only when all have been copied */
-    OLD_KEYS_STAY,     /* keys that have moved are deleted in their former slots */
-    COPIES_UNSAVED,    /* keys switch to a key group before a cut has their copies */
-    UNSAVED_UNMARKED,  /* the view does not say that the deletion of the old copies is unsaved */
-    KEYS_UNCHECKED,    /* a slot refuses a key that is frozen or belongs elsewhere */
-    PART_RENAMED,      /* a part of a bundle is sent again with the same request ID */
-    OUTAGE_IGNORED,    /* no transaction is repeated whose outcome may have been lost */
-    SHORT_IS_WHOLE,    /* files that may lack acknowledged writes do not count as whole */
-    CLAIM_EARLY,       /* a cut is claimed only when all members have the effects below it */
-    FRAME_UNCOUNTED,   /* frames carry the counter, so that a cut on disk is one moment */
-    DELETE_EARLY,      /* old files stay until a durable cut no longer needs them */
-    DAMAGE_IS_END,     /* a bad batch in the synced part of a file is damage, not its end */
-    REPLY_UNSYNCED,    /* with --persist always, a reply waits for the sync */
-    VOID_RETURNS,      /* what a recovery has dropped stays void after another crash */
-    LOAD_KEEPS_ALL,    /* a load evicts the keys that do not fit --memory */
-    THINNING_UNNOTED,  /* a copy of which a load has evicted keys gets another standing */
-    THINNED_CHAINED,   /* such a copy is written anew, so that the evicted keys do not return */
-    LAST_COPY_ACCUSED, /* a node with the last copy of a slot stays up while its disk hangs */
-    NO_RESERVE,        /* the log keeps a reserve for the writes under way when the disk fills */
-    ROOM_UNKEPT,       /* the log leaves the room for a new generation */
-    STOP_MARK_STAYS,   /* the mark of an orderly stop is removed before the node serves */
-    DECIDE_EARLY,      /* a transaction is decided only when all its slots have voted */
-    DECIDE_UNHELD,     /* a transaction that has lost its home slot is not decided */
-    VOTE_UNHELD,       /* a slot that a transaction has lost votes no */
-    OPEN_EARLY,        /* a slot that has voted serves no write until the decision */
-    EARLY_VOTE_FREES,  /* a slot that was read stays locked until all others are locked */
-    READ_HELD,         /* a read does not see what an undecided transaction has written */
-    READ_PREPARED,     /* a primary does not answer for a prepared key */
-    KEEP_SHARES,       /* readers lose their shares of a slot when a transaction writes there */
-    APPLY_EARLY,       /* replicas apply prepared effects only after the decision */
-    EXPIRY_IN_HOLD,    /* no key expires in a slot that a transaction has locked */
-    WAIT_AFTER_VOTE,   /* a transaction that has prepared a slot waits for no other */
-    KEEP_EXECUTED,     /* a deposed primary undoes what an undecided transaction has written */
-    TOLD_EARLY,        /* slots hear of a decision only after the home slot's replicas */
-    FORGET_UNHEARD,    /* a decision is kept until every slot has heard of it */
-    ANYBODY_ANSWERS,   /* only the node that serves the home slot says what was decided */
-    MOVED_EARLY,       /* MOVED names a new leader only when that node knows that it leads */
-    SWITCH_UNTOLD,     /* subscribers of a sentinel hear of each new master */
-    CLIENTS_KEPT,      /* a node with a Sentinel port drops its clients when it is cut off */
-    MADE_AGAIN,        /* a write that is sent again gets its first reply */
-    MOVES_UNCOUNTED,   /* a delayed write is refused if its key has moved twice since */
-    FORMER_UNASKED,    /* a write that is sent again asks the former slot of its key first */
-    REPLY_FIRST,       /* a reply waits for the replicas that are in sync */
-    OLDER_UNASKED,     /* a slot goes on from an older copy only with --last-copy-lost older */
-    FORGET_IGNORED,    /* CLUSTER FORGET takes a node that is down out of the cluster */
-    LOSS_UNASKED,      /* slots with damaged files wait for the operator */
-    FAREWELL_IGNORED,  /* voters do not wait for the lease of a process that has ended */
-    FAREWELL_EARLY,    /* a watcher waits until all threads of the node have ended */
-    FAREWELL_ANY_RUN,  /* a watcher's farewell counts only for the run that it names */
-    FAREWELL_STALE,    /* a watcher's farewell names no epoch */
-    DEATHS_APART,      /* with persistence, nodes that die together go down in one view */
-    LOAD_UNTOLD,       /* a node tells the exporting node that it has clients */
-    QUEUE_UNBOUNDED,   /* the log's queue stays within what the ledger allows */
-    BACKLOG_UNBOUNDED, /* writes wait for a replica whose backlog has outgrown its bound */
-    WIN_UNSENT,        /* replicas learn that a client has won an item */
-    TOKEN_UNSENT,      /* replicas store the token that the primary has chosen */
-    WIN_UNACKED,       /* a client hears of a win or a token only after the replicas */
+    LOOK_SKIPS_LOCKED,  /* a look waits for a slot that is locked */
+    WAIT_SKIPS_LOCKED,  /* a wait also begins in a slot that is locked */
+    OUTDATED_IS_EMPTY,  /* a wait that was taken out of its queues begins again */
+    STAY_AT_NODE,       /* a wait follows its slots to other nodes */
+    LEAVE_UNCANCELLED,  /* a wait that moves is cancelled at the old node */
+    TAKE_KEPT,          /* a pop from many keys leaves the values that are kept for others */
+    KEEP_SPARE,         /* such a pop passes on the values that were kept for it in vain */
+    NO_LAST_LOOK,       /* such a pop does not time out beside a value that is only kept */
+    ERROR_DROPPED,      /* a script stops at a failed `redis.call`, also if it drops the reply */
+    GUESS_TRUSTED,      /* a script is repeated if a guessed reply was wrong */
+    LOOP_TRUSTED,       /* a transaction begins again if its script cannot be repeated */
+    MISLED_COMMITS,     /* what a script has written on a wrong guess is undone */
+    READ_FORGOTTEN,     /* a transaction's time is not before a read of a key that it then writes */
+    NO_TURNS,           /* commands that wait get their turn between two transactions */
+    LEASE_IGNORED,      /* a replica answers reads only with a lease */
+    PREPARED_IGNORED,   /* a replica does not answer for a prepared key */
+    VOTE_FREES,         /* a slot that a writer has only read stays locked until the decision */
+    FORMER_FORGOTTEN,   /* replies wait until a former owner has stopped answering */
+    WRITE_UNRECALLED,   /* a write that may use the time waits until no replica answers reads */
+    HOLD_UNRECALLED,    /* a transaction that uses the time does so too */
+    STEPS_FREE,         /* a vote heeds replicas that read in other slots of its request */
+    SHARE_UNCOMMITTED,  /* shares end only when what they have read is acknowledged */
+    COUNT_UNHEARD,      /* a node raises its counter for cuts to what other nodes send */
+    CHANGE_UNSAVED,     /* during an export, a key's old value is saved before it changes */
+    COMMIT_ACROSS_CUT,  /* a transaction that began before a cut is not decided after it */
+    SETTLE_AFTER_CUT,   /* a slot passes a cut only when its prepared transaction has settled */
+    SWITCH_EARLY,       /* keys get their new slots only when all have been copied */
+    OLD_KEYS_STAY,      /* keys that have moved are deleted in their former slots */
+    COPIES_UNSAVED,     /* keys switch to a key group before a cut has their copies */
+    UNSAVED_UNMARKED,   /* the view does not say that the deletion of the old copies is unsaved */
+    KEYS_UNCHECKED,     /* a slot refuses a key that is frozen or belongs elsewhere */
+    PART_RENAMED,       /* a part of a bundle is sent again with the same request ID */
+    OUTAGE_IGNORED,     /* no transaction is repeated whose outcome may have been lost */
+    SHORT_IS_WHOLE,     /* files that may lack acknowledged writes do not count as whole */
+    CLAIM_EARLY,        /* a cut is claimed only when all members have the effects below it */
+    FRAME_UNCOUNTED,    /* frames carry the counter, so that a cut on disk is one moment */
+    DELETE_EARLY,       /* old files stay until a durable cut no longer needs them */
+    DAMAGE_IS_END,      /* a bad batch in the synced part of a file is damage, not its end */
+    REPLY_UNSYNCED,     /* with --persist always, a reply waits for the sync */
+    VOID_RETURNS,       /* what a recovery has dropped stays void after another crash */
+    LOAD_KEEPS_ALL,     /* a load evicts the keys that do not fit --memory */
+    THINNING_UNNOTED,   /* a copy of which a load has evicted keys gets another standing */
+    THINNED_CHAINED,    /* such a copy is written anew, so that the evicted keys do not return */
+    LAST_COPY_ACCUSED,  /* a node with the last copy of a slot stays up while its disk hangs */
+    NO_RESERVE,         /* the log keeps a reserve for the writes under way when the disk fills */
+    ROOM_UNKEPT,        /* the log leaves the room for a new generation */
+    STOP_MARK_STAYS,    /* the mark of an orderly stop is removed before the node serves */
+    DECIDE_EARLY,       /* a transaction is decided only when all its slots have voted */
+    DECIDE_UNHELD,      /* a transaction that has lost its home slot is not decided */
+    VOTE_UNHELD,        /* a slot that a transaction has lost votes no */
+    OPEN_EARLY,         /* a slot that has voted serves no write until the decision */
+    EARLY_VOTE_FREES,   /* a slot that was read stays locked until all others are locked */
+    READ_HELD,          /* a read does not see what an undecided transaction has written */
+    READ_PREPARED,      /* a primary does not answer for a prepared key */
+    KEEP_SHARES,        /* readers lose their shares of a slot when a transaction writes there */
+    APPLY_EARLY,        /* replicas apply prepared effects only after the decision */
+    EXPIRY_IN_HOLD,     /* no key expires in a slot that a transaction has locked */
+    WAIT_AFTER_VOTE,    /* a transaction that has prepared a slot waits for no other */
+    KEEP_EXECUTED,      /* a deposed primary undoes what an undecided transaction has written */
+    TOLD_EARLY,         /* slots hear of a decision only after the home slot's replicas */
+    FORGET_UNHEARD,     /* a decision is kept until every slot has heard of it */
+    ANYBODY_ANSWERS,    /* only the node that serves the home slot says what was decided */
+    MOVED_EARLY,        /* MOVED names a new leader only when that node knows that it leads */
+    SWITCH_UNTOLD,      /* subscribers of a sentinel hear of each new master */
+    CLIENTS_KEPT,       /* a node with a Sentinel port drops its clients when it is cut off */
+    MADE_AGAIN,         /* a write that is sent again gets its first reply */
+    MOVES_UNCOUNTED,    /* a delayed write is refused if its key has moved twice since */
+    FORMER_UNASKED,     /* a write that is sent again asks the former slot of its key first */
+    REPLY_FIRST,        /* a reply waits for the replicas that are in sync */
+    OLDER_UNASKED,      /* a slot goes on from an older copy only with --last-copy-lost older */
+    FORGET_IGNORED,     /* CLUSTER FORGET takes a node that is down out of the cluster */
+    LOSS_UNASKED,       /* slots with damaged files wait for the operator */
+    FAREWELL_IGNORED,   /* voters do not wait for the lease of a process that has ended */
+    FAREWELL_EARLY,     /* a watcher waits until all threads of the node have ended */
+    FAREWELL_ANY_RUN,   /* a watcher's farewell counts only for the run that it names */
+    FAREWELL_STALE,     /* a watcher's farewell names no epoch */
+    DEATHS_APART,       /* with persistence, nodes that die together go down in one view */
+    LOAD_UNTOLD,        /* a node tells the exporting node that it has clients */
+    QUEUE_UNBOUNDED,    /* the log's queue stays within what the ledger allows */
+    BACKLOG_UNBOUNDED,  /* writes wait for a replica whose backlog has outgrown its bound */
+    WIN_UNSENT,         /* replicas learn that a client has won an item */
+    TOKEN_UNSENT,       /* replicas store the token that the primary has chosen */
+    WIN_UNACKED,        /* a client hears of a win or a token only after the replicas */
+    EVICTS_FIRST,       /* a node compresses what it can before it evicts */
+    LOAD_STAYS_PLAIN,   /* a node that loads its files compresses the keys as they arrive */
+    REFILL_STAYS_PLAIN, /* so does a node that is refilled */
     FAULTS
 };
 

@@ -1,5 +1,6 @@
 #include "tests/sim/real/scenario.h"
 
+#include "tests/sim/real/compression.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
@@ -176,7 +177,9 @@ static void form_cluster(struct client *client)
            (unsigned)(STUCK_AFTER / MS));
     if (scenario.memory_is_limited) {
         APPEND(scenario.options, " --memory %ld --eviction %s", MEMORY_LIMIT,
-               chance(0.5) ? "none" : "ttl");
+               scenario.eviction != NULL ? scenario.eviction
+               : chance(0.5)             ? "none"
+                                         : "ttl");
     }
     if (scenario.has_sentinels) {
         APPEND(scenario.options, " --sentinel-port %d", SENTINEL_PORT);
@@ -262,9 +265,11 @@ static void *direct(void *argument)
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
         scenario.has_groups = chance(0.1);
     }
-    trace("%u nodes%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
+    scenario.compresses_all = compression_is_forced(script == NULL);
+    trace("%u nodes%s%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
           scenario.allocations_fail ? ", allocations fail" : "",
-          scenario.vanishing > 0 ? ", clients vanish" : "");
+          scenario.vanishing > 0 ? ", clients vanish" : "",
+          scenario.compresses_all ? ", all values compressed" : "");
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
     (script != NULL && script->play != NULL ? script->play : work)(&client);

@@ -31,7 +31,9 @@ struct scenario {
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
+    const char *eviction; /* with a limit; NULL = the seed chooses. Only a script sets it */
     enum persist_mode persist;
+    bool compresses_all;      /* see compression.h */
     bool has_scripts;         /* of journals.h */
     bool has_groups;          /* see groups.h */
     bool has_sentinels;       /* the nodes open their Sentinel ports */

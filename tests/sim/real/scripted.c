@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "tests/sim/real/commits.h"
+#include "tests/sim/real/compression.h"
 #include "tests/sim/real/corks.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
@@ -567,6 +568,8 @@ static void with_disks_that_fail_together(void)
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"full-memory-on-disks", memory_set_up_disks, NULL},
+    {"compression-of-a-full-cache", compression_set_up, compression_of_a_full_cache},
+    {"compression-through-kills", compression_set_up_kills, compression_through_kills},
     {"memory-beside-a-hanging-disk", memory_set_up_one_hanging_disk, memory_beside_a_hanging_disk},
     {"memory-beside-a-slow-replica", memory_set_up_without_acks, memory_beside_a_slow_replica},
     {"memory-with-lent-values", memory_set_up_one_node, memory_with_lent_values},

@@ -1,4 +1,5 @@
 /* sim_real: whole clusters of real nodes, one seed after the other. See docs/internals/proof.md. */
+#include "tests/sim/real/compression.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scripted.h"
 
@@ -21,6 +22,7 @@ static const char usage[] =
     "  --script NAME    play one of them\n"
     "  --planted        check that each planted fault fails one of these seeds; with\n"
     "                   --script, only those whose scenarios have NAME in their names\n"
+    "  --compress-all   compress every value in all runs, not only in some\n"
     "  --twice          run each seed twice, and check that it repeats exactly\n"
     "  --keep-going     do not stop at the first seed that fails\n";
 
@@ -135,6 +137,8 @@ static bool parse_options(char **argv, struct options *options)
             options->plants = true;
         } else if (strcmp(*argv, "--trace") == 0) {
             options->traces = true;
+        } else if (strcmp(*argv, "--compress-all") == 0) {
+            compression_force_in_all_runs();
         } else if (strcmp(*argv, "--twice") == 0) {
             options->twice = true;
         } else {

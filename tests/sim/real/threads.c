@@ -256,6 +256,11 @@ REPLACE(int, pthread_detach, pthread_t thread)
     return 0;
 }
 
+REPLACE(struct expansions *, expansions_of_thread, void)
+{
+    return &fiber_self()->expansions;
+}
+
 REPLACE(void, thread_set_name, const char *name)
 {
     fiber_self()->name = name;

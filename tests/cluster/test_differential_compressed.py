@@ -1,0 +1,32 @@
+"""The comparisons with redis-server once more, at nodes that compress every string and small hash."""
+
+import pytest
+
+from comparison import NODE_ARGUMENTS, Comparison
+from test_check import Checked
+from test_differential_bits_geo_sort import Bits, HyperLogLogs, Sorts, Subsequences
+from test_differential_hash import FieldExpiryCommands, HashCommands
+from test_differential_strings import StringCommands
+from torc_cluster import Cluster, parse_info, running_server
+
+
+@pytest.fixture(scope="module")
+def compressing():
+    with Cluster(3, NODE_ARGUMENTS, steady=True) as cluster:
+        cluster.compress_all()
+        yield cluster
+
+
+def expansions(cluster):
+    return sum(int(parse_info(node.ask("INFO", "memory"))["total_values_expanded"]) for node in cluster.nodes)
+
+
+@pytest.mark.parametrize("family", [StringCommands, HashCommands, FieldExpiryCommands, Bits, Subsequences,
+                                    HyperLogLogs, Sorts])
+def test_no_client_can_tell(compressing, control_program, monkeypatch, family):
+    monkeypatch.setenv("LC_ALL", "C")  # SORT ALPHA of redis-server follows its locale
+    before = expansions(compressing)
+    with running_server(control_program) as port:
+        Comparison(port, compressing).run(family)
+    assert Checked(compressing).differing == 0
+    assert expansions(compressing) > before + 50
