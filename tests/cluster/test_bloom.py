@@ -48,6 +48,7 @@ def test_a_filter_is_a_key_like_any_other(cluster):
     assert node.ask("EXPIRE", first, 1000) == node.ask("COPY", first, second) == 1
     assert node.ask("BF.ADD", second, "b") == 1 and node.ask("TTL", second) > 0
     assert node.ask("BF.MEXISTS", first, "a", "b") == [1, 0]
+    assert cluster[1].client().info("commandstats")["cmdstat_bf.add"]["calls"] > 0
     assert node.ask("RENAME", second, first) == b"OK"
     node.ask("SET", second, "text")
     for name in ("MBbloom--", "mbBLOOM--"):

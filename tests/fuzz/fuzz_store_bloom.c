@@ -87,6 +87,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(keys);
     }
     keyspace_clear(keys);
-    assert(keyspace_memory(keys) == 0);
+    while (store_free_some(store, SIZE_MAX) > 0) {
+    }
+    assert(store_memory(store) == 0);
     return 0;
 }

@@ -67,6 +67,16 @@ START_TEST(a_filter_that_does_not_scale_gets_full)
 }
 END_TEST
 
+START_TEST(an_effect_has_only_the_hashes_of_new_items)
+{
+    ASK("BF.INSERT f CAPACITY 1000000 ITEMS known", "*1\r\n:1\r\n");
+    ASK("BF.MADD f known a an-item-that-is-longer-than-a-hash a", "*4\r\n:0\r\n:1\r\n:1\r\n:0\r\n");
+    const struct bytes head = BYTES_LITERAL("*3\r\n$13\r\ntorc.bfinsert\r\n$1\r\nf\r\n$32\r\n");
+    ck_assert(bytes_begin_with(buf_bytes(&h.effects), head));
+    ck_assert_uint_eq(buf_size(&h.effects), head.size + 32 + 2);
+}
+END_TEST
+
 START_TEST(bad_arguments_change_nothing)
 {
     EXPECT(&h, "BF.RESERVE f x 1", "-ERR bad error rate\r\n");
@@ -377,6 +387,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, items_are_added_and_found);
     tcase_add_test(tests, a_filter_that_does_not_scale_gets_full);
+    tcase_add_test(tests, an_effect_has_only_the_hashes_of_new_items);
     tcase_add_test(tests, bad_arguments_change_nothing);
     tcase_add_test(tests, large_growth_is_refused_or_left_to_a_helper);
     tcase_add_test(tests, a_filter_comes_back_whole);
