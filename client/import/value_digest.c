@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <xxhash.h>
 
 /* The first piece is small, because the first pieces of many keys are requested at once. */
@@ -350,31 +351,53 @@ static void ask_stream(struct value_reading *reading)
 
 /* ---- JSON documents ---- */
 
+/* Each of these adds the token that begins at `at` to the digest, and returns the token's end. */
+
+/* Servers differ in the case of the digits of an escape such as \u001f. */
+static const char *add_json_string(uint64_t *digest, const char *at)
+{
+    size_t size = 1;
+    while (at[size] != '\0' && at[size] != '"') {
+        if (strncmp(at + size, "\\u", 2) == 0 && strnlen(at + size, 6) == 6) {
+            char digits[5] = "";
+            memcpy(digits, at + size + 2, 4);
+            *digest = add_bytes(*digest, (struct bytes){at, size});
+            *digest = add_number(*digest, strtoul(digits, NULL, 16));
+            at += size + 6;
+            size = 0;
+        } else {
+            size += at[size] == '\\' && at[size + 1] != '\0' ? 2 : 1;
+        }
+    }
+    size += at[size] == '"';
+    *digest = add_bytes(*digest, (struct bytes){at, size});
+    return at + size;
+}
+
 /* Servers differ in how they write a number that has a fraction or an exponent, so the digest takes
  * the value of such a number instead of its text. */
+static const char *add_json_number(uint64_t *digest, const char *at)
+{
+    const size_t size = strspn(at, "-+.eE0123456789");
+    if (strspn(at, "-0123456789") == size) {
+        *digest = add_bytes(*digest, (struct bytes){at, size});
+    } else {
+        const double number = strtod(at, NULL);
+        *digest = add_bytes(*digest, (struct bytes){(const char *)&number, sizeof(number)});
+    }
+    return at + size;
+}
+
 static void take_json(struct value_reading *reading, const redisReply *reply)
 {
     const char *at = reply->type == REDIS_REPLY_STRING ? reply->str : "";
     while (*at != '\0') {
-        size_t size = strspn(at, "-0123456789");
-        if (size > 0 && at[size] != '\0' && strchr(".eE", at[size]) != NULL) {
-            char *end = NULL;
-            const double number = strtod(at, &end);
-            reading->digest =
-                add_bytes(reading->digest, (struct bytes){(const char *)&number, sizeof(number)});
-            at = end > at ? end : at + size;
-            continue;
+        const size_t other = strcspn(at, "\"-0123456789");
+        reading->digest = add_bytes(reading->digest, (struct bytes){at, other});
+        at += other;
+        if (*at != '\0') {
+            at = (*at == '"' ? add_json_string : add_json_number)(&reading->digest, at);
         }
-        if (*at == '"') {
-            for (size = 1; at[size] != '\0' && at[size] != '"'; size++) {
-                size += at[size] == '\\' && at[size + 1] != '\0';
-            }
-            size += at[size] == '"';
-        } else if (size == 0) {
-            size = strcspn(at, "\"-0123456789");
-        }
-        reading->digest = add_bytes(reading->digest, (struct bytes){at, size});
-        at += size;
     }
 }
 
