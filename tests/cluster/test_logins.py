@@ -54,7 +54,7 @@ def test_only_the_commands_for_logging_in_need_no_login(locked):
             with anonymous(locked[0]) as client:
                 if "NOAUTH" not in str(client.command(*words, *["1"] * (abs(arity) - len(words)))):
                     answered.add(name)
-    assert answered == {b"auth", b"quit", b"reset", b"torc.seed"}
+    assert answered == {b"auth", b"item.noop", b"quit", b"reset", b"torc.seed"}
 
 
 def test_the_http_port_follows_the_same_users(locked):

@@ -54,7 +54,16 @@ NEWER = {"set @t 1": "hsetex @h fields 1 a 1; increx @t; msetex 2 @n 1 @n2 2",
              hgetex @h fields 1 f; xackdel @x g ids 1 1-1; xdelex @x ids 1 1-1"""}
 # These commands act on all keys or on none, or Redis lacks them.
 OTHER_WRITES = set("""flushall flushdb swapdb migrate restore-asking debug|crash torc.lock torc.once
-    torc.unlock function|delete function|flush function|load function|restore""".split())
+    torc.unlock function|delete function|flush function|load function|restore item.flush""".split())
+# The servers that the tests run have no modules, and no memcached items.
+NEWER["set @t 1"] += """;
+    bf.add @n a; bf.insert @n items a; bf.loadchunk @n 1 a; bf.madd @n a b; bf.reserve @n 0.1 1;
+    item.getex @t; item.incr @t; item.set @t 1; json.arrappend @n $ 1; json.arrinsert @n $ 0 1;
+    json.merge @n $ 1; json.mset @n $ 1 @n2 $ 2; json.numincrby @n $ 1; json.nummultby @n $ 1;
+    json.numpowby @n $ 1; json.set @n $ 1; json.strappend @n $ 1"""
+NEWER["del @t @l"] += """;
+    item.del @t; json.arrpop @n; json.arrtrim @n $ 0 0; json.clear @n; json.del @n; json.forget @n;
+    json.toggle @n $"""
 
 CALL = "return redis.call(unpack(ARGV))"
 # With no-writes each write fails. If the write adds data, Redis and Valkey choose different errors.
