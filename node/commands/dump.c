@@ -6,6 +6,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"
+#include "node/store/keys/item.h"
 #include "node/store/rdb/rdb_read.h"
 #include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_foreign.h"
@@ -13,7 +14,7 @@
 
 #include <assert.h>
 
-void dump_command(struct call *call)
+static void reply_dump(struct call *call, bool keeps_flags)
 {
     struct object *object = find_unnoticed(call, call->argv[1], call->hash);
     if (object == NULL) {
@@ -24,7 +25,9 @@ void dump_command(struct call *call)
         return;
     }
     struct buf dump = {0};
-    if (call->copy != NULL && !level_has(call->copy->level, FEATURE_RDB_DUMPS)) {
+    if (keeps_flags && object_is_item(object)) {
+        item_dump_reset(object, &dump);
+    } else if (call->copy != NULL && !level_has(call->copy->level, FEATURE_RDB_DUMPS)) {
         object_dump(object, &dump); /* older nodes can restore only Torc's own format */
     } else {
         rdb_write_dump(object, &dump);
@@ -35,6 +38,17 @@ void dump_command(struct call *call)
         reply_bulk_consuming(call->reply, buf_bytes(&dump));
     }
     buf_deinit(&dump);
+}
+
+void dump_command(struct call *call)
+{
+    reply_dump(call, false);
+}
+
+/* For RENAME and COPY between slots: Redis's format cannot hold the flags of an item. */
+void torc_dump_command(struct call *call)
+{
+    reply_dump(call, true);
 }
 
 struct restore_options {

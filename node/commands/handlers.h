@@ -104,6 +104,7 @@
     X(item_mget)                                                                                   \
     X(item_mgets)                                                                                  \
     X(item_set)                                                                                    \
+    X(torc_dump)                                                                                   \
     X(torc_item)                                                                                   \
     X(json_arrappend)                                                                              \
     X(json_arrindex)                                                                               \

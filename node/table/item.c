@@ -26,6 +26,9 @@ const struct command item_rows[] = {
     {"item.set", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_set_command,
      "Stores a memcached item, or appends or prepends to one.", "7.0.0", "O(1)",
      .syntax = "key value [options]", .level = 3},
+    {"torc.dump", 2, READ | COMMAND_INTERNAL, ROUTE_SLOT, ONE_KEY, GROUP_GENERIC, torc_dump_command,
+     "Serializes a value for another key, with the flags of an item.", "7.0.0", "That of DUMP.",
+     .level = 3},
     {"torc.item", 4, WRITE | COMMAND_INTERNAL, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_item_command,
      "Changes an item as the primary has.", "7.0.0", "O(1)", .level = 3},
 

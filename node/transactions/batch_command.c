@@ -45,7 +45,7 @@ static bool watched_changed(struct call *call, struct batch_reader *reader)
 static bool is_allowed(const struct command *command)
 {
     return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == ping_command ||
-           command->handler == torc_clearslot_command ||
+           command->handler == torc_clearslot_command || command->handler == torc_dump_command ||
            command->handler == torc_writeback_command || command->handler == torc_probe_command ||
            command->handler == torc_jsoncheck_command;
 }

@@ -118,6 +118,11 @@ static const struct command *find(const struct combine *combine, const char *nam
     return command_find(combine->worker->node->commands, bytes_of(name));
 }
 
+static const char *dump_name(const struct combine *combine)
+{
+    return node_may_use(combine->worker->node, FEATURE_ITEMS) ? "torc.dump" : "dump";
+}
+
 /* Adds a command to the round; a read is added as a probe (probe.h). Large arguments must live as
  * long as `combine`. */
 static int add(const struct combine *combine, struct plan *plan, const struct bytes *argv,
@@ -310,7 +315,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         if (!copy_options_read(&call, plan_database(plan), &combine->copy)) {
             return PLAN_DONE;
         }
-        const int result = add_read(combine, plan, "dump", from);
+        const int result = add_read(combine, plan, dump_name(combine), from);
         return steps_or_failure(
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", from), reply);
     }
@@ -488,8 +493,8 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
 {
     struct buf reply = {0};
     struct bytes body;
-    const struct bytes argv[] = {BYTES_LITERAL("dump"), key};
-    run_here(combine, find(combine, "dump"), argv, 2, &reply);
+    const struct bytes argv[] = {bytes_of(dump_name(combine)), key};
+    run_here(combine, find(combine, dump_name(combine)), argv, 2, &reply);
     buf_reset(dump, SIZE_MAX);
     /* An error must not look like a key that was deleted, or that does not expire. */
     if (reply.failed || is_error(buf_bytes(&reply))) {
@@ -524,7 +529,7 @@ static int ask_values(struct combine *combine, struct plan *plan)
             (struct fetched_key){.key = combine->argv[i],
                                  .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&
                                                (access & KEY_READ_ONLY) == 0};
-        result = add_two(combine, plan, "dump", combine->argv[i]);
+        result = add_two(combine, plan, dump_name(combine), combine->argv[i]);
         result =
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", combine->argv[i]);
     }

@@ -10,8 +10,8 @@
 
 /* Added to the type of a dump or piece that has the type's second format. */
 #define DUMP_EXTENDED 0x80
-/* A hash whose fields are each followed by an expiry. */
 #define DUMP_ITEM (DUMP_EXTENDED | OBJECT_STRING)
+/* A hash whose fields are each followed by an expiry. */
 #define DUMP_TIMED_HASH (DUMP_EXTENDED | OBJECT_HASH)
 
 /* The type that a dump or piece of the object has. */

@@ -1,6 +1,7 @@
 #include "node/store/keys/item.h"
 
 #include "base/error.h"
+#include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/keyspace.h"
 
@@ -63,9 +64,9 @@ bool object_is_item(const struct object *object)
     return form == OBJECT_STRING + ENCODING_ITEM || form == COMPRESSED_ITEM;
 }
 
-struct item object_item(const struct object *string)
+struct item object_item(const struct object *object)
 {
-    return object_is_item(string) ? read_trailer(object_value(string)) : (struct item){0};
+    return object_is_item(object) ? read_trailer(object_value(object)) : (struct item){0};
 }
 
 struct bytes object_item_trailer(const struct object *string)
@@ -137,14 +138,31 @@ int keyspace_change_item(struct keyspace *keys, struct bytes key, uint64_t hash,
                                              : extend(keys, key, hash, change, trailer, out);
 }
 
+static struct item reset(struct item old)
+{
+    return (struct item){.client_flags = old.client_flags, .is_stale = old.is_stale};
+}
+
+void item_dump_reset(const struct object *item, struct buf *out)
+{
+    assert(object_is_item(item));
+    char scratch[OBJECT_SCRATCH_SIZE];
+    char trailer[ITEM_TRAILER_SIZE_MAX];
+    const struct bytes text = object_string(item, scratch);
+    const struct item rest = reset(object_item(item));
+    const size_t begin = buf_size(out);
+    dump_begin(out, DUMP_ITEM);
+    buf_append(out, text.data, text.size);
+    buf_append(out, trailer, item_write_trailer(&rest, trailer));
+    dump_seal(out, begin);
+}
+
 void keyspace_reset_item(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     struct object *object = keyspace_find(keys, key, hash);
     if (object != NULL && object_is_item(object)) {
-        const struct item old = object_item(object);
-        const struct item_change change = {
-            .edit = ITEM_EDIT_APPEND,
-            .item = {.client_flags = old.client_flags, .is_stale = old.is_stale}};
+        const struct item_change change = {.edit = ITEM_EDIT_APPEND,
+                                           .item = reset(object_item(object))};
         const int result = keyspace_change_item(keys, key, hash, &change, &object);
         assert(result == TORC_OK); /* the size stays the same */
     }

@@ -26,7 +26,7 @@ struct item {
 };
 
 bool object_is_item(const struct object *object);
-struct item object_item(const struct object *string);
+struct item object_item(const struct object *object); /* all zero unless it is an item */
 /* Borrowed from the object; empty for a plain string. */
 struct bytes object_item_trailer(const struct object *string);
 
@@ -53,5 +53,8 @@ int keyspace_change_item(struct keyspace *keys, struct bytes key, uint64_t hash,
 /* Call after a value has come to this key from another key or database. An item keeps its flags,
  * but loses its token and its winner: it may be an old version of this key that has come back. */
 void keyspace_reset_item(struct keyspace *keys, struct bytes key, uint64_t hash);
+/* As object_dump, for an item that is to be restored at another key. It is reset in the same way.
+ */
+void item_dump_reset(const struct object *item, struct buf *out);
 
 #endif
