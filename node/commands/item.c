@@ -74,21 +74,23 @@ static void record_effect(struct call *call, struct bytes key, const struct item
     }
 }
 
+static uint64_t find_expiry(struct call *call, struct bytes key, uint64_t hash)
+{
+    const struct object *object = call_find(call, key, hash);
+    return object == NULL ? 0 : keyspace_expire_at_ms(call->keys, object);
+}
+
 /* Appends or prepends, and sets the expiry. A new expiry may need memory, so it comes first. */
 static bool extend(struct call *call, struct bytes key, uint64_t hash,
                    const struct item_change *change, struct object **out)
 {
-    const struct object *old = call_find(call, key, hash);
-    const uint64_t old_ms = old == NULL ? 0 : keyspace_expire_at_ms(call->keys, old);
-    const bool touches = old_ms != change->expire_at_ms;
+    const bool touches = find_expiry(call, key, hash) != change->expire_at_ms;
     if (touches && keyspace_set_expiry(call->keys, key, hash, change->expire_at_ms) != TORC_OK) {
         return false;
     }
     const bool done = keyspace_change_item(call->keys, key, hash, change, out) == TORC_OK;
     if (touches && !done) {
         effect_expire_at(call, key, change->expire_at_ms);
-    } else if (touches) {
-        call_event(call, EVENT_GENERIC, change->expire_at_ms == 0 ? "persist" : "expire", key);
     }
     return done;
 }
@@ -102,10 +104,13 @@ bool item_write(struct call *call, struct bytes key, uint64_t hash,
         }
         return true;
     }
-    const bool replaces = change->edit == ITEM_EDIT_REPLACE;
+    /* As in Redis, "set" implies that the old expiry is gone. Other events imply that it stays. */
+    const bool keeps_expiry = call->events != NULL && (event == NULL || strcmp(event, "set") != 0);
+    const uint64_t implied_ms = keeps_expiry ? find_expiry(call, key, hash) : 0;
     struct object *object = NULL;
-    if (replaces ? keyspace_change_item(call->keys, key, hash, change, &object) != TORC_OK
-                 : !extend(call, key, hash, change, &object)) {
+    if (change->edit == ITEM_EDIT_REPLACE
+            ? keyspace_change_item(call->keys, key, hash, change, &object) != TORC_OK
+            : !extend(call, key, hash, change, &object)) {
         return false;
     }
     record_effect(call, key, change);
@@ -113,8 +118,8 @@ bool item_write(struct call *call, struct bytes key, uint64_t hash,
         keyspace_touch(call->keys, object, call->now_ms);
         call_event(call, EVENT_STRING, event, key);
     }
-    if (replaces && change->expire_at_ms != 0) {
-        call_event(call, EVENT_GENERIC, "expire", key);
+    if (change->expire_at_ms != implied_ms) {
+        call_event(call, EVENT_GENERIC, change->expire_at_ms == 0 ? "persist" : "expire", key);
     }
     return true;
 }
