@@ -8,6 +8,7 @@
 #define TORC_RDB_RDB_WRITE_H
 
 #include "base/buf.h"
+#include "base/bytes.h"
 #include "rdb/rdb_module.h"
 
 #include <stdint.h>
@@ -24,6 +25,14 @@ void rdb_write_header(struct buf *out, const struct rdb_header *header);
 /* `crc` is the checksum (rdb_crc.h) of the whole file so far, including any of its bytes in *out.
  */
 void rdb_write_end(struct buf *out, uint64_t crc);
+
+/* RDB cannot hold the flags of memcached's items. If `count` items have lost theirs, and it is not
+ * 0, a property says so just before the end. Servers ignore the property. */
+void rdb_write_lost_flags(struct buf *out, uint64_t count);
+/* That count, from the last bytes of a file without its checksum. */
+uint64_t rdb_read_lost_flags(struct bytes tail);
+#define RDB_LOST_FLAGS_TEXT /* follows the count in a message */                                   \
+    "memcached items are plain strings in the file, since RDB cannot hold their flags"
 
 /* The servers that load a file of this version with these types, as words for a message. */
 #define RDB_READERS_SIZE 64

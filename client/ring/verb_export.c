@@ -13,6 +13,7 @@
 #include "rdb/rdb_write.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,7 @@ struct download {
     struct new_file file;
     uint64_t crc;               /* of the bytes written so far */
     struct rdb_modules modules; /* in these bytes */
+    uint64_t lost_flags;        /* see rdb_write_lost_flags */
 };
 
 /* ---- the file ---- */
@@ -155,7 +157,9 @@ static int receive_file(struct download *download)
         explain_end(download);
     }
     if (result == TORC_OK) {
-        result = write_some(download, buf_size(in) - RDB_SYNC_MARK_SIZE - CHECKSUM_SIZE);
+        const struct bytes tail = {buf_head(in), buf_size(in) - RDB_SYNC_MARK_SIZE - CHECKSUM_SIZE};
+        download->lost_flags = rdb_read_lost_flags(tail);
+        result = write_some(download, tail.size);
     }
     if (result != TORC_OK) {
         return result;
@@ -217,6 +221,9 @@ static void show_result(struct transfer *transfer, const struct download *downlo
     } else if (file.version == RDB_VERSION_OF_REDIS_7_2) {
         transfer_say(transfer, "for Redis 7.0, export with --for redis-7.0: that leaves out when "
                                "each consumer of a stream last got an entry\n");
+    }
+    if (download->lost_flags > 0) {
+        transfer_say(transfer, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", download->lost_flags);
     }
     rdb_file_deinit(&file);
 }

@@ -159,10 +159,11 @@ void torc_export_read_command(struct call *call)
     if (progress == SNAPSHOT_FAILED) {
         reply_error(call->reply, "ERR %s", read.error);
     } else {
-        reply_array(call->reply, read.tells_pace ? 3 : 2);
+        reply_array(call->reply, read.tells_pace ? 4 : 2);
         reply_integer(call->reply, progress);
         if (read.tells_pace) {
             reply_integer(call->reply, read.pace);
+            reply_integer(call->reply, (int64_t)read.lost_flags);
         }
         reply_bulk(call->reply, buf_bytes(&read.bytes));
     }

@@ -6,6 +6,7 @@
 #include "node/replicas/publish.h"
 #include "node/replicas/record_queue.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/item.h"
 #include "node/store/keys/piece.h"
 #include "node/store/keys/snapshot.h"
 #include "replication/copy_lock.h"
@@ -59,7 +60,8 @@ struct snapshot {
     uint64_t read_ms;   /* monotonic clock */
     uint32_t next_slot; /* all earlier slots are saved */
     struct survey_place surveyed;
-    uint16_t version; /* the lowest RDB version that has all keys saved or surveyed so far */
+    uint16_t version;    /* the lowest RDB version that has all keys saved or surveyed so far */
+    uint64_t lost_flags; /* items with flags that were saved so far */
     bool was_read;
     uint64_t activity, active_ms; /* a counter of the node's other work, and when it last grew */
     /* any thread */
@@ -161,6 +163,13 @@ static void raise_version_locked(struct snapshot *snapshot, uint16_t version)
     snapshot->version = version > snapshot->version ? version : snapshot->version;
 }
 
+static void note_record_locked(struct snapshot *snapshot, const struct rdb_record_writer *writer,
+                               const struct object *object)
+{
+    raise_version_locked(snapshot, writer->version);
+    snapshot->lost_flags += object_item(object).client_flags != 0;
+}
+
 static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
                        const struct object *object)
 {
@@ -171,7 +180,7 @@ static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
     }
     bool saved = !record.failed && lock_running(part->node, part->cut);
     if (saved) {
-        raise_version_locked(part->node->snapshot, writer.version);
+        note_record_locked(part->node->snapshot, &writer, object);
         record_queue_add(&part->node->snapshot->queue, keyspace_number(keys), buf_bytes(&record));
         saved = unlock_queue(part->node, part->cut);
     }
@@ -196,7 +205,7 @@ static enum piece_result save_piece(struct slot_snapshot *part, struct big_value
         return PIECE_FAILED;
     }
     if (value->end == NULL) {
-        raise_version_locked(snapshot, value->writer.version);
+        note_record_locked(snapshot, &value->writer, object);
         value->end = record_queue_open(&snapshot->queue, keyspace_number(keys));
     }
     if (value->end != NULL) {
@@ -527,6 +536,7 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
         snapshot->surveyed = (struct survey_place){0};
         snapshot->version = RDB_VERSION_OF_REDIS_4_0;
         snapshot->was_read = false;
+        snapshot->lost_flags = 0;
         snapshot->offset = snapshot->next_slot = 0;
         snapshot->read_ms = now_ms;
         atomic_store(&node->snapshot_cut, terms->cut);
@@ -687,6 +697,7 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     }
     snapshot->offset += buf_size(&read->bytes);
     snapshot->next_slot = slot;
+    read->lost_flags = snapshot->lost_flags;
     const enum snapshot_progress progress = queue->within_record ? SNAPSHOT_WITHIN_RECORD
                                             : slot == SLOT_COUNT && queue->first == NULL
                                                 ? SNAPSHOT_DONE

@@ -126,6 +126,9 @@ enum export_outcome export_report(const struct rdb_output *output, const struct 
     rdb_name_readers(output->header.version, output->counts.modules, readers);
     printf("%-9s %s: %" PRIu64 " keys, %" PRIu64 " bytes, for %s\n", "written", output->file.path,
            output->counts.keys, output->counts.bytes, readers);
+    if (output->counts.lost_flags > 0) {
+        printf("%-9s %" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", "changed", output->counts.lost_flags);
+    }
     bool is_outdated = report_keys(output);
     report_current(plan);
     for (size_t node = 0; node < count; node++) {

@@ -7,6 +7,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/scripts/library_set.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/item.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_string.h"
 
@@ -59,6 +60,7 @@ static void write_key(struct rdb_output *output, struct keyspace *keys, const st
         writer.version > output->header.version ? writer.version : output->header.version;
     rdb_modules_add(&output->counts.modules, writer.type);
     output->counts.keys++;
+    output->counts.lost_flags += object_item(object).client_flags != 0;
 }
 
 /* The version is known only after the last key. So the header is written again, and the file is
@@ -67,6 +69,7 @@ static void write_ends(struct rdb_output *output)
 {
     struct buf *out = &output->pending;
     uint64_t crc = 0;
+    rdb_write_lost_flags(out, output->counts.lost_flags);
     flush(output);
     rdb_write_header(out, &output->header);
     note_error(output,

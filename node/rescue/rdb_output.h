@@ -27,6 +27,7 @@
 struct rdb_output_counts {
     uint64_t keys, bytes;
     struct rdb_modules modules;
+    uint64_t lost_flags;    /* see rdb_write_lost_flags */
     uint64_t stale_keys;    /* left out, because their copy in another slot counts */
     uint64_t doubtful_keys; /* likewise, but by a guess */
     unsigned prepared;      /* slots with a prepared transaction */

@@ -74,6 +74,9 @@ static void write_file(struct rdb_output *output, struct reply_writer *reply)
         snprintf(text, sizeof(text), "%s has %" PRIu64 " keys of %u slots; %u slots are missing",
                  path, output->counts.keys, slot_count, SLOT_COUNT - slot_count);
         log_info(&node->log, "%s", text);
+        if (output->counts.lost_flags > 0) {
+            log_warning(&node->log, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT, output->counts.lost_flags);
+        }
         reply_bulk(reply, bytes_of(text));
     }
     rdb_output_close(output);
