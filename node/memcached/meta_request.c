@@ -43,9 +43,9 @@ static const char *read_flag(struct meta *meta, char flag, struct bytes token)
         meta->key = (struct bytes){meta->decoded_key,
                                    word_decode_base64(meta->key_as_sent, meta->decoded_key)};
         return meta->key.size > 0 ? NULL : "CLIENT_ERROR error decoding key";
-    case 'N': return word_to_int64(token, &options->vivify) ? NULL : BAD_TOKEN;
-    case 'T': return word_to_int64(token, &options->expiry) ? NULL : BAD_TOKEN;
-    case 'R': return word_to_int64(token, &options->recache) ? NULL : BAD_TOKEN;
+    case 'N': return word_to_time(token, &options->vivify) ? NULL : BAD_TOKEN;
+    case 'T': return word_to_time(token, &options->expiry) ? NULL : BAD_TOKEN;
+    case 'R': return word_to_time(token, &options->recache) ? NULL : BAD_TOKEN;
     case 'C': return word_to_uint64(token, &options->compare) ? NULL : BAD_TOKEN;
     case 'E': return word_to_uint64(token, &options->new_token) ? NULL : BAD_TOKEN;
     case 'F': return word_to_uint32(token, &options->client_flags) ? NULL : TEXT_BAD_FORMAT;

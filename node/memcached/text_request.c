@@ -116,7 +116,7 @@ static const char *begin_get(struct translator *self, struct bytes name, struct 
     int64_t expiry = 0;
     if (TORC_UNLIKELY(behind.size == 0)) {
         end_get(self, "ERROR", EXPECTING_LINE_END);
-    } else if (touches && !word_to_int64(word_take(&behind), &expiry)) {
+    } else if (touches && !word_to_time(word_take(&behind), &expiry)) {
         end_get(self, BAD_EXPIRY, EXPECTING_LINE_END);
     } else if (TORC_UNLIKELY(has_long_key(behind))) {
         end_get(self, TEXT_BAD_FORMAT, EXPECTING_LINE_END);
@@ -171,7 +171,7 @@ static void store(struct translator *self, const struct line *line, enum item_mo
     if (!has_size || line->count > (operation == OPERATION_CAS ? 7 : 6) ||
         words[1].size > MEMCACHED_KEY_SIZE_MAX ||
         !word_to_uint32(words[2], &options.client_flags) ||
-        !word_to_int64(words[3], &options.expiry) ||
+        !word_to_time(words[3], &options.expiry) ||
         (operation == OPERATION_CAS && !word_to_uint64(words[5], &options.compare))) {
         translator_answer(self, pending.head, TEXT_BAD_FORMAT);
         translator_skip(self, has_size ? size + 2 : 0);
@@ -250,7 +250,7 @@ static void touch(struct translator *self, const struct line *line)
     if (!check_key(self, line, pending.head)) {
         return;
     }
-    if (!word_to_int64(line->words[2], &options.expiry)) {
+    if (!word_to_time(line->words[2], &options.expiry)) {
         translator_answer(self, pending.head, BAD_EXPIRY);
         return;
     }
@@ -262,7 +262,7 @@ static void flush_all(struct translator *self, const struct line *line)
 {
     const struct pending_head head = head_of(line, OPERATION_FLUSH);
     int64_t time = 0;
-    if (line->count > (head.traits != 0 ? 2 : 1) && !word_to_int64(line->words[1], &time)) {
+    if (line->count > (head.traits != 0 ? 2 : 1) && !word_to_time(line->words[1], &time)) {
         translator_answer(self, head, BAD_EXPIRY);
     } else {
         translator_send_flush(self, head, time);

@@ -38,7 +38,9 @@ bool word_to_uint32(struct bytes word, uint32_t *out)
     return is_valid;
 }
 
-bool word_to_int64(struct bytes word, int64_t *out)
+#define WRAPPED_TIMES (365 * 24 * 3600) /* negative times of up to a year, as 32 bits */
+
+bool word_to_time(struct bytes word, int64_t *out)
 {
     const bool is_negative = word.size > 0 && word.data[0] == '-';
     uint64_t number = 0;
@@ -46,7 +48,8 @@ bool word_to_int64(struct bytes word, int64_t *out)
         number > INT64_MAX) {
         return false;
     }
-    *out = is_negative ? -(int64_t)number : (int64_t)number;
+    const bool has_wrapped = number <= UINT32_MAX && number > UINT32_MAX - WRAPPED_TIMES;
+    *out = is_negative ? -(int64_t)number : has_wrapped ? -1 : (int64_t)number;
     return true;
 }
 

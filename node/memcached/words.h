@@ -37,7 +37,9 @@ void line_split(struct line *line, struct bytes name, struct bytes rest);
 /* Read decimal numbers. As in memcached, a plus sign and leading zeros are allowed. */
 bool word_to_uint64(struct bytes word, uint64_t *out) TORC_MUST_USE;
 bool word_to_uint32(struct bytes word, uint32_t *out) TORC_MUST_USE;
-bool word_to_int64(struct bytes word, int64_t *out) TORC_MUST_USE;
+/* Reads an expiry, which may be negative. pylibmc sends -1 as 4294967295, and memcached takes that
+ * for -1 again. Other times keep all their bits, so that they work after 2038. */
+bool word_to_time(struct bytes word, int64_t *out) TORC_MUST_USE;
 /* Reads the size of a value. memcached does not skip a value whose size is beyond 31 bits. */
 bool word_to_size(struct bytes word, size_t *out) TORC_MUST_USE;
 
