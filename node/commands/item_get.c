@@ -142,6 +142,28 @@ static struct object *find(const struct fetch *fetch, struct item_details *detai
     return object;
 }
 
+static void reply_found(const struct fetch *fetch, struct object *string, struct item_reply *reply)
+{
+    char scratch[OBJECT_SCRATCH_SIZE];
+    struct item item;
+    const struct bytes text = object_string_and_item(string, scratch, &item);
+    reply->marks = (item.is_stale ? ITEM_STALE : 0u) | (item.has_winner ? ITEM_WON_BY_OTHER : 0u) |
+                   (has(fetch, ITEM_DETAILS) ? ITEM_HAS_DETAILS : 0u);
+    reply->client_flags = item.client_flags;
+    reply->token = item.token;
+    reply->details.size = (uint32_t)text.size;
+    reply->value = has(fetch, ITEM_NO_VALUE) ? BYTES_LITERAL("") : text;
+    if (TORC_UNLIKELY(call_defer_copy(fetch->call, reply->value.size))) {
+        return;
+    }
+    if (has(fetch, WRITE_OPTIONS | ITEM_DETAILS) || item.is_stale ||
+        (item.token == 0 && has(fetch, ITEM_NEED_TOKEN))) {
+        reply_and_change(fetch, string, reply);
+    } else {
+        item_reply(fetch->call, reply);
+    }
+}
+
 /* Replies for one key, unless it defers the call. */
 static void fetch_key(const struct fetch *fetch)
 {
@@ -156,24 +178,9 @@ static void fetch_key(const struct fetch *fetch)
         reply_null(call->reply);
         return;
     }
-    char scratch[OBJECT_SCRATCH_SIZE];
-    const struct bytes text = object_string(object, scratch);
-    const struct item item = object_item(object);
-    reply.marks = (item.is_stale ? ITEM_STALE : 0u) | (item.has_winner ? ITEM_WON_BY_OTHER : 0u) |
-                  (has(fetch, ITEM_DETAILS) ? ITEM_HAS_DETAILS : 0u);
-    reply.client_flags = item.client_flags;
-    reply.token = item.token;
-    reply.details.size = (uint32_t)text.size;
-    reply.value = has(fetch, ITEM_NO_VALUE) ? BYTES_LITERAL("") : text;
-    if (TORC_UNLIKELY(call_defer_copy(call, reply.value.size))) {
-        return;
-    }
-    if (has(fetch, WRITE_OPTIONS | ITEM_DETAILS) || item.is_stale ||
-        (item.token == 0 && has(fetch, ITEM_NEED_TOKEN))) {
-        reply_and_change(fetch, object, &reply);
-    } else {
-        item_reply(call, &reply);
-    }
+    const size_t mark = object_begin_read(object);
+    reply_found(fetch, object, &reply);
+    object_end_read(mark);
 }
 
 static void fetch_one(struct call *call, unsigned allowed)

@@ -17,6 +17,7 @@ from users import add_user, code, login
 
 failover = pytest.mark.failover
 PORT = ["--memcached-port", MEMCACHED_PORT]
+TEXT = b"a text that compression makes shorter; " * 5
 LARGE = bytes(range(256)) * 3000  # a refill sends it in pieces
 Item = collections.namedtuple("Item", "value flags token marks")
 
@@ -52,15 +53,22 @@ def swap(node, key, token):
 def fill(node):
     """Items of each kind, and what any later read must find."""
     for number in range(12):
-        assert ask(node, storing(f"i:flags:{number}", "text", flags=7 ** number, expiry=9999)) == b"STORED"
-        assert ok(node, "SET", f"i:plain:{number}", number) == b"OK"
-        assert ask(node, storing(f"i:stale:{number}", "old", flags=1)) == b"STORED"
+        assert ask(node, storing(f"i:flags:{number}", TEXT, flags=7 ** number, expiry=9999)) == b"STORED"
+        assert ok(node, "SET", f"i:plain:{number}", TEXT if number % 2 else number) == b"OK"
+        assert ask(node, storing(f"i:stale:{number}", TEXT, flags=1)) == b"STORED"
         assert ask(node, f"md i:stale:{number} I") == b"HD"
         assert fetch(node, f"i:stale:{number}").marks == b"XW"
     for number in range(3):
         assert ask(node, storing(f"i:large:{number}", LARGE, flags=300)) == b"STORED"
         assert ask(node, storing(f"i:large:{number}", "end", "append")) == b"STORED"
     return {key.decode(): fetch(node, key.decode()) for key in ok(node, "KEYS", "i:*")}
+
+
+def compress_all(cluster):
+    """Returns when each node has compressed the texts of `fill`."""
+    for node in cluster.running():
+        ok(node, "DEBUG", "COMPRESS-ALL", 1)
+        wait_until(lambda: node.client().info("memory")["compressed_keys"] >= 30)
 
 
 def expect_unchanged(node, items):
@@ -74,6 +82,23 @@ def test_all_nodes_and_all_copies_agree(nodes):
     for node in nodes.nodes:
         assert {key: fetch(node, key) for key in items} == items
     well(nodes, "check")
+
+
+def test_compression_is_no_write(new_cluster, tmp_path):
+    cluster = new_cluster(2, PORT)
+    items = fill(cluster[0])
+    compress_all(cluster)
+    assert {key: fetch(cluster[1], key) for key in items} == items
+    well(cluster, "check")
+    assert "27 memcached items" in well(cluster, "export", tmp_path / "dump.rdb")
+    assert ok(cluster[0], "COPY", "i:flags:3", "copy") == 1
+    assert ask(cluster[0], storing("copy", "<", "prepend")) == b"STORED"
+    assert ask(cluster[0], "md copy I") == b"HD"
+    assert fetch(cluster[1], "copy")._replace(token=0) == (b"<" + TEXT, 343, 0, b"XW")
+    assert ok(cluster[0], "APPEND", "copy", ">") == len(TEXT) + 2
+    assert fetch(cluster[1], "copy")._replace(token=0) == (b"<" + TEXT + b">", 0, 0, b"")
+    expect_unchanged(cluster[1], items)
+    well(cluster, "check")
 
 
 @pytest.mark.parametrize("other", ["{key}other", "other"], ids=["one-slot", "two-slots"])
@@ -167,10 +192,10 @@ def test_an_export_says_that_flags_are_lost(nodes, tmp_path, control_program):
         wait_until(lambda: redis.command("PING") == b"PONG")
         assert all(redis.command("GET", key) == item.value for key, item in items.items())
         assert redis.command("RESTORE", "copy", 0, ok(nodes[0], "DUMP", "i:flags:3")) == b"OK"
-        assert redis.command("GET", "copy") == b"text"
+        assert redis.command("GET", "copy") == TEXT
     ok(nodes[0], "FLUSHALL")
     well(nodes, "import", tmp_path / "dump.rdb")
-    assert fetch(nodes[0], "i:flags:3")[:2] == (b"text", 0)
+    assert fetch(nodes[0], "i:flags:3")[:2] == (TEXT, 0)
 
 
 def test_a_change_of_key_groups(new_cluster):
@@ -194,15 +219,19 @@ def test_a_full_node(new_cluster, eviction):
 
 
 @failover
-def test_a_failover_and_a_refill(new_cluster):
-    cluster = new_cluster(3, [*PORT, *fast_arguments()])
+@pytest.mark.parametrize("compressed", [False, True], ids=["plain", "compressed"])
+def test_a_failover_and_a_refill(new_cluster, compressed):
+    copies = 3 if compressed else 2  # compress_all expects all keys at each node
+    cluster = new_cluster(3, [*PORT, *fast_arguments(copies=copies)])
     items = fill(cluster[0])
+    if compressed:
+        compress_all(cluster)
     cluster[0].kill_process()
     assert {key: fetch(cluster[1], key) for key in items} == items
     cluster[0].start()
     cluster[0].wait_answers()
     cluster.wait_formed()
-    cluster.wait_copied(list(items))
+    cluster.wait_copied(list(items), copies=copies)
     well(cluster, "check")
     cluster[1].kill_process()
     expect_unchanged(cluster[0], items)
@@ -214,6 +243,7 @@ def test_a_restart_from_files(new_cluster, mode, tmp_path):
     cluster = persisting(new_cluster, 2, mode, *PORT)
     items = fill(cluster[0])
     if mode != "always":
+        compress_all(cluster)
         ok(cluster[0], "SAVE")
     kill_all(cluster)
     said = run_node("--export-data", tmp_path / "saved.rdb", *(node.state_dir for node in cluster.nodes))[1]

@@ -66,7 +66,25 @@ bool object_is_item(const struct object *object)
 
 struct item object_item(const struct object *object)
 {
-    return object_is_item(object) ? read_trailer(object_value(object)) : (struct item){0};
+    if (!object_is_item(object)) {
+        return (struct item){0};
+    }
+    const size_t mark = object_begin_read(object);
+    const struct item item = read_trailer(object_value(object));
+    object_end_read(mark);
+    return item;
+}
+
+struct bytes object_string_and_item(const struct object *string, char scratch[OBJECT_SCRATCH_SIZE],
+                                    struct item *out)
+{
+    if (!object_is_item(string)) {
+        *out = (struct item){0};
+        return object_string(string, scratch);
+    }
+    const struct bytes value = object_value(string);
+    *out = read_trailer(value);
+    return (struct bytes){value.data, value.size - item_trailer_size(value)};
 }
 
 struct bytes object_item_trailer(const struct object *string)
@@ -148,8 +166,9 @@ void item_dump_reset(const struct object *item, struct buf *out)
     assert(object_is_item(item));
     char scratch[OBJECT_SCRATCH_SIZE];
     char trailer[ITEM_TRAILER_SIZE_MAX];
-    const struct bytes text = object_string(item, scratch);
-    const struct item rest = reset(object_item(item));
+    struct item rest;
+    const struct bytes text = object_string_and_item(item, scratch, &rest);
+    rest = reset(rest);
     const size_t begin = buf_size(out);
     dump_begin(out, DUMP_ITEM);
     buf_append(out, text.data, text.size);

@@ -27,6 +27,9 @@ struct item {
 
 bool object_is_item(const struct object *object);
 struct item object_item(const struct object *object); /* all zero unless it is an item */
+/* As object_string and object_item, but a compressed value is expanded only once. */
+struct bytes object_string_and_item(const struct object *string, char scratch[OBJECT_SCRATCH_SIZE],
+                                    struct item *out);
 /* Borrowed from the object; empty for a plain string. */
 struct bytes object_item_trailer(const struct object *string);
 
