@@ -1,7 +1,10 @@
 """Memcached's items meet the other features. Flags, tokens and winners outlive all that is no write."""
 
 import collections
+import concurrent.futures
+import itertools
 import re
+import threading
 
 import pytest
 
@@ -44,6 +47,10 @@ def fetch(node, key, options=""):
         status, size, flags, token, *marks = client.ask(f"mg {key} v f c {options}").split()
         assert status == b"VA"
         return Item(client._take(int(size), 2), int(flags[1:]), int(token[1:]), b"".join(marks))
+
+
+def meta_set(key, value, options):
+    return b"ms %s %d c %s\r\n%s\r\n" % (key.encode(), len(value), options.encode(), value)
 
 
 def swap(node, key, token):
@@ -114,6 +121,15 @@ def test_a_value_that_comes_back_has_its_flags_but_not_its_token(nodes, other, t
     assert swap(nodes[2], "key", before.token) == b"EXISTS"
     assert fetch(nodes[2], "key")[:2] == (b"text", 9)
     well(nodes, "check")
+
+
+@pytest.mark.parametrize("removal", ["PEXPIREAT key 1", "UNLINK key", "FLUSHDB", "SWAPDB 0 1", "MOVE key 1"])
+def test_an_item_that_is_gone_leaves_no_token_and_no_winner(nodes, removal):
+    assert ask(nodes[0], "mg key N99") == b"HD W"
+    token = fetch(nodes[1], "key").token
+    assert ok(nodes[1], *removal.split()) in (1, b"OK")
+    assert swap(nodes[2], "key", token) == b"NOT_FOUND"
+    assert [ask(node, "mg key N99") for node in nodes.nodes] == [b"HD W", b"HD Z", b"HD Z"]
 
 
 def test_transactions_and_scripts_write_items(nodes):
@@ -191,6 +207,7 @@ def test_an_export_says_that_flags_are_lost(nodes, tmp_path, control_program):
     with running_server(control_program, "--dir", tmp_path) as port, Raw(port) as redis:
         wait_until(lambda: redis.command("PING") == b"PONG")
         assert all(redis.command("GET", key) == item.value for key, item in items.items())
+        well(nodes, "compare", f"redis://127.0.0.1:{port}")
         assert redis.command("RESTORE", "copy", 0, ok(nodes[0], "DUMP", "i:flags:3")) == b"OK"
         assert redis.command("GET", "copy") == TEXT
     ok(nodes[0], "FLUSHALL")
@@ -204,6 +221,37 @@ def test_a_change_of_key_groups(new_cluster):
     ok(cluster[0], "TORC.GROUP", "ADD", "items", "PREFIXES", "i:")
     wait_until(lambda: cluster[1].ask("CLUSTER", "KEYSLOT", "i:flags:1") == slot_of("items"))
     expect_unchanged(cluster[1], items)
+
+
+def test_slots_move_while_large_items_change(new_cluster):
+    cluster = new_cluster(2, PORT)
+    items = fill(cluster[0])
+    keys = [f"changing:{number}" for number in range(6)]
+    has_moved = threading.Event()
+
+    def change():
+        with Memcached(cluster[0].memcached_port) as client:
+            tokens = {key: client.ask(meta_set(key, LARGE, "F7")).split()[1][1:].decode() for key in keys}
+            for rounds in itertools.count(1):
+                for key, token in tokens.items():
+                    status, new = client.ask(meta_set(key, b"+", f"MA C{token}")).split()
+                    assert status == b"HD"
+                    tokens[key] = new[1:].decode()
+                if has_moved.is_set():
+                    return rounds, tokens
+
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        changing = threads.submit(change)
+        try:
+            wait_until(lambda: changing.done() or cluster[0].ask("EXISTS", *keys) == len(keys))
+            new = cluster.add()
+            cluster.wait_formed()
+        finally:
+            has_moved.set()
+        rounds, tokens = changing.result()
+    assert all(fetch(new, key)[:3] == (LARGE + b"+" * rounds, 7, int(tokens[key])) for key in keys)
+    well(cluster, "check")
+    expect_unchanged(new, items)
 
 
 @pytest.mark.parametrize("eviction", ["none", "lru"])
