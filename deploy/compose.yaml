@@ -21,6 +21,7 @@ x-node: &node
     - --bootstrap=yes
     - --sentinel-port=26379
     # - --replica-port=11001 # for clients that read from replicas: see docs/using.md
+    # - --memcached-port=11211 # for memcached clients: see docs/memcached.md
     - --secret-file=/etc/torc/secrets/secret
     - --requirepass-file=/etc/torc/secrets/password
   depends_on:

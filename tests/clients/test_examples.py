@@ -18,7 +18,7 @@ import textwrap
 import pytest
 import redis
 
-from torc_cluster import BUILD, PATIENCE, ROOT, SENTINEL_PORT, free_port_base, wait_until
+from torc_cluster import BUILD, MEMCACHED_PORT, PATIENCE, ROOT, SENTINEL_PORT, free_port_base, wait_until
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
@@ -147,7 +147,8 @@ class Reader:
     def port(self, machine, port):
         """Of the cluster that runs already."""
         if self.cluster is None:
-            self.cluster = self.new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
+            self.cluster = self.new_cluster(3, ["--sentinel-port", SENTINEL_PORT,
+                                                "--memcached-port", MEMCACHED_PORT])
             self.cluster.add("--auto-rebalance", "no")
             wait_until(lambda: is_settled(self.cluster), 30)  # a new view would end an export
         return self.cluster[MACHINES[machine]].port + port - 7001
@@ -169,7 +170,7 @@ class Reader:
         code = code.replace("10.0.0.8", f"127.0.0.1 -p {self.redis_port}")
         code = re.sub(r"--bind 0\.0\.0\.0 --announce 10\.0\.0\.(\d)",
                       lambda match: f"--port {self.base + int(match[1])}", code)
-        return re.sub(r"\b(7|8|9|10|17)00[1-3]\b", local, code)
+        return re.sub(r"\b(7|8|9|10|12|17)00[1-3]\b", local, code)
 
     def run(self, *command, stdin=subprocess.DEVNULL, cwd=None):
         done = subprocess.run([str(word) for word in command], cwd=cwd or self.folder, env=self.environment,

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 import redis
 
+from memcached_wire import Memcached
 from torc_cluster import BUILD, PATIENCE, ROOT, free_port_base
 
 NODES_MAX = 5
@@ -58,6 +59,8 @@ def test_up_is_idempotent_grows_and_down_leaves_nothing(dev):
     assert [int(row[2]) for row in rows] == list(first.values())
     redis.Redis(port=dev.port + 1).set("hello", "world")
     assert redis.Redis(port=dev.port + 3).get("hello") == b"world"
+    with Memcached(dev.port + 5002) as memcached:
+        assert memcached.get("hello") == b"world"
 
     code, text = dev("up")
     assert code == 0 and dev.pids() == first, text

@@ -20,6 +20,9 @@ announce: ""
 # Open port 11001, for clients that are set up to read from replicas. See also options.replica-reads.
 replicaPort: false
 
+# Open port 11211, for memcached clients. They log in as other clients do: see docs/memcached.md.
+memcachedPort: false
+
 # More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
 options: {}
 
@@ -71,7 +74,7 @@ ipv6: false
 # [{podSelector: {matchLabels: {app: shop}}}]. An empty list admits everyone.
 networkPolicy:
   enabled: true
-  # To the ports 7001, 8001, 11001 and 26379.
+  # To the ports 7001, 8001, 11001, 11211 and 26379.
   clients: []
   # To the port 9001: metrics and the dashboard.
   monitoring: []

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest ad138c31598703bd8f357a8e539167fb. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest f7ed233ff47adba1bc7ccb68265c7039. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 270be968413c962e472144750c4f1150. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest bbd798fc76facfb6ae1cf5d6b3d65b5b. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -22,7 +22,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: torc
               app.kubernetes.io/instance: "cache"
-    - ports: [{port: 7001}, {port: 8001}, {port: 26379}, {port: 11001}]
+    - ports: [{port: 7001}, {port: 8001}, {port: 26379}, {port: 11001}, {port: 11211}]
       from: [{"podSelector":{"matchLabels":{"app":"shop"}}}]
     - ports: [{port: 9001}]
       from:
@@ -83,6 +83,7 @@ spec:
     - {name: direct, port: 8001, targetPort: direct}
     - {name: sentinel, port: 26379, targetPort: sentinel}
     - {name: replica, port: 11001, targetPort: replica}
+    - {name: memcached, port: 11211, targetPort: memcached}
 ---
 apiVersion: v1
 kind: Service
@@ -269,6 +270,7 @@ spec:
             - --rejoin=yes
             - --sentinel-port=26379
             - --replica-port=11001
+            - --memcached-port=11211
             - --zone=$(ZONE)
             - --leave-timeout=120
             - --persist=everysec
@@ -289,6 +291,7 @@ spec:
             - {name: direct, containerPort: 8001}
             - {name: sentinel, containerPort: 26379}
             - {name: replica, containerPort: 11001}
+            - {name: memcached, containerPort: 11211}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

@@ -3,6 +3,7 @@ image: {repository: registry.example/torc, tag: "1", pullSecrets: [registry]}
 replicas: 4
 persist: everysec
 replicaPort: true
+memcachedPort: true
 options:
   cluster-name: a"$(POD_NAME)
   latency-tracking: no

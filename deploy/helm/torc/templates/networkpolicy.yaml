@@ -16,7 +16,8 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "torc.selector" . | nindent 14 }}
-    - ports: [{port: 7001}, {port: 8001}, {port: 26379}{{ if .Values.replicaPort }}, {port: 11001}{{ end }}]
+    - ports: [{port: 7001}, {port: 8001}, {port: 26379}{{ if .Values.replicaPort }}, {port: 11001}{{ end }}
+        {{- if .Values.memcachedPort }}, {port: 11211}{{ end }}]
       {{- with .Values.networkPolicy.clients }}
       from: {{ toJson . }}
       {{- end }}

@@ -16,6 +16,9 @@ spec:
     {{- if .Values.replicaPort }}
     - {name: replica, port: 11001, targetPort: replica}
     {{- end }}
+    {{- if .Values.memcachedPort }}
+    - {name: memcached, port: 11211, targetPort: memcached}
+    {{- end }}
 ---
 # The HTTP port of a pod that is ready. It is not in the Service above, which may be a public load balancer.
 apiVersion: v1

@@ -85,6 +85,9 @@ spec:
             {{- if .Values.replicaPort }}
             - --replica-port=11001
             {{- end }}
+            {{- if .Values.memcachedPort }}
+            - --memcached-port=11211
+            {{- end }}
             - --zone=$(ZONE)
             - --leave-timeout={{ .Values.shutdown.handOverSeconds }}
             {{- with .Values.persist }}
@@ -113,6 +116,9 @@ spec:
             - {name: sentinel, containerPort: 26379}
             {{- if .Values.replicaPort }}
             - {name: replica, containerPort: 11001}
+            {{- end }}
+            {{- if .Values.memcachedPort }}
+            - {name: memcached, containerPort: 11211}
             {{- end }}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
