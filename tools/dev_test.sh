@@ -8,9 +8,10 @@
 
 # g++ and make: users' projects that link libtorc. xz and zstd: traces.
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
-    python3-{prometheus-client,selenium,yaml} xz-utils zstd libuv1-dev memcached libmemcached-tools git curl ca-certificates)
+    python3-{prometheus-client,pymemcache,selenium,yaml} xz-utils zstd libuv1-dev memcached libmemcached-tools
+    git curl ca-certificates)
 PACKAGES_SLOW=(iproute2 less valgrind chromium chromium-driver)
-PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc}-dev) # not in the gate
+PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev) # not in the gate
 PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
 

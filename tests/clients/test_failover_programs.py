@@ -36,19 +36,22 @@ def programs(request, tmp_path_factory):
         return {name: command.split() for name, command in BY_HAND.items()}
     if request.param == "scripts":
         return counters.PROGRAMS
-    program = tmp_path_factory.mktemp("go") / "redigo"
-    subprocess.run(["go", "build", "-o", program, "main.go", "redigo.go"], cwd=counters.FOLDER / "go",
+    return {"redigo": build_go("redigo", tmp_path_factory.mktemp("go"))}
+
+
+def build_go(name, folder):
+    subprocess.run(["go", "build", "-o", folder / name, "main.go", f"{name}.go"], cwd=counters.FOLDER / "go",
                    env=dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode"), check=True)
-    return {"redigo": [program]}
+    return [folder / name]
 
 
 @contextlib.contextmanager
-def load_balancer(nodes, folder):
+def load_balancer(nodes, folder, balanced="port"):
     """HAProxy with the configuration of the manual, except that all clients begin at the first node."""
     port = free_port_base(1)
     text = re.search(r"^```haproxy\n(.*?)^```", MANUAL, re.MULTILINE | re.DOTALL)[1]
     text = re.sub(r"\b([79]00)([1-3])\b", lambda match: str(
-        getattr(nodes[int(match[2]) - 1], "port" if match[1] == "700" else "http_port")), text)
+        getattr(nodes[int(match[2]) - 1], balanced if match[1] == "700" else "http_port")), text)
     (folder / "haproxy.cfg").write_text(text.replace(":6379", f":{port}").replace("leastconn", "first"))
     with subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", folder / "haproxy.cfg"]) as process:
         try:

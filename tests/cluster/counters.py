@@ -6,7 +6,10 @@ Each program in tests/clients/counters is a driver for the libraries of one lang
 
 With `timeouts` the driver sets the timeouts that docs/using.md advises. Each line of its input is a key. The
 driver increments that key, and prints one line: the new count, or the library's error. Only the library may
-try again. A driver for a job queue adds a job to the list with that key, and prints the list's length."""
+try again. A driver for a job queue adds a job to the list with that key, and prints the list's length.
+
+A driver for memcached's clients gets the protocol, text or binary, in place of the mode. It stores the count
+inside a serialized object, which needs the item's flags, and changes the object by compare-and-swap."""
 
 import contextlib
 import dataclasses
@@ -108,10 +111,11 @@ class Counter:
 
 
 @contextlib.contextmanager
-def counting(program, name, arguments, cluster):
-    """Runs a driver with one key at each node of the cluster. Sidekiq needs the keys' prefix."""
+def counting(program, name, arguments, cluster, keys_per_node=1):
+    """Runs a driver with keys at each node of the cluster. Sidekiq needs the keys' prefix."""
     primaries = cluster.primaries()
-    keys = [key_for(lambda slot: primaries[slot] is node, f"queue:{name}") for node in cluster.nodes]
+    keys = [key_for(lambda slot: primaries[slot] is node, f"queue:{name}:{number}")
+            for number in range(keys_per_node) for node in cluster.nodes]
     with subprocess.Popen([*program, name, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           bufsize=0) as process:
         counter = Counter(name, process, keys)

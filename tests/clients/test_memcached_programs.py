@@ -1,0 +1,100 @@
+"""Real clients of memcached, with the settings of docs/memcached.md. `pytest -s` shows what each saw."""
+
+import contextlib
+import subprocess
+import sys
+
+import pylibmc
+import pymemcache
+import pytest
+
+import counters
+from test_failover_programs import LIMIT_SECONDS, build_go, find_stuck, load_balancer
+from torc_cluster import MEMCACHED_PORT, PATIENCE, ROOT, Cluster
+from users import add_user
+
+PORT = ["--memcached-port", MEMCACHED_PORT]
+PYTHON = [sys.executable, counters.FOLDER / "memcached.py"]
+RUBY = ["ruby", counters.FOLDER / "memcached.rb"]
+PHP = ["php", counters.FOLDER / "memcached.php"]
+# A client chooses the server by its own hash of the key. With 24 keys it all but surely uses each of three.
+KEYS_PER_NODE = 8
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    with Cluster(2, PORT, steady=True) as cluster:
+        yield cluster.nodes
+
+
+def addresses(nodes):
+    return [f"127.0.0.1:{node.memcached_port}" for node in nodes]
+
+
+def scripts(fault):
+    """The name, the program and the protocol of each client."""
+    dalli_has_meta = subprocess.run(["ruby", "-rdalli", "-e", "exit !!defined?(Dalli::Protocol::Meta)"],
+                                    check=False).returncode == 0
+    clients = [("pymemcache", PYTHON, "text"), ("Django", PYTHON, "text"), ("Dalli-binary", RUBY, "binary")]
+    if dalli_has_meta and fault != "freeze":  # version 3.2.8 reads its lines without a timeout
+        clients.append(("Dalli-meta", RUBY, "text"))
+    if fault != "freeze":  # libmemcached never drops a server whose kernel accepts connections
+        clients += [(f"{name}-{protocol}", program, protocol) for protocol in ("text", "binary")
+                    for name, program in (("pylibmc", PYTHON), ("PHP", PHP))]
+    return clients
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("fault", ["kill", "freeze"])
+@pytest.mark.parametrize("language", ["scripts", "go"])
+def test_no_value_is_missing_or_stale(language, fault, new_cluster, tmp_path):
+    cluster = new_cluster(3, PORT)
+    with contextlib.ExitStack() as stack:
+        if language == "go":  # gomemcache never drops a server
+            clients = [("gomemcache", build_go("gomemcache", tmp_path), "text")]
+            port = stack.enter_context(load_balancer(cluster.nodes, tmp_path, "memcached_port"))
+            servers = [f"127.0.0.1:{port}"]
+        else:
+            clients, servers = scripts(fault), addresses(cluster.nodes)
+        running = [stack.enter_context(counters.counting(program, name, [protocol, "timeouts", *servers],
+                                                         cluster, KEYS_PER_NODE))
+                   for name, program, protocol in clients]
+        assert not find_stuck(running), [counter.errors[:3] for counter in running]
+        {"kill": cluster[0].kill_process, "freeze": cluster[0].pause}[fault]()
+        stuck = find_stuck(running)
+        if fault == "freeze":
+            cluster[0].resume()  # with requests in its sockets
+            cluster.wait_formed()
+            stuck |= find_stuck(running)
+        for counter in running:
+            counter.stop(0 if counter.name in stuck else LIMIT_SECONDS * PATIENCE)
+
+    for counter in running:
+        print(f"\n{fault} {counter.name}: longest stall {counter.longest_stall:.2f} s,",
+              f"{len(counter.errors)} errors", *sorted({error[:100] for error in counter.errors})[:3], end="")
+    assert not stuck
+    for counter in running:
+        for count in counter.counts.values():
+            assert count.missing == 0 and count.latest <= count.acknowledged + count.failed, counter.name
+
+
+@pytest.mark.parametrize("backend", ["PyMemcacheCache", "PyLibMCCache"])
+def test_the_cache_of_django(nodes, backend):
+    program = ROOT / "tests" / "clients" / "programs" / "django_memcached.py"
+    subprocess.run([sys.executable, program, backend, *addresses(nodes)], timeout=60 * PATIENCE, check=True)
+
+
+def test_a_program_changes_its_protocol_one_service_at_a_time(nodes):
+    old, new = pymemcache.HashClient(addresses(nodes), default_noreply=False), nodes[0].client()
+    assert old.set("visits", 1, expire=600) and new.incr("visits") == 2 and old.incr("visits", 1) == 3
+    assert 0 < new.ttl("visits") <= 600
+    _, token = old.gets("visits")
+    assert new.set("visits", 3) and old.cas("visits", 4, token) is False
+
+
+def test_pylibmc_logs_in_by_sasl(nodes):
+    add_user(nodes[0], "shop", "+@all", "~shop:*")
+    cache = pylibmc.Client(addresses(nodes[:1]), binary=True, username="shop", password="pw")
+    assert cache.set("shop:cart", [1, 2]) and cache.get("shop:cart") == [1, 2]
+    with pytest.raises(pylibmc.Error):
+        cache.set("bank:account", 1)
