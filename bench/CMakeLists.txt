@@ -24,5 +24,9 @@ target_link_libraries(placement-speed PRIVATE torc_ring)
 add_executable(echo-server echo_server.c)
 target_link_libraries(echo-server PRIVATE torc_os)
 
+# Clients of memcached's text protocol; `./dev bench memcached` runs them.
+add_executable(memcached-load memcached_load.c)
+target_link_libraries(memcached-load PRIVATE torc_base)
+
 install(TARGETS torc-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-bench.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

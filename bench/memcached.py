@@ -1,0 +1,139 @@
+#!/usr/bin/python3
+"""The memcached port beside Debian's memcached: CPU, memory, and the loss of a server.
+
+Each server has one thread on core 0, and 32 clients have core 1. They speak
+the text protocol. Keys have 10 bytes and values 64, with flags and an expiry.
+"""
+
+import contextlib
+import functools
+import math
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+
+import pymemcache  # type: ignore[import]
+
+import harness
+import servers
+from report import Report
+from servers import Target, torc_cluster
+
+# The keys of one get, or 0 for a set; and the requests of a pipeline.
+LOADS = {"`get`, no pipeline": (1, 1), "`set`, no pipeline": (0, 1), "`get` of 10 keys, no pipeline": (10, 1),
+         "`get`, pipeline 16": (1, 16), "`set`, pipeline 16": (0, 16),
+         "`get` of 10 keys, pipeline 16": (10, 16)}
+MEMORY = "a value of 64 bytes, with flags and an expiry"
+REST_SECONDS = 8  # as for `./dev bench memory`
+LOSS_KEYS = 3000
+
+
+class Memcached(servers.Server):
+    def __init__(self, cores: str = servers.SERVER_CORE) -> None:
+        port = torc_cluster.free_port_base(1)
+        words = ["memcached", "-l", servers.LOOPBACK, "-p", port, "-t", 1, "-m", 16000, "-u", "nobody"]
+        super().__init__(words, port, servers.new_folder(), cores)
+
+    def answers(self) -> bool:
+        socket.create_connection(self.addresses[0]).close()
+        return True
+
+
+def start_both(stack: contextlib.ExitStack) -> dict[str, Target]:
+    version = subprocess.check_output(["memcached", "--version"], text=True).strip()
+    theirs = stack.enter_context(Memcached())
+    port = torc_cluster.free_port_base(1)
+    node = stack.enter_context(servers.start_torc("--memcached-port", port))
+    torc_cluster.wait_until(lambda: b"cluster_state:ok" in node.command("CLUSTER", "INFO"))
+    return {version: theirs, "Torc": Target(node.processes, [(servers.LOOPBACK, port)])}
+
+
+def cpu_us(target: Target, keys: int, load: tuple[int, int], seconds: float) -> float:
+    """For one request. With 0 seconds the load goes once through all keys."""
+    words = [*servers.pinned(servers.LOAD_CORE), torc_cluster.BUILD / "bench" / "memcached-load",
+             target.addresses[0][1], keys, *load, math.ceil(1000 * seconds)]
+    before = target.cpu_ns()
+    requests = int(subprocess.check_output(list(map(str, words))))
+    return (target.cpu_ns() - before) / 1e3 / max(1, requests)
+
+
+def measure_one_server(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    targets = start_both(stack)
+    time.sleep(0 if options.quick else 1)
+    empty = {name: target.resident_bytes() for name, target in targets.items()}
+    for target in targets.values():
+        cpu_us(target, options.keys, (0, 50), 0)
+    if report.wants(MEMORY):
+        time.sleep(0 if options.quick else REST_SECONDS)
+        report.table("resident bytes per key, one copy", targets)
+        report.row(MEMORY, {name: round((target.resident_bytes() - empty[name]) / options.keys)
+                            for name, target in targets.items()})
+    report.table("CPU per request, one server", targets)
+    for label in filter(report.wants, LOADS):
+        runs = {name: functools.partial(cpu_us, target, options.keys, LOADS[label], options.seconds)
+                for name, target in targets.items()}
+        report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
+
+
+def lose_a_server(ports: Sequence[int], victim: servers.Process, returns: Callable[[], None] | None,
+                  count: int) -> dict[str, float]:
+    """The victim is killed, unless it `returns`: then it hangs while all keys get a new value."""
+    def connect() -> pymemcache.HashClient:
+        return pymemcache.HashClient([(servers.LOOPBACK, port) for port in ports], timeout=5,
+                                     default_noreply=False, retry_attempts=0, dead_timeout=3600)
+
+    keys, cache, latest = [f"key:{number}" for number in range(count)], connect(), b"old"
+    cache.set_many(dict.fromkeys(keys, latest))
+    if returns:
+        torc_cluster.suspend(victim)
+    else:
+        victim.kill()
+        victim.wait()
+    for _ in range(2):  # a closed connection is one error, and a refused one makes the client drop the server
+        with contextlib.suppress(OSError, pymemcache.MemcacheError):
+            cache.get_many(keys)
+    if returns:
+        latest = b"new"
+        cache.set_many(dict.fromkeys(keys, latest))
+        victim.send_signal(signal.SIGCONT)
+        returns()
+        cache = connect()
+    values = cache.get_many(keys)
+    return {"misses": 100 * (count - len(values)) / count,
+            "stale values": 100 * sum(value != latest for value in values.values()) / count}
+
+
+def measure_loss(options: harness.Options, report: Report, label: str, returns: bool) -> None:
+    count = min(options.keys, LOSS_KEYS)
+    with contextlib.ExitStack() as stack:
+        three = [stack.enter_context(Memcached(servers.ALL_CORES)) for _ in range(3)]
+        theirs = lose_a_server([each.port for each in three], three[0].process,
+                               (lambda: None) if returns else None, count)
+    with torc_cluster.Cluster(3, [*servers.cluster_options(), "--memcached-port",
+                                  torc_cluster.MEMCACHED_PORT]) as cluster:
+        cluster[0].expected_to_end = not returns
+        ours = lose_a_server([node.memcached_port for node in cluster.nodes], cluster[0].process,
+                             cluster.wait_formed if returns else None, count)
+    for what in theirs:
+        report.row(f"{label}: {what}", {"memcached": round(theirs[what]), "Torc": ours[what]}, "%")
+
+
+def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
+    if any(map(report.wants, [MEMORY, *LOADS])):
+        with contextlib.ExitStack() as stack:
+            measure_one_server(options, report, stack)
+    report.table("of all keys, when one of three servers", ["memcached", "Torc"])
+    for label, returns in (("is killed", False), ("hangs and returns", True)):
+        if report.wants(label):
+            measure_loss(options, report, label, returns)
+
+
+if __name__ == "__main__":
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.rounds(11, 5)
+    benchmark.seconds(1, 0.3)
+    benchmark.keys()
+    benchmark.only()
+    benchmark.run(measure)
