@@ -3,6 +3,7 @@
  * again, and each child must be where look-ups find it. The input is also tried many times over
  * inside an array, so that a short input makes a large document.
  */
+#include "node/store/types/json/json_packed.h"
 #include "node/store/types/json/json_parse.h"
 #include "node/store/types/json/json_write.h"
 
@@ -29,6 +30,7 @@ static struct buf text_of(struct json_value value, const struct json_layout *lay
 /* Returns the height of the value. */
 static uint32_t check_children(struct json_value value)
 {
+    assert((value.large != NULL) == (json_size(value) > JSON_HEAD_SIZE + JSON_BODY_MAX));
     if (!json_is_container(value)) {
         return 0;
     }

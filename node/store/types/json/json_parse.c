@@ -220,7 +220,7 @@ static inline bool repeats_name(struct open_container *open, const uint8_t *entr
 }
 
 /* Takes in the entry that has just been written. A name that is repeated is so rare that the object
- * simply becomes large. */
+ * simply becomes large until its end. */
 static inline bool add_entry(struct parser *parser, struct open_container *open, uint8_t *entry,
                              const uint8_t *value)
 {
@@ -276,6 +276,20 @@ static inline bool parse_entries(struct parser *parser, struct open_container *o
     return true;
 }
 
+/* Moves an object that was large only because it repeated a name back into the buffer. Left large,
+ * it and each value around it would take a hundred bytes more: up to 70 times the text. */
+static void pack_again(struct parser *parser, struct open_container *open)
+{
+    parser->out = open->body;
+    for (const struct json_run *run = json_runs_first(&open->large->runs); run != NULL;
+         run = json_run_next(run)) {
+        memcpy(parser->out, run->entries, run->used);
+        parser->out += run->used;
+    }
+    json_large_destroy(open->large);
+    open->large = NULL;
+}
+
 static bool parse_container(struct parser *parser, enum json_kind kind)
 {
     if (parser->depth == JSON_DEPTH_MAX) {
@@ -293,6 +307,9 @@ static bool parse_container(struct parser *parser, enum json_kind kind)
         return false;
     }
     parser->depth--;
+    if (open.large != NULL && open.large->runs.total.size <= JSON_BODY_MAX) {
+        pack_again(parser, &open);
+    }
     if (open.large != NULL) {
         put_pointer(parser, value, open.large);
     } else {
