@@ -12,6 +12,7 @@ void json_call_init(struct json_call *json, struct call *call)
     json->call = call;
     json->mark = reply_mark(call);
     json->steps_left = call->may_defer ? CALL_STEPS_MAX : JSON_PATH_STEPS_MAX;
+    json->bytes_spent = 0;
     json->object = NULL;
     json->has_path = false;
     json->matches = json->inline_matches;
@@ -88,6 +89,11 @@ bool json_call_spend(struct json_call *json, uint64_t steps)
 
 bool json_call_spend_bytes(struct json_call *json, uint64_t size)
 {
+    json->bytes_spent += size;
+    if (json->bytes_spent >= CALL_REPLY_SMALL &&
+        json->bytes_spent > keyspace_allocation_max(json->call->keys)) {
+        return json_call_refuse(json, "OOM the result is too large for 'maxmemory'");
+    }
     return json_call_spend(json, size / JSON_STEP_BYTES) && !call_defer_copy(json->call, size);
 }
 
@@ -172,9 +178,16 @@ struct collector {
     bool has_ended; /* the command */
 };
 
+/* Of the most that a command may allocate. Keys are evicted for the matches, and their edits take
+ * several times as much again. */
+#define MATCHES_SHARE 8
+
 static bool grow_matches(struct json_call *json)
 {
     const size_t size = json->match_capacity * sizeof(*json->matches);
+    if (2 * size > keyspace_allocation_max(json->call->keys) / MATCHES_SHARE) {
+        return json_call_refuse(json, "OOM the path has too many matches for 'maxmemory'");
+    }
     if (size >= CALL_REPLY_SMALL && call_defer_copy(json->call, size)) {
         return false;
     }

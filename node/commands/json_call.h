@@ -21,8 +21,9 @@
 /* Must not be moved. */
 struct json_call {
     struct call *call;
-    size_t mark;         /* where the reply begins */
-    uint64_t steps_left; /* of work, until the call is deferred or refused */
+    size_t mark;          /* where the reply begins */
+    uint64_t steps_left;  /* of work, until the call is deferred or refused */
+    uint64_t bytes_spent; /* see json_call_spend_bytes */
     struct bytes key;
     uint64_t hash;
     struct object *object; /* NULL if the key is absent */
@@ -51,7 +52,8 @@ bool json_call_fail(struct json_call *json, int result);
 
 /* Counts work that is about to be done. */
 bool json_call_spend(struct json_call *json, uint64_t steps) TORC_MUST_USE;
-/* Counts the work of writing so many bytes, and waits for the memory. */
+/* Counts the work of writing so many bytes, and waits for the memory. A short path can ask for many
+ * times the document's size, so even a read is refused if --memory could never hold the sum. */
 bool json_call_spend_bytes(struct json_call *json, uint64_t size) TORC_MUST_USE;
 
 /* ---- arguments ---- */

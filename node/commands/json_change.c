@@ -98,8 +98,8 @@ static bool edit_matches(struct change *change, const struct changer *changer, b
         const struct json_value value = json->matches[i];
         if (fits(changer, value)) {
             /* An edit that replaces a member repeats its name. */
-            if (!json_call_spend(json, json_seek_steps(value) +
-                                           json_name(value).size / JSON_STEP_BYTES) ||
+            if (!json_call_spend(json, json_seek_steps(value)) ||
+                !json_call_spend_bytes(json, json_name(value).size) ||
                 !changer->change(change, value, replies_for_each || (!is_silent && i == last))) {
                 return false;
             }

@@ -225,6 +225,26 @@ START_TEST(a_result_that_would_be_huge_is_refused)
 }
 END_TEST
 
+START_TEST(a_result_that_memory_could_never_hold_is_refused)
+{
+    struct buf request = {0};
+    buf_append_format(&request, "JSON.SET long $ '{\"%050000d\":1}'", 0);
+    buf_append(&request, "", 1);
+    ck_assert_str_eq(run(buf_head(&request)), "+OK\r\n");
+    buf_deinit(&request);
+    set_numbers("k", 10000);
+    store_set_allocation_max(h.store, 280000);
+    EXPECT(&h, "JSON.TYPE k $[*]", "-OOM the path has too many matches for 'maxmemory'\r\n");
+    ck_assert_int_eq(*run("JSON.TYPE k $[:500]"), '*');
+    static const char *const requests[] = {"JSON.MGET long long long long long long $",
+                                           "JSON.NUMINCRBY long $[*,*,*,*,*,*] 1"};
+    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
+        EXPECT(&h, requests[i], "-OOM the result is too large for 'maxmemory'\r\n");
+    }
+    ck_assert_int_eq(*run("JSON.MGET long long long long $"), '*');
+}
+END_TEST
+
 START_TEST(no_document_is_created_while_older_nodes_run)
 {
     static const char *const requests[] = {"JSON.SET k $ 1", "JSON.MERGE k $ 1", "JSON.MSET k $ 1"};
@@ -251,6 +271,7 @@ int main(void)
     tcase_add_test(tests, depth_is_limited);
     tcase_add_test(tests, a_change_of_a_large_document_costs_its_path);
     tcase_add_test(tests, a_result_that_would_be_huge_is_refused);
+    tcase_add_test(tests, a_result_that_memory_could_never_hold_is_refused);
     tcase_add_test(tests, no_document_is_created_while_older_nodes_run);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
