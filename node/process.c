@@ -77,7 +77,7 @@ static int create_parts(struct node *node)
         node->slots[i].incoming = store_keyspace(node->incoming_store, (uint16_t)i);
     }
     memory_follow_config(node);
-    node_follow_trim_step(node);
+    node_follow_stream_options(node);
     node->control = control_create(node);
     if (node->control == NULL || control_create_persistence(node->control) != TORC_OK) {
         return TORC_ENOMEM;

@@ -34,10 +34,6 @@ static const char *missing_feature(unsigned type)
     case RDB_TEMPLATE_STRINGS_REFERENCE: return "the hash's template is in its file; import that";
     case RDB_ARRAY: return "Torc has no arrays";
     case RDB_KEY_METADATA: return "Torc has no modules, and so no metadata of keys";
-    case RDB_STREAM_8_6:
-    case RDB_STREAM_8_8:
-        return "Torc has no idempotent producers (XADD IDMP), and the stream has some; the source "
-               "forgets them after its IDMP-DURATION";
     default: return NULL;
     }
 }

@@ -12,7 +12,9 @@
 #define RDB_VERSION_OF_REDIS_7_0 10 /* adds functions, and counters to streams */
 #define RDB_VERSION_OF_REDIS_7_2 11 /* adds the active time of a stream's consumers */
 #define RDB_VERSION_OF_REDIS_7_4 12 /* adds hash fields that expire */
-#define RDB_VERSION_OF_VALKEY 80    /* the same for Valkey 9.0, which wrote version 11 before */
+#define RDB_VERSION_OF_REDIS_8_6 13 /* adds a stream's idempotent producers */
+#define RDB_VERSION_OF_REDIS_8_8 14 /* adds a stream's released entries */
+#define RDB_VERSION_OF_VALKEY 80    /* Valkey 9.0 adds hash fields that expire to version 11 */
 
 /* Several types share a type byte. The enum tells them apart by its higher bits. */
 #define RDB_VALKEY 0x100 /* added to the types that only Valkey has */

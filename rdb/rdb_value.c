@@ -171,7 +171,7 @@ static void walk_stream(struct rdb_walk *walk, unsigned type)
     walk_fields(walk, "ll");
     for (uint64_t left = rdb_walk_length(walk); left > 0 && !walk->in.failed; left--) {
         (void)rdb_walk_string(walk); /* an idempotent producer, and the ids that it has sent */
-        walk->foreign = walk_repeated(walk, "sll") > 0 || walk->foreign;
+        walk->members += walk_repeated(walk, "sll");
     }
     walk_fields(walk, "ll");
 }

@@ -64,6 +64,8 @@ uint64_t rdb_read_lost_flags(struct bytes tail)
 static const char *name_releases(uint16_t version)
 {
     return version >= RDB_VERSION_OF_VALKEY      ? "Valkey 9 or later"
+           : version >= RDB_VERSION_OF_REDIS_8_8 ? "Redis 8.8 or later"
+           : version >= RDB_VERSION_OF_REDIS_8_6 ? "Redis 8.6 or later"
            : version >= RDB_VERSION_OF_REDIS_7_4 ? "Redis 7.4 or later"
            : version >= RDB_VERSION_OF_REDIS_7_2 ? "Redis 7.2 or later, and Valkey"
            : version >= RDB_VERSION_OF_REDIS_7_0 ? "Redis 7.0 or later, and Valkey"

@@ -102,6 +102,8 @@ enum feature {
     FEATURE_DELAYED_FLUSH, /* a setting of the cluster says when to flush a database */
     FEATURE_NODE_STEPS,    /* one request has a transaction's steps, or commit, for several slots */
     FEATURE_ITEMS,         /* strings with memcached's flags and token */
+    FEATURE_STREAM_CLAIM,  /* XREADGROUP CLAIM, and waits for it */
+    FEATURE_EXTENDED_STREAMS, /* released entries (XNACK), idempotent producers (XADD IDMP) */
 
     FEATURE_COUNT
 };
@@ -187,6 +189,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_DELAYED_FLUSH] = 3,
     [FEATURE_NODE_STEPS] = 3,
     [FEATURE_ITEMS] = 3,
+    [FEATURE_STREAM_CLAIM] = 3,
+    [FEATURE_EXTENDED_STREAMS] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

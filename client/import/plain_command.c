@@ -47,25 +47,37 @@ static size_t simplify_hsetex(struct bytes *argv, size_t argc)
     return 2 + option_count + fields_count;
 }
 
+/* The source replicates XADD IDMP with the id that it chose, or with * if the message was a retry.
+ * A client's XADD would mean something else, so nodes have options for this meaning. */
+static bool mark_replayed(struct bytes *argv, size_t *index)
+{
+    const bool has_iid = bytes_equal_nocase(argv[*index], "idmp");
+    if (!has_iid && !bytes_equal_nocase(argv[*index], "idmpauto")) {
+        return false;
+    }
+    argv[*index] = has_iid ? BYTES_LITERAL("REPLAYIDMP") : BYTES_LITERAL("REPLAYIDMPAUTO");
+    *index += has_iid ? 2 : 1;
+    return true;
+}
+
 /* The source replicates "MAXLEN ~ 1000 LIMIT 50" as "MAXLEN = 1020 LIMIT 50", with the length that
  * remained. Replicas ignore that LIMIT, but a client may not send it. */
-static size_t drop_trim_limit(struct bytes *argv, size_t argc)
+static size_t simplify_stream_options(struct bytes *argv, size_t argc)
 {
     size_t limit_at = 0;
+    bool is_rough = false;
     for (size_t i = 2; i + 1 < argc; i++) {
         if (is_either(argv[i], "maxlen", "minid")) {
-            if (bytes_equal_nocase(argv[i + 1], "~")) {
-                return argc;
-            }
-            i += bytes_equal_nocase(argv[i + 1], "=") ? 2 : 1;
+            is_rough = bytes_equal_nocase(argv[i + 1], "~");
+            i += is_either(argv[i + 1], "=", "~") ? 2 : 1;
         } else if (bytes_equal_nocase(argv[i], "limit")) {
             limit_at = i++;
         } else if (!is_either(argv[i], "nomkstream", "keepref") &&
-                   !is_either(argv[i], "delref", "acked")) {
+                   !is_either(argv[i], "delref", "acked") && !mark_replayed(argv, &i)) {
             break; /* the id, and then fields of any name */
         }
     }
-    if (limit_at == 0) {
+    if (limit_at == 0 || is_rough) {
         return argc;
     }
     memmove(argv + limit_at, argv + limit_at + 2, (argc - limit_at - 2) * sizeof(*argv));
@@ -77,7 +89,7 @@ size_t plain_command(struct bytes *argv, size_t argc)
     if (bytes_equal_nocase(argv[0], "hsetex")) {
         return simplify_hsetex(argv, argc);
     }
-    return is_either(argv[0], "xadd", "xtrim") ? drop_trim_limit(argv, argc) : argc;
+    return is_either(argv[0], "xadd", "xtrim") ? simplify_stream_options(argv, argc) : argc;
 }
 
 /* In Redis 6, XCLAIM keeps an entry pending even if it was deleted from the stream. */
@@ -104,9 +116,8 @@ static enum replay_effect effect_in_stream(const struct bytes *argv, size_t argc
     enum replay_effect effect = EFFECT_SAME;
     for (size_t i = 2; i < argc; i++) {
         if (is_either(argv[i], "idmp", "idmpauto")) {
-            return EFFECT_REFUSED;
-        }
-        if (is_either(argv[i], "maxlen", "minid") || bytes_equal_nocase(argv[i], "limit")) {
+            i += bytes_equal_nocase(argv[i], "idmp") ? 2 : 1;
+        } else if (is_either(argv[i], "maxlen", "minid") || bytes_equal_nocase(argv[i], "limit")) {
             i += i + 1 < argc && is_either(argv[i + 1], "=", "~") ? 2 : 1;
         } else if (bytes_equal_nocase(argv[i], "acked")) {
             effect = EFFECT_SIMILAR;
@@ -133,10 +144,11 @@ enum replay_effect plain_command_effect(const struct bytes *argv, size_t argc)
                                                                                  : EFFECT_SAME;
     }
     if (is_either(argv[0], "georadius", "georadiusbymember") ||
-        bytes_equal_nocase(argv[0], "geosearchstore")) { /* ties and ANY make COUNT arbitrary */
-        return has_word(argv, argc, 3, "bypolygon") ? EFFECT_REFUSED
-               : has_word(argv, argc, 3, "count")   ? EFFECT_SIMILAR
-                                                    : EFFECT_SAME;
+        bytes_equal_nocase(argv[0], "geosearchstore")) {
+        /* Ties and ANY make COUNT arbitrary. Valkey misses members of some large polygons. */
+        return has_word(argv, argc, 3, "count") || has_word(argv, argc, 3, "bypolygon")
+                   ? EFFECT_SIMILAR
+                   : EFFECT_SAME;
     }
     return EFFECT_SAME;
 }

@@ -1,7 +1,7 @@
 /*
  * A source replicates some commands in forms that it would refuse from a client, or that only Redis
  * or only Valkey accepts. This module rewrites them into an equivalent form that a node accepts,
- * and recognizes commands that have no such form. Pure.
+ * and recognizes commands whose result may differ. Pure.
  */
 #ifndef TORC_CLIENT_IMPORT_PLAIN_COMMAND_H
 #define TORC_CLIENT_IMPORT_PLAIN_COMMAND_H
@@ -17,7 +17,6 @@ void plain_command_of_redis_6(struct bytes *argv, size_t argc);
 enum replay_effect {
     EFFECT_SAME,
     EFFECT_SIMILAR, /* several results are valid, and the source's choice is unknown */
-    EFFECT_REFUSED, /* it has an option that Torc does not have */
     EFFECT_FOREIGN, /* it changes a value that cannot be imported */
 };
 /* How the command's effect at a node compares with its effect at the source. The command must exist

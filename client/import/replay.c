@@ -150,9 +150,8 @@ static int skip(struct replay *replay, const struct command_keys *keys)
 static int check_file_command(const struct replay *replay, const struct command_keys *keys,
                               enum replay_effect effect)
 {
-    if (keys == NULL || effect == EFFECT_REFUSED) {
-        return refuse(replay, keys == NULL ? "is a command that Torc does not have"
-                                           : "has an option that Torc does not have");
+    if (keys == NULL) {
+        return refuse(replay, "is a command that Torc does not have");
     }
     if (effect == EFFECT_FOREIGN) {
         return refuse(replay, "changes a value that cannot be imported");

@@ -216,7 +216,11 @@ static void show_result(struct transfer *transfer, const struct download *downlo
     cells_number(size, (double)download->job->done, 1024);
     transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
                  readers, (double)(clock_now_ms() - transfer->begun_ms) / 1000);
-    if (file.version == RDB_VERSION_OF_REDIS_7_4) {
+    if (file.version == RDB_VERSION_OF_REDIS_8_6 || file.version == RDB_VERSION_OF_REDIS_8_8) {
+        transfer_say(transfer,
+                     "for older servers, export with --for valkey or --for redis-7.0: that "
+                     "leaves out the idempotent producers of streams\n");
+    } else if (file.version == RDB_VERSION_OF_REDIS_7_4) {
         transfer_say(transfer, "for Valkey 9, export with --for valkey\n");
     } else if (file.version == RDB_VERSION_OF_REDIS_7_2) {
         transfer_say(transfer, "for Redis 7.0, export with --for redis-7.0: that leaves out when "

@@ -19,8 +19,7 @@ static const char foreign_names[] =
     " armget armset arnext arop arring arscan arseek arset client|import-source"
     " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
     " cluster|migrateslots cluster|migration cluster|syncslots trimslots vadd vcard vdim vemb"
-    " vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord"
-    " xnack";
+    " vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim";
 
 /* ---- commands ---- */
 

@@ -1,5 +1,7 @@
 #include "node/commands/expired_fields.h"
 
+#include "node/commands/stream_idempotence.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -31,6 +33,11 @@ static struct object *find_rest(const struct call *call, struct bytes key, uint6
 
 struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash)
 {
+    struct object *object = keyspace_find(call->keys, key, hash);
+    if (object_type(object) == OBJECT_STREAM) {
+        idempotence_forget_expired(call, key, hash, object_stream(object));
+        return object;
+    }
     struct removal removal = {call, key};
     keyspace_hash_expire(call->keys, key, hash, call->now_ms, record_effect, &removal);
     return find_rest(call, key, hash);

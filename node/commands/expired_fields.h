@@ -11,7 +11,8 @@
 #include "node/store/types/hash/hash.h"
 
 /* One step of keyspace_hash_expire, with its effect and events. `key` must not lie in the hash.
- * Returns the hash; NULL if it has lost its last field. */
+ * Returns the hash; NULL if it has lost its last field. For a stream, this forgets expired messages
+ * of its producers instead. */
 struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash);
 
 /* The arguments that name fields: `count` of them, `step` apart, from `first` on. */

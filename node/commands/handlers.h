@@ -213,6 +213,10 @@
     X(torc_scan)                                                                                   \
     X(torc_scanslot)                                                                               \
     X(torc_unlock)                                                                                 \
+    X(torc_duplicate)                                                                              \
+    X(torc_forget)                                                                                 \
+    X(torc_release)                                                                                \
+    X(torc_remember)                                                                               \
     X(torc_xtrim)                                                                                  \
     X(touch)                                                                                       \
     X(ttl)                                                                                         \
@@ -223,6 +227,7 @@
     X(xadd)                                                                                        \
     X(xautoclaim)                                                                                  \
     X(xclaim)                                                                                      \
+    X(xcfgset)                                                                                     \
     X(xdel)                                                                                        \
     X(xdelex)                                                                                      \
     X(xgroup_create)                                                                               \
@@ -231,11 +236,13 @@
     X(xgroup_destroy)                                                                              \
     X(xgroup_help)                                                                                 \
     X(xgroup_setid)                                                                                \
+    X(xidmprecord)                                                                                 \
     X(xinfo_consumers)                                                                             \
     X(xinfo_groups)                                                                                \
     X(xinfo_help)                                                                                  \
     X(xinfo_stream)                                                                                \
     X(xlen)                                                                                        \
+    X(xnack)                                                                                       \
     X(xpending)                                                                                    \
     X(xrange)                                                                                      \
     X(xread)                                                                                       \

@@ -45,7 +45,7 @@ static const struct access accesses[] = {
      "xgroup|createconsumer",
      RW | KEY_INSERT, 0},
     {"setrange lset hmset hset zadd expire expireat persist pexpire pexpireat xack "
-     "xadd xclaim xgroup|setid xsetid",
+     "xadd xcfgset xclaim xidmprecord xnack xgroup|setid xsetid",
      RW | KEY_UPDATE, 0},
     {"hexpire hexpireat hpersist hpexpire hpexpireat hsetex", RW | KEY_UPDATE, 0},
     {"hgetdel", RW | KEY_ACCESS | KEY_DELETE, 0},

@@ -120,9 +120,10 @@ void key_log_add_effect(struct key_log *log, unsigned database, size_t argc,
                     : may_wake   ? KEY_USE_GROUPS
                                  : KEY_USE_PENDING,
                     database, argv[2]);
-    } else if (is(name, "xack")) {
+    } else if (is(name, "xack") || is(name, "xcfgset") || is(name, "torc.remember") ||
+               is(name, "torc.forget") || is(name, "torc.duplicate")) {
         key_log_add(log, KEY_USE_PENDING, database, argv[1]);
-    } else if (is(name, "xsetid") || is(name, "torc.deliver")) {
+    } else if (is(name, "xsetid") || is(name, "torc.deliver") || is(name, "torc.release")) {
         key_log_add(log, KEY_USE_GROUPS, database, argv[1]);
     } else if (is(name, "torc.swapslot")) {
         key_log_add(log, KEY_USE_SWAP, database_of(argv[2]), BYTES_LITERAL(""));

@@ -1,16 +1,20 @@
 /*
  * XADD. The replicas are told the id that was chosen, and up to which entry the stream was trimmed.
+ * With IDMP, a second effect tells them the message to remember.
  */
 #include "base/consume.h"
 #include "base/error.h"
 #include "node/commands/command_errors.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/commands/stream_idempotence.h"
 #include "node/commands/stream_trim.h"
 
 #include <stdlib.h>
 
 struct addition {
     struct trim trim;
+    struct idempotence idempotence;
     bool create;
     enum { ID_GIVEN, ID_TIME_GIVEN, ID_CHOSEN } form;
     struct stream_id id;
@@ -35,6 +39,12 @@ static bool id_parse(struct call *call, size_t index, struct addition *out)
     return stream_id_argument(call, index, &out->id);
 }
 
+/* Saves the comparisons with options for the ids of most commands, and of all effects. */
+static bool is_number(struct bytes text)
+{
+    return text.size > 0 && *text.data >= '0' && *text.data <= '9';
+}
+
 static bool addition_parse(struct call *call, struct addition *out)
 {
     size_t i = 2;
@@ -45,7 +55,9 @@ static bool addition_parse(struct call *call, struct addition *out)
         }
         if (call_argument_is(call, i, "nomkstream")) {
             out->create = false;
-        } else if (!trim_option_parse(call, &i, &out->trim, &known)) {
+        } else if (!trim_option_parse(call, &i, &out->trim, &known) ||
+                   (!known && !is_number(call->argv[i]) &&
+                    !idempotence_option_parse(call, &i, &out->idempotence, &known))) {
             return false;
         }
         if (!known) {
@@ -54,6 +66,11 @@ static bool addition_parse(struct call *call, struct addition *out)
     }
     if (i < call->argc && !id_parse(call, i, out)) {
         return false;
+    }
+    if (i < call->argc && idempotence_is_given(&out->idempotence) && out->form != ID_CHOSEN &&
+        !out->idempotence.is_replayed) {
+        return refuse_call(call,
+                           "syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
     }
     if (!trim_options_ok(call, &out->trim)) {
         return false;
@@ -145,6 +162,31 @@ static bool defer_trim(struct call *call, const struct object *object, struct tr
     return trim_defer(call, object, &trim, trim_count(call, stream, &trim));
 }
 
+/* Adds the entry, and remembers its message: both or neither. *object is the stream, or NULL before
+ * its first entry. False after an error was replied. */
+static bool add(struct call *call, struct addition *addition, struct object **object)
+{
+    const struct bytes key = call->argv[1];
+    const bool is_new = *object == NULL;
+    const struct stream_id last_id = is_new ? STREAM_ID_MIN : object_stream(*object)->last_id;
+    if (!stream_change_ok(call, keyspace_stream_add(call->keys, key, call->hash, addition->id,
+                                                    call->argv + addition->pairs,
+                                                    (call->argc - addition->pairs) / 2, object))) {
+        return false;
+    }
+    addition->idempotence.message.id = addition->id;
+    if (!idempotence_is_given(&addition->idempotence) ||
+        idempotence_remember(call, &addition->idempotence.message)) {
+        return true;
+    }
+    if (is_new) {
+        (void)keyspace_delete(call->keys, key, call->hash);
+    } else {
+        keyspace_stream_retract(call->keys, key, call->hash, last_id);
+    }
+    return false;
+}
+
 void xadd_command(struct call *call)
 {
     struct addition addition = {.create = true, .trim = {.limit = -1}};
@@ -161,13 +203,14 @@ void xadd_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    if (object != NULL && defer_trim(call, object, addition.trim)) {
+    const bool is_idempotent = idempotence_is_given(&addition.idempotence);
+    if ((object != NULL && defer_trim(call, object, addition.trim)) ||
+        (is_idempotent && idempotence_answer_retry(call, object, &addition.idempotence,
+                                                   addition.pairs, addition.form != ID_CHOSEN))) {
         return;
     }
     if ((object == NULL && !stream_known_everywhere(call)) || !choose_id(call, object, &addition) ||
-        !stream_change_ok(call, keyspace_stream_add(call->keys, key, call->hash, addition.id,
-                                                    call->argv + addition.pairs,
-                                                    (call->argc - addition.pairs) / 2, &object))) {
+        !add(call, &addition, &object)) {
         return;
     }
     struct stream *stream = object_stream(object);
@@ -178,6 +221,9 @@ void xadd_command(struct call *call)
     }
     keyspace_touch(call->keys, object, call->now_ms);
     tell(call, &addition, stream, count > 0 && !by_rule);
+    if (is_idempotent) {
+        idempotence_tell(call, stream, &addition.idempotence.message);
+    }
     if (TORC_UNLIKELY(by_rule)) {
         (void)trim_by_rule(call, stream, &addition.trim, count);
     }

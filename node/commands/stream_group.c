@@ -173,9 +173,11 @@ static void effect_deliver(struct call *call, const struct group_place *place,
                            const struct delivery *delivery)
 {
     const struct stream_group *group = place->group;
-    /* A reader that was woken to fetch entries may leave some for the next reader. */
+    /* A reader that was woken to fetch entries may leave some for the next reader. And XCLAIM
+     * with IDLE may make an entry claimable. */
     const bool has_more = stream_id_compare(stream_top_id(place->stream), group->last_id) > 0;
-    call_change(call, has_more ? KEY_USE_GROUPS : KEY_USE_PENDING, place->key);
+    const bool is_backdated = delivery->count > 0 && delivery->delivered_ms < call->now_ms;
+    call_change(call, has_more || is_backdated ? KEY_USE_GROUPS : KEY_USE_PENDING, place->key);
     if (call->effects == NULL) {
         return;
     }

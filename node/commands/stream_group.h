@@ -28,6 +28,12 @@ bool group_require(struct call *call, size_t key_index, struct bytes group, cons
 /* Replies "NOGROUP No such consumer group ... for key name ...". */
 void group_reply_absent(struct call *call, struct bytes key, struct bytes group);
 
+/* The name that replies give the entry's consumer; empty for a released entry. */
+static inline struct bytes pending_owner(const struct group_pending *pending)
+{
+    return pending->consumer == NULL ? BYTES_LITERAL("") : consumer_name(pending->consumer);
+}
+
 /* A growing list of ids, which needs no allocation while it is short. */
 struct id_list {
     struct stream_id *items;

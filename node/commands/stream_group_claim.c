@@ -6,9 +6,6 @@
 #include "node/commands/stream_options.h"
 #include "node/resp/number.h"
 
-/* Deliveries are counted in 32 bits: see stream_pending.h. */
-#define DELIVERIES_MAX (UINT32_MAX - 1)
-
 struct claim {
     struct group_place place;
     struct delivery delivery;
@@ -62,9 +59,9 @@ static bool consider(struct call *call, struct claim *claim, struct stream_id id
         (pending == NULL || !claim->keeps_deleted)) {
         return pending == NULL || id_list_add(&claim->deleted, id);
     }
-    if (pending == NULL
-            ? !claim->force
-            : claim->idle_ms > 0 && call_time_ms(call) < pending->delivered_ms + claim->idle_ms) {
+    if (pending == NULL ? !claim->force
+                        : pending->consumer != NULL && claim->idle_ms > 0 &&
+                              call_time_ms(call) < pending->delivered_ms + claim->idle_ms) {
         return true;
     }
     if (!id_list_add(&claim->taken, id)) {
@@ -130,9 +127,9 @@ static bool read_valued(struct call *call, size_t at, struct claim *claim)
             return false;
         }
         claim->delivery.counts_on = number < 0;
-        claim->delivery.deliveries = number < 0                ? 1
-                                     : number > DELIVERIES_MAX ? DELIVERIES_MAX
-                                                               : (uint32_t)number;
+        claim->delivery.deliveries = number < 0            ? 1
+                                     : number > UINT32_MAX ? UINT32_MAX
+                                                           : (uint32_t)number;
     } else {
         return stream_id_argument(call, at + 1, &claim->delivery.last_id);
     }

@@ -38,13 +38,16 @@ static void reply_pending(struct reply_writer *writer, const struct stream_group
     const size_t all = consumer != NULL ? consumer->pending.count : group->pending.count;
     const size_t count = limit == 0 || all < limit ? all : (size_t)limit;
     reply_named_count(writer, "pel-count", all);
+    if (consumer == NULL && group->released_count > 0) {
+        reply_named_count(writer, "nacked-count", group->released_count);
+    }
     reply_bulk_text(writer, "pending");
     reply_array(writer, count);
     for (size_t i = 0; i < count && group_next_pending(&cursor, &pending); i++) {
         reply_array(writer, consumer == NULL ? 4 : 3);
         reply_stream_id(writer, pending.id);
         if (consumer == NULL) {
-            reply_bulk(writer, consumer_name(pending.consumer));
+            reply_bulk(writer, pending_owner(&pending));
         }
         reply_integer(writer, (int64_t)pending.delivered_ms);
         reply_integer(writer, (int64_t)pending.deliveries);
@@ -77,7 +80,7 @@ void reply_groups(struct reply_writer *writer, const struct stream *stream, uint
     reply_array(writer, count);
     for (size_t i = 0; i < count; i++) {
         const struct stream_group *group = groups_at(stream->groups, i);
-        reply_map(writer, 7);
+        reply_map(writer, group->released_count > 0 ? 8 : 7);
         reply_bulk_text(writer, "name");
         reply_bulk(writer, group_name(group));
         reply_progress(writer, stream, group);

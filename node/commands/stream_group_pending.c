@@ -97,10 +97,13 @@ static void reply_summary(struct call *call, const struct stream_group *group)
     reply_array_before(call, mark, count);
 }
 
-/* Milliseconds since the last delivery. */
+/* Milliseconds since the last delivery; -1 for a released entry. */
 static int64_t idle_time(const struct call *call, const struct group_pending *pending)
 {
     const uint64_t now_ms = call_time_ms(call);
+    if (pending->consumer == NULL) {
+        return -1;
+    }
     return now_ms > pending->delivered_ms ? (int64_t)(now_ms - pending->delivered_ms) : 0;
 }
 
@@ -120,7 +123,7 @@ static void reply_pending(struct call *call, const struct stream_group *group,
            stream_id_compare(pending.id, range->last) <= 0) {
         reply_array(call->reply, 4);
         reply_stream_id(call->reply, pending.id);
-        reply_bulk(call->reply, consumer_name(pending.consumer));
+        reply_bulk(call->reply, pending_owner(&pending));
         reply_integer(call->reply, idle_time(call, &pending));
         reply_integer(call->reply, (int64_t)pending.deliveries);
         count++;

@@ -1,10 +1,13 @@
-/* XREADGROUP: what is new to a group, or what a consumer has not acknowledged. */
+/* XREADGROUP: what is new to a group, after what CLAIM takes over; or what a consumer has not
+ * acknowledged. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_group.h"
 #include "node/commands/stream_options.h"
 #include "node/commands/stream_read_options.h"
+#include "node/store/types/stream/stream_claimable.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* One of the streams to read. */
@@ -51,12 +54,51 @@ static bool has_something(const struct source *source)
            stream_id_compare(stream_top_id(source->place.stream), source->place.group->last_id) > 0;
 }
 
-bool group_read_waits(const struct object *object, struct bytes group)
+static bool claims(const struct group_read *read, const struct source *source)
 {
-    const struct stream *stream =
-        object != NULL && object_type(object) == OBJECT_STREAM ? object_stream(object) : NULL;
-    const struct stream_group *found = stream == NULL ? NULL : groups_find(stream->groups, group);
-    return found != NULL && stream_id_compare(stream_top_id(stream), found->last_id) <= 0;
+    return read->options.claim_idle_ms != CLAIM_NEVER && source->is_new;
+}
+
+/* As claimable_find. */
+static bool find_claimable(const struct call *call, const struct group_read *read,
+                           const struct source *source, uint64_t steps, struct buf *out)
+{
+    const struct claim_terms terms = {.stream = source->place.stream,
+                                      .group = source->place.group,
+                                      .now_ms = call_time_ms(call),
+                                      .idle_ms = read->options.claim_idle_ms};
+    return claimable_find(&terms, read->options.limit, steps, out);
+}
+
+/* NULL if the object is NULL or no stream, or lacks the group. */
+static const struct stream_group *find_group(const struct object *object, struct bytes name)
+{
+    const bool is_stream = object != NULL && object_type(object) == OBJECT_STREAM;
+    return is_stream ? groups_find(object_stream(object)->groups, name) : NULL;
+}
+
+uint64_t group_claimable_in_ms(const struct object *object, const struct awaited_group *awaited,
+                               uint64_t now_ms, uint32_t horizon_ms)
+{
+    const struct stream_group *group = find_group(object, awaited->group);
+    if (group == NULL) {
+        return horizon_ms;
+    }
+    const struct claim_terms terms = {.stream = object_stream(object),
+                                      .group = group,
+                                      .now_ms = now_ms,
+                                      .idle_ms = awaited->claim_idle_ms};
+    return claimable_in_ms(&terms, horizon_ms);
+}
+
+bool group_read_waits(const struct call *call, const struct object *object,
+                      const struct awaited_group *awaited)
+{
+    const struct stream_group *group = find_group(object, awaited->group);
+    return group != NULL &&
+           stream_id_compare(stream_top_id(object_stream(object)), group->last_id) <= 0 &&
+           (awaited->claim_idle_ms == CLAIM_NEVER ||
+            group_claimable_in_ms(object, awaited, call_time_ms(call), 1) > 0);
 }
 
 bool group_note_asked(struct call *call, const struct object *object,
@@ -67,9 +109,40 @@ bool group_note_asked(struct call *call, const struct object *object,
     return consumer_note_seen(call, object_key(object), consumer);
 }
 
+/* With CLAIM, an entry also shows how long it was idle, and how often it was delivered before. */
+static void reply_with_past(struct call *call, struct stream_entry *entry, uint64_t idle_ms,
+                            uint64_t deliveries)
+{
+    reply_array(call->reply, 4);
+    reply_stream_entry_items(call->reply, entry);
+    reply_integer(call->reply, (int64_t)idle_ms);
+    reply_integer(call->reply, (int64_t)deliveries);
+}
+
+/* `claimable` has a struct group_pending for each entry. */
+static bool reply_claimed(struct call *call, const struct source *source,
+                          const struct buf *claimable, struct id_list *ids)
+{
+    const uint64_t now_ms = call_time_ms(call);
+    struct group_pending pending;
+    struct stream_entry entry;
+    for (size_t at = 0; at < buf_size(claimable); at += sizeof(pending)) {
+        memcpy(&pending, buf_head(claimable) + at, sizeof(pending));
+        const bool found = stream_find(source->place.stream, pending.id, &entry);
+        assert(found);
+        if (!id_list_add(ids, pending.id)) {
+            return false;
+        }
+        reply_with_past(call, &entry,
+                        now_ms > pending.delivered_ms ? now_ms - pending.delivered_ms : 0,
+                        pending.deliveries);
+    }
+    return true;
+}
+
 /* Entries that the group has not had. */
-static bool reply_new(struct call *call, const struct source *source, uint64_t limit,
-                      struct id_list *ids)
+static bool reply_new(struct call *call, const struct group_read *read, const struct source *source,
+                      uint64_t limit, struct id_list *ids)
 {
     struct stream_cursor cursor;
     struct stream_entry entry;
@@ -82,7 +155,8 @@ static bool reply_new(struct call *call, const struct source *source, uint64_t l
         if (!id_list_add(ids, entry.id)) {
             return false;
         }
-        reply_stream_entry(call->reply, &entry);
+        claims(read, source) ? reply_with_past(call, &entry, 0, 0)
+                             : reply_stream_entry(call->reply, &entry);
     }
     return true;
 }
@@ -115,25 +189,55 @@ static bool reply_history(struct call *call, const struct source *source,
     return true;
 }
 
-/* Replies with the entries of one stream, and delivers them. False: the reply from `mark` on is an
+static bool fail(struct call *call, size_t mark)
+{
+    reply_undo(call, mark);
+    call_reply_no_memory(call);
+    return false;
+}
+
+/* Replies with the claimable entries, and delivers them. False: the reply from `mark` on is an
  * error. */
-static bool serve(struct call *call, const struct group_read *read, const struct source *source,
-                  size_t mark)
+static bool serve_claimed(struct call *call, const struct group_read *read,
+                          const struct source *source, const struct buf *claimable, size_t mark)
 {
     struct id_list ids;
-    size_t count = 0;
+    id_list_init(&ids);
+    bool served = reply_claimed(call, source, claimable, &ids) || fail(call, mark);
+    if (served) {
+        struct delivery delivery = {.consumer = read->options.consumer,
+                                    .ids = ids.items,
+                                    .count = ids.count,
+                                    .delivered_ms = call_time_ms(call),
+                                    .deliveries = 1,
+                                    .counts_on = true};
+        served = group_deliver(call, &source->place, &delivery, mark);
+    }
+    id_list_deinit(&ids);
+    return served;
+}
+
+/* As serve_claimed, for all entries of one stream. */
+static bool serve(struct call *call, const struct group_read *read, const struct source *source,
+                  const struct buf *claimable, size_t mark)
+{
+    struct id_list ids;
+    size_t count = buf_size(claimable) / sizeof(struct group_pending);
     const size_t begin = reply_mark(call);
+    if (count > 0 && !serve_claimed(call, read, source, claimable, mark)) {
+        return false;
+    }
     id_list_init(&ids);
     bool served;
     if (source->is_new) {
-        served = reply_new(call, source, read->options.limit, &ids);
-        count = ids.count;
+        served = reply_new(call, read, source, read->options.limit - count, &ids);
+        count += ids.count;
     } else {
         served = reply_history(call, source,
                                group_find_consumer(source->place.group, read->options.consumer),
                                read->options.limit, &ids, &count);
     }
-    if (served) {
+    if (served || fail(call, mark)) {
         reply_array_before(call, begin, count);
         struct delivery delivery = {.consumer = read->options.consumer,
                                     .ids = ids.items,
@@ -145,12 +249,35 @@ static bool serve(struct call *call, const struct group_read *read, const struct
                                     .is_new = source->is_new,
                                     .no_ack = source->is_new && read->options.no_ack};
         served = group_deliver(call, &source->place, &delivery, mark);
-    } else {
-        reply_undo(call, mark);
-        call_reply_no_memory(call);
     }
     id_list_deinit(&ids);
     return served;
+}
+
+/* Serves a stream if it has something, and counts it in *served. False as for serve. */
+static bool visit(struct call *call, const struct group_read *read, const struct source *source,
+                  size_t mark, size_t *served)
+{
+    struct buf claimable = {0};
+    bool ok;
+    if (TORC_UNLIKELY(claims(read, source))) {
+        (void)find_claimable(call, read, source, UINT64_MAX, &claimable);
+    }
+    if (claimable.failed) {
+        ok = fail(call, mark);
+    } else if (buf_size(&claimable) > 0 || has_something(source)) { /* not if it was named before */
+        if (call->reply->protocol == 2) {
+            reply_array(call->reply, 2);
+        }
+        reply_bulk(call->reply, source->place.key);
+        ok = serve(call, read, source, &claimable, mark);
+        ++*served;
+    } else {
+        struct delivery seen = {.consumer = read->options.consumer};
+        ok = group_deliver(call, &source->place, &seen, mark);
+    }
+    buf_deinit(&claimable);
+    return ok;
 }
 
 /* Puts the header of the whole reply in front of what came of so many streams. */
@@ -171,21 +298,8 @@ static bool serve_all(struct call *call, const struct group_read *read)
     const size_t mark = reply_mark(call);
     size_t served = 0;
     for (size_t i = 0; i < read->options.count; i++) {
-        const struct source *source = &read->sources[i];
-        if (has_something(source)) { /* not so if it was named before */
-            if (call->reply->protocol == 2) {
-                reply_array(call->reply, 2);
-            }
-            reply_bulk(call->reply, source->place.key);
-            if (!serve(call, read, source, mark)) {
-                return true;
-            }
-            served++;
-        } else {
-            struct delivery seen = {.consumer = read->options.consumer};
-            if (!group_deliver(call, &source->place, &seen, mark)) {
-                return true;
-            }
+        if (!visit(call, read, &read->sources[i], mark, &served)) {
+            return true;
         }
     }
     if (served > 0) {
@@ -207,6 +321,24 @@ static uint64_t steps_of(const struct group_read *read, const struct source *sou
     return count > stream->count ? count : stream_entry_steps(stream, count); /* some are deleted */
 }
 
+#define CLAIM_STEPS 4 /* for each pending entry that CLAIM looks at: see call_defer */
+
+/* The work of CLAIM shows only during its search, so many pending entries are searched twice. */
+static uint64_t claim_steps_of(const struct call *call, const struct group_read *read,
+                               const struct source *source)
+{
+    const uint64_t pending = source->place.group->pending.count;
+    uint64_t count = pending < read->options.limit ? pending : read->options.limit;
+    if (call->may_defer && pending > CALL_STEPS_MAX / CLAIM_STEPS) {
+        struct buf claimable = {0};
+        const bool ended =
+            find_claimable(call, read, source, CALL_STEPS_MAX / CLAIM_STEPS, &claimable);
+        count = ended ? buf_size(&claimable) / sizeof(struct group_pending) : pending;
+        buf_deinit(&claimable);
+    }
+    return CLAIM_STEPS * count + stream_entry_steps(source->place.stream, count);
+}
+
 static void read_group(struct call *call, const struct group_read *read)
 {
     uint64_t steps = 0;
@@ -214,7 +346,9 @@ static void read_group(struct call *call, const struct group_read *read)
         if (!read_source(call, read, i)) {
             return;
         }
-        steps += has_something(&read->sources[i]) ? steps_of(read, &read->sources[i]) : 0;
+        const struct source *source = &read->sources[i];
+        steps += has_something(source) ? steps_of(read, source) : 0;
+        steps += claims(read, source) ? claim_steps_of(call, read, source) : 0;
     }
     if (call_defer(call, steps) || serve_all(call, read)) {
         return;

@@ -4,6 +4,7 @@
 #include "node/commands/stream.h"
 #include "node/commands/stream_group_info.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_producers.h"
 
 static void reply_id_field(struct call *call, const char *name, struct stream_id id)
 {
@@ -24,7 +25,22 @@ static void reply_edge(struct call *call, const char *name, const struct stream 
     }
 }
 
-#define FIELDS_OF_BOTH 7
+/* Some clients fail at a field that they do not know. So only a stream that has been used with
+ * idempotent producers shows the fields about those. */
+static size_t count_numbers(const struct stream *stream)
+{
+    return stream->producers == NULL ? 7 : 13;
+}
+
+static void reply_producers(struct call *call, const struct producers *producers)
+{
+    reply_named_count(call->reply, "idmp-duration", producers->limits.duration_s);
+    reply_named_count(call->reply, "idmp-maxsize", producers->limits.count_max);
+    reply_named_count(call->reply, "pids-tracked", producers->count);
+    reply_named_count(call->reply, "iids-tracked", producers->message_count);
+    reply_named_count(call->reply, "iids-added", producers->added);
+    reply_named_count(call->reply, "iids-duplicates", producers->duplicates);
+}
 
 static void reply_numbers(struct call *call, const struct stream *stream)
 {
@@ -35,6 +51,9 @@ static void reply_numbers(struct call *call, const struct stream *stream)
     reply_id_field(call, "max-deleted-entry-id", stream->max_deleted_id);
     reply_named_count(call->reply, "entries-added", stream->entries_added);
     reply_id_field(call, "recorded-first-entry-id", stream_first_id(stream));
+    if (stream->producers != NULL) {
+        reply_producers(call, stream->producers);
+    }
 }
 
 #define FULL_ENTRIES 10 /* unless COUNT says something else */
@@ -75,7 +94,7 @@ void xinfo_stream_command(struct call *call)
     }
     const struct stream *stream = object_stream(object);
     if (!full) {
-        reply_map(call->reply, FIELDS_OF_BOTH + 3);
+        reply_map(call->reply, count_numbers(stream) + 3);
         reply_numbers(call, stream);
         reply_named_count(call->reply, "groups", groups_count(stream->groups));
         reply_edge(call, "first-entry", stream, false);
@@ -90,7 +109,7 @@ void xinfo_stream_command(struct call *call)
         return;
     }
     struct stream_cursor cursor;
-    reply_map(call->reply, FIELDS_OF_BOTH + 2);
+    reply_map(call->reply, count_numbers(stream) + 2);
     reply_numbers(call, stream);
     reply_bulk_text(call->reply, "entries");
     reply_array(call->reply, count);

@@ -108,6 +108,11 @@ void reply_stream_id(struct reply_writer *writer, struct stream_id id)
 void reply_stream_entry(struct reply_writer *writer, struct stream_entry *entry)
 {
     reply_array(writer, 2);
+    reply_stream_entry_items(writer, entry);
+}
+
+void reply_stream_entry_items(struct reply_writer *writer, struct stream_entry *entry)
+{
     reply_stream_id(writer, entry->id);
     reply_array(writer, 2 * (size_t)entry->count);
     while (entry->count > 0) {

@@ -29,5 +29,7 @@ uint64_t stream_entry_steps(const struct stream *stream, uint64_t count);
 void reply_stream_id(struct reply_writer *writer, struct stream_id id);
 /* The id, then an array of all fields with their values. The entry is used up. */
 void reply_stream_entry(struct reply_writer *writer, struct stream_entry *entry);
+/* The same two items, without the header of their array. */
+void reply_stream_entry_items(struct reply_writer *writer, struct stream_entry *entry);
 
 #endif

@@ -1,9 +1,11 @@
 #include "node/commands/stream_read_options.h"
 
 #include "node/commands/command.h"
+#include "node/commands/common.h"
 #include "node/commands/timeout.h"
 #include "node/resp/number.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 struct stream_read_places stream_read_places(const struct bytes *argv, size_t argc)
@@ -25,6 +27,9 @@ struct stream_read_places stream_read_places(const struct bytes *argv, size_t ar
             at += 3;
         } else if (bytes_equal_nocase(argv[at], "noack")) {
             at++;
+        } else if (bytes_equal_nocase(argv[at], "claim")) {
+            places.claim = at + 1;
+            at += 2;
         } else {
             break;
         }
@@ -68,6 +73,19 @@ static bool read_limit(struct call *call, size_t index, uint64_t *limit)
     return true;
 }
 
+static bool read_claim(struct call *call, size_t index, uint64_t *idle_ms)
+{
+    int64_t number;
+    if (!parse_int64(call->argv[index], &number)) {
+        return refuse_call(call, "min-idle-time is not an integer or out of range");
+    }
+    if (number < 0) {
+        return refuse_call(call, "min-idle-time must be a positive integer");
+    }
+    *idle_ms = (uint64_t)number;
+    return known_everywhere(call, FEATURE_STREAM_CLAIM, "CLAIM");
+}
+
 /* One option; *at is moved to its last word. */
 static bool read_option(struct call *call, bool of_group, size_t *at,
                         struct stream_read_options *out)
@@ -89,13 +107,17 @@ static bool read_option(struct call *call, bool of_group, size_t *at,
         out->no_ack = true;
         return only_for_groups(call, of_group, "NOACK");
     }
+    if (more > 0 && call_argument_is(call, *at, "claim")) {
+        return only_for_groups(call, of_group, "CLAIM") &&
+               read_claim(call, ++*at, &out->claim_idle_ms);
+    }
     call_reply_syntax_error(call);
     return false;
 }
 
 bool stream_read_options(struct call *call, bool of_group, struct stream_read_options *out)
 {
-    *out = (struct stream_read_options){.limit = UINT64_MAX};
+    *out = (struct stream_read_options){.limit = UINT64_MAX, .claim_idle_ms = CLAIM_NEVER};
     for (size_t at = 1; at < call->argc; at++) {
         if (at + 1 < call->argc && call_argument_is(call, at, "streams")) {
             if (!read_streams(call, at + 1, of_group, out)) {
@@ -121,9 +143,24 @@ bool stream_read_options(struct call *call, bool of_group, struct stream_read_op
 
 #define GROUP_PREFIX BYTES_LITERAL("group ")
 #define READER_PREFIX BYTES_LITERAL("reader ")
+#define CLAIM_PREFIX BYTES_LITERAL("claim ")
+
+struct awaited_group awaited_group_of(const struct bytes *argv, size_t argc)
+{
+    const struct stream_read_places places = stream_read_places(argv, argc);
+    int64_t idle_ms;
+    const bool claims = places.claim != 0 && parse_int64(argv[places.claim], &idle_ms);
+    return (struct awaited_group){.group = argv[places.group],
+                                  .consumer = argv[places.group + 1],
+                                  .claim_idle_ms = claims ? (uint64_t)idle_ms : CLAIM_NEVER};
+}
 
 void awaited_group_write(struct buf *out, const struct awaited_group *awaited)
 {
+    if (awaited->claim_idle_ms != CLAIM_NEVER) {
+        buf_append(out, CLAIM_PREFIX.data, CLAIM_PREFIX.size);
+        buf_append_format(out, "%" PRIu64 " ", awaited->claim_idle_ms);
+    }
     const struct bytes prefix = awaited->consumer.data == NULL ? GROUP_PREFIX : READER_PREFIX;
     buf_append(out, prefix.data, prefix.size);
     if (awaited->consumer.data != NULL) {
@@ -141,18 +178,32 @@ static struct bytes behind(struct bytes word, struct bytes prefix)
                : (struct bytes){NULL, 0};
 }
 
+/* If the word begins with the prefix, a number and a blank, removes those from the word. */
+static bool take_number(struct bytes *word, struct bytes prefix, uint64_t *number)
+{
+    const struct bytes rest = behind(*word, prefix);
+    const char *blank = rest.data == NULL ? NULL : memchr(rest.data, ' ', rest.size);
+    const size_t digits = blank == NULL ? 0 : (size_t)(blank - rest.data);
+    if (blank == NULL || !parse_uint64((struct bytes){rest.data, digits}, number) ||
+        *number > INT64_MAX) {
+        return false;
+    }
+    *word = (struct bytes){blank + 1, rest.size - digits - 1};
+    return true;
+}
+
 struct awaited_group awaited_group_read(struct bytes word)
 {
-    const struct bytes rest = behind(word, READER_PREFIX);
-    const char *blank = rest.data == NULL ? NULL : memchr(rest.data, ' ', rest.size);
-    if (blank == NULL) {
-        return (struct awaited_group){.group = behind(word, GROUP_PREFIX)};
+    struct awaited_group awaited = {.claim_idle_ms = CLAIM_NEVER};
+    uint64_t number;
+    if (take_number(&word, CLAIM_PREFIX, &number)) {
+        awaited.claim_idle_ms = number;
     }
-    const size_t digits = (size_t)(blank - rest.data);
-    const size_t names_size = rest.size - digits - 1;
-    uint64_t size = 0;
-    if (!parse_uint64((struct bytes){rest.data, digits}, &size) || size > names_size) {
-        return (struct awaited_group){0};
+    if (!take_number(&word, READER_PREFIX, &number)) {
+        awaited.group = behind(word, GROUP_PREFIX);
+    } else if (number <= word.size) {
+        awaited.group = (struct bytes){word.data, number};
+        awaited.consumer = (struct bytes){word.data + number, word.size - number};
     }
-    return (struct awaited_group){{blank + 1, size}, {blank + 1 + size, names_size - size}};
+    return awaited;
 }

@@ -146,6 +146,8 @@ struct config {
     _Atomic uint32_t idle_timeout_s;          /* Redis's timeout; default 0 = never */
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
     _Atomic uint64_t trim_step_max;           /* stream-node-max-entries; 0 = no limit */
+    _Atomic uint32_t producer_duration_s;     /* stream-idmp-duration */
+    _Atomic uint32_t producer_count_max;      /* stream-idmp-maxsize */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int cluster_commands;   /* 0 = the client port hides the cluster; default yes */
     _Atomic int direct_port_events; /* enum direct_port_events */

@@ -72,7 +72,7 @@ static const char *const idle[] = {
     "prefetch-batch-max-size", "rdb-version-check", "rdma-bind", "rdma-completion-vector",
     "rdma-port", "rdma-rx-size", "repl-mptcp", "repl-rdb-channel", "replica-full-sync-buffer-limit",
     "slot-migration-max-failover-repl-bytes", "slowlog-entry-max-argc",
-    "slowlog-entry-max-string-len", "stream-idmp-duration", "stream-idmp-maxsize",
+    "slowlog-entry-max-string-len",
     "tls-auto-reload-interval", "unixsocketgroup", "vset-force-single-threaded-execution",
 };
 

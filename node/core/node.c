@@ -80,11 +80,15 @@ uint64_t node_run(const struct node *node)
     return id ^ node->incarnation;
 }
 
-void node_follow_trim_step(struct node *node)
+void node_follow_stream_options(struct node *node)
 {
     const uint64_t count = atomic_load_explicit(&node->config.trim_step_max, memory_order_relaxed);
     store_set_trim_step_max(node->store, count);
     store_set_trim_step_max(node->incoming_store, count);
+    const struct producer_limits limits = {atomic_load(&node->config.producer_duration_s),
+                                           atomic_load(&node->config.producer_count_max)};
+    store_set_producer_limits(node->store, limits);
+    store_set_producer_limits(node->incoming_store, limits);
 }
 
 bool node_set_groups(struct node *node, const struct key_groups *groups)

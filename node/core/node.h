@@ -413,8 +413,8 @@ void node_wake_worker(struct node *node, unsigned index);
 /* Makes all workers time the next calls of each command. Call it after a change of the counters or
  * of config_slow_us. Any thread. */
 void node_restart_timing(struct node *node);
-/* Passes stream-node-max-entries on to the stores, where handlers find it. Any thread. */
-void node_follow_trim_step(struct node *node);
+/* Passes the options stream-* on to the stores, where handlers find them. Any thread. */
+void node_follow_stream_options(struct node *node);
 /* Makes the control thread look at what other threads have left for it. Any thread. */
 void node_wake_control(struct node *node);
 /* The host to which clients are sent for this node. Any thread. */

@@ -63,7 +63,7 @@ struct sweep {
     struct slot *slot;
 };
 
-/* Removes some expired fields of a hash, and tells the replicas. */
+/* Removes some expired fields of a hash, or messages of a stream, and tells the replicas. */
 static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struct bytes key)
 {
     struct worker *worker = sweep->worker;
@@ -77,7 +77,7 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
     if (call.changes == 0) {
         return; /* the hash's hint was too early */
     }
-    if (TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
+    if (call.expired_fields > 0 && TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
         listeners_gone(worker, slot, keys, key, hash);
     }
     struct effects effects = {
@@ -92,7 +92,7 @@ static void sweep_object(void *context, struct keyspace *keys, struct object *ob
     if (keyspace_snapshot_is_costly(keys, object)) {
         return; /* saving it now would stall the worker: it expires after the snapshot's scan */
     }
-    if (object_type(object) != OBJECT_HASH ||
+    if (object_next_field_expiry_ms(object) == 0 ||
         object_expired_at(keyspace_expire_at_ms(keys, object), sweep->worker->now_wall_ms)) {
         maintenance_delete(sweep->worker, sweep->slot, keys, object, EVENT_EXPIRED);
         stat_add(&sweep->worker->stats.expired, 1);

@@ -75,6 +75,19 @@ size_t keyspace_allocation_max(const struct keyspace *keys);
  * at first. The command handlers enforce it. Any thread. */
 void store_set_trim_step_max(struct store *store, uint64_t count);
 uint64_t keyspace_trim_step_max(const struct keyspace *keys);
+
+/* How long a stream remembers the messages of idempotent producers, and how many of each producer.
+ * The bounds and the defaults are those of Redis. */
+struct producer_limits {
+    uint32_t duration_s, count_max;
+};
+#define PRODUCER_DURATION_S_MAX 86400
+#define PRODUCER_COUNT_MAX 10000
+#define PRODUCER_LIMITS_DEFAULT ((struct producer_limits){.duration_s = 100, .count_max = 100})
+/* Sets the limits that the command handlers give to a stream without any. Any thread. */
+void store_set_producer_limits(struct store *store, struct producer_limits limits);
+struct producer_limits keyspace_producer_limits(const struct keyspace *keys);
+
 /* Tells the store how many keys of both stores may be evicted. Call it when evictor_due says so. */
 void store_fit_eviction(struct store *store, size_t key_count);
 /* Bytes used to remember evicted keys; store_memory does not include them. Any thread. */
@@ -161,11 +174,12 @@ size_t object_members_memory(const struct object *object, size_t count, size_t t
 
 #define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1) /* the year 4199, as in Redis */
 /* When the first field of the value expires, in constant time. For a large value the result may be
- * too early, never too late. Exactly 0 if no field has an expiry, as in all types but hashes. */
+ * too early, never too late. Exactly 0 if no field has an expiry. Hashes have such fields, and
+ * the messages that a stream remembers of its producers count as such. */
 uint64_t object_next_field_expiry_ms(const struct object *object);
 static inline bool object_is_timed_hash(const struct object *object)
 {
-    return object_next_field_expiry_ms(object) != 0;
+    return object_type(object) == OBJECT_HASH && object_next_field_expiry_ms(object) != 0;
 }
 /* False if no field has expired. */
 static inline bool object_has_fields_due(const struct object *object, uint64_t now_ms)

@@ -27,7 +27,7 @@ struct container_type {
     bool (*free_some)(void *outside, struct freeing *freeing);
 };
 
-/* For a type whose fields can expire one by one. */
+/* For a type whose fields can expire one by one. A type without `scan` needs only next_ms. */
 struct field_expiry {
     /* As object_next_field_expiry_ms. */
     uint64_t (*next_ms)(const struct object *object);

@@ -47,7 +47,7 @@ static bool find_for_group(struct call *call, const struct awaited_group *awaite
     const bool asks = awaited->consumer.data != NULL && !call->worker->serves_waiters;
     for (size_t i = 2; i < call->argc; i++) {
         const struct object *object = call_find(call, call->argv[i], key_argument_hash(call, i, 2));
-        if (!group_read_waits(object, awaited->group) ||
+        if (!group_read_waits(call, object, awaited) ||
             (asks && !group_note_asked(call, object, awaited))) {
             reply_integer(call->reply, (int64_t)i - 2);
             return true;

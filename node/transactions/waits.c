@@ -87,6 +87,10 @@ static bool reads_many_streams(const struct request *request, const struct bytes
     if (!is_group_read(request->command) || !has_many_keys(request, argv, argc)) {
         return false;
     }
+    if (stream_read_places(argv, argc).claim != 0 &&
+        !node_may_use(request->worker->node, FEATURE_STREAM_CLAIM)) {
+        return false; /* the transaction refuses the option */
+    }
     size_t id = command_keys_end(request->command, argv, argc);
     while (id < argc && bytes_equal(argv[id], BYTES_LITERAL(">"))) {
         id++;
@@ -102,10 +106,9 @@ static void write_type(struct buf *out, const struct request *request, const str
         buf_append_text(out, strchr(request->command->name, 'z') != NULL ? "zset" : "list");
         return;
     }
-    const size_t group = stream_read_places(argv, argc).group;
-    struct awaited_group awaited = {.group = argv[group]};
-    if (reads_many_streams(request, argv, argc)) {
-        awaited.consumer = argv[group + 1];
+    struct awaited_group awaited = awaited_group_of(argv, argc);
+    if (!reads_many_streams(request, argv, argc)) {
+        awaited.consumer = (struct bytes){NULL, 0};
     }
     awaited_group_write(out, &awaited);
 }

@@ -145,7 +145,7 @@ static struct watched_keys *watched_of(struct node *node)
 
 static uint64_t field_expiry_ms(const struct object *object)
 {
-    return object == NULL ? 0 : object_next_field_expiry_ms(object);
+    return object != NULL && object_is_timed_hash(object) ? object_next_field_expiry_ms(object) : 0;
 }
 
 bool watched_keys_look(struct call *call, struct bytes key, struct key_state *out)

@@ -72,7 +72,7 @@ def stream_of(raw, key):
     groups = [[group[b"name"], group[b"last-delivered-id"], group[b"pending"],
                [[consumer[b"name"], consumer[b"seen-time"],
                  consumer.get(b"active-time", consumer[b"seen-time"]), consumer[b"pending"]]
-                for consumer in map(pairs, group[b"consumers"]) if consumer[b"name"]]]
+                for consumer in map(pairs, group[b"consumers"])]]
               for group in map(pairs, full[b"groups"])]
     return [full[b"last-generated-id"], full[b"entries"], groups]
 

@@ -127,6 +127,8 @@ def test_keys_of_newer_commands_have_the_flags_of_redis_8(cluster):
             "hgetdel k fields 1 f": "RW access delete", "increx k": "RW access update",
             "delex k": "RM delete", "delex k ifeq v": "RW delete", "digest k": "RO access",
             "xdelex k ids 1 1": "RW delete", "xackdel k g ids 1 1": "RW update delete",
+            "xnack k g fail ids 1 1": "RW update", "xcfgset k": "RW update",
+            "xidmprecord k p a 1": "RW update",
             "msetex 2 k v k v ex 1": "OW update"}.items():
         words = request.split()
         expected = [[b"k", flags.encode().split()]] * words.count("k")

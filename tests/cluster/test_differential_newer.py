@@ -154,7 +154,7 @@ class Bits(Newer):
 class References(Newer):
     """Streams stay within one node of Redis, whose bounds would show in trims."""
 
-    OWN = (b"radix-", b"idmp-", b"pids-", b"iids-")  # fields of XINFO about what Torc does not have
+    OWN = (b"radix-", b"idmp-", b"pids-", b"iids-")  # fields of XINFO that differ, or that Torc leaves out
     last = 1
 
     def key(self):
@@ -206,6 +206,122 @@ class References(Newer):
               (lambda s: ["DEL", s.key()], 1.5))
 
 
+def without_defaults(reply):
+    """The fields of XINFO STREAM. Torc leaves out those about features that the stream has not used."""
+    defaults = {b"idmp-duration": b":100", b"idmp-maxsize": b":100", b"pids-tracked": b":0",
+                b"iids-tracked": b":0", b"iids-added": b":0", b"iids-duplicates": b":0",
+                b"nacked-count": b":0"}
+    fields = {name[1].strip(): value for name, value in zip(reply[1::2], reply[2::2])}
+    return {name: value for name, value in fields.items()
+            if not name.startswith(b"radix-") and defaults.get(name) != value}
+
+
+class Producers(Newer):
+    """Each stream begins with an id in the future, so that `*` does not depend on the clock."""
+
+    FUTURE = FAR_S * 1000
+
+    def key(self):
+        return self.one("{t}a", "{t}a", "{t}b", "d")
+
+    def name(self, *usual):
+        return "" if self.rng.random() < 0.01 else self.one(*usual)
+
+    def xadd(self):
+        producer = self.name("p", "p", "q", 7)
+        option = self.one(["IDMP", producer, self.name(*"abcdef", 12)], ["IDMPAUTO", producer])
+        pairs = self.rng.choices([("f", "v"), ("fv", ""), ("g", 1)], k=self.one(1, 2, 2))
+        options = self.arranged(option, ["NOMKSTREAM"], self.maybe("MAXLEN", 3, chance=0.1))
+        return ["XADD", self.key(), *options, "*" if self.rng.random() < 0.98 else self.one(5, "5-*", "x"),
+                *(word for pair in pairs for word in pair)]
+
+    def xcfgset(self):
+        return ["XCFGSET", self.key(), *self.arranged(
+            self.maybe("IDMP-DURATION", self.one(100, 100, 100, 86400, 0, 86401, "x")),
+            self.maybe("IDMP-MAXSIZE", self.one(2, 3, 3, 3, 100, 0, 10001), chance=0.8),
+            self.maybe(self.one("IDMP-MAXSIZE", "x"), chance=0.03))]
+
+    def xidmprecord(self):
+        """Its producer has few messages, because Torc evicts by id, and Redis by arrival."""
+        return ["XIDMPRECORD", self.key(), self.name("r"), self.name("a", "b"),
+                self.one(*(f"{self.FUTURE}-{seq}" for seq in range(4)), "x")]
+
+    def whole(self):
+        key, other = self.key(), self.key()
+        return self.one(["RENAME", key, other], ["COPY", key, other, "REPLACE"], ["DEL", key])
+
+    def compared(self, words, reply):
+        return without_defaults(reply) if words[0] == b"XINFO" and not is_error(reply) else reply
+
+    MAKERS = ((xadd, 55), (xcfgset, 5), (xidmprecord, 5), (whole, 2),
+              (lambda s: ["XADD", s.key(), f"{s.FUTURE}-*", "f", "v"], 8),
+              (lambda s: ["XINFO", "STREAM", s.key(), *s.maybe("FULL")], 20))
+
+
+class Claims(References):
+    """An entry is idle for an hour only if XNACK or XCLAIM TIME has made it so. No two times are equal."""
+
+    HOUR_MS = 3_600_000
+    times = 0
+
+    def key(self):
+        return self.one("{t}a", "{t}a", "{t}b", "d")
+
+    def xnack(self):
+        ids = [self.id() for _ in range(self.one(1, 3, 6))]
+        count = self.one(0, "x", len(ids) + 9) if self.rng.random() < 0.03 else len(ids)
+        return ["XNACK", self.key(), self.group(), self.one(*["SILENT", "fail", "FAIL"] * 9, "FATAL", "x"),
+                *self.arranged(["IDS", count, *ids], self.maybe("FORCE", chance=0.2),
+                               self.maybe("RETRYCOUNT", self.one(0, 3, 3, -1), chance=0.1))]
+
+    def xclaim(self):
+        self.times += 1
+        return ["XCLAIM", self.key(), self.group(), "e", self.one(0, 0, self.HOUR_MS), self.id(),
+                "TIME", self.times * 7919 % 1_000_003, *self.maybe("JUSTID")]
+
+    def claim(self):
+        keys = self.rng.sample(["{t}a", "{t}b", "d"], self.one(1, 1, 2))
+        # Redis also ignores CLAIM for the streams after an id other than >.
+        ids = [*">" * (len(keys) - 1), self.one(*">" * 9, 0)]
+        idle = self.HOUR_MS if self.rng.random() < 0.98 else self.one(-1, "x")
+        return ["XREADGROUP", "GROUP", self.group(), self.one("c", "d"), *self.arranged(
+            ["CLAIM", idle], self.maybe("COUNT", self.one(1, 2, 3), chance=0.7),
+            self.maybe("NOACK", chance=0.1)), "STREAMS", *keys, *ids]
+
+    def look(self):
+        key, group = self.key(), self.group()
+        return self.one(["XINFO", "STREAM", key, "FULL", "COUNT", 0], ["XPENDING", key, group],
+                        ["XPENDING", key, group, *self.maybe("IDLE", self.HOUR_MS), "-", "+", 99],
+                        ["XAUTOCLAIM", key, group, "e", self.HOUR_MS, 0, "COUNT", 1])
+
+    def vague(self, reply):
+        """Hides times. From 2^32 - 1 on, Torc does not count deliveries."""
+        if isinstance(reply, dict):
+            return {name: self.vague(value) for name, value in reply.items()}
+        if isinstance(reply, list):
+            return [self.vague(each) for each in reply]
+        return "large" if reply[:1] == b":" and int(reply[1:]) > 2**32 else reply
+
+    def compared(self, words, reply):
+        if is_error(reply):
+            return reply
+        if words[0] == b"XINFO":
+            reply = without_defaults(reply)
+        if words[0] == b"XINFO" and isinstance(reply[b"groups"], list):
+            reply[b"groups"] = [without_defaults(group) for group in reply[b"groups"][1:]]
+        elif words[0] == b"XPENDING" and len(words) > 3:
+            reply = [[*row[:3], row[3] if row[3] == b":-1" else b"idle", row[4]] for row in reply[1:]]
+        return self.vague(reply)
+
+    MAKERS = ((References.xadd, 22), (xnack, 16), (xclaim, 14), (claim, 14), (look, 20),
+              (lambda s: ["XDEL", s.key(), s.id()], 3),
+              (lambda s: ["XACK", s.key(), s.group(), s.id(), s.id()], 4),
+              (lambda s: ["XGROUP", "CREATE", s.key(), s.group(), 0, "MKSTREAM"], 8),
+              (lambda s: ["XGROUP", "DELCONSUMER", s.key(), s.group(), "c"], 0.5),
+              (lambda s: ["COPY", s.key(), s.key(), "REPLACE"], 0.5),
+              (lambda s: ["DEL", s.key()], 0.7))
+
+
 class Valkey(Fields):
     """What Valkey alone has, and that the choices made for Redis suit its users. Its errors have other
     words, and its options stand before the fields."""
@@ -237,6 +353,7 @@ class Valkey(Fields):
 
 @pytest.mark.parametrize("family, variable",
                          [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Bits, "TORC_REDIS"),
-                          (References, "TORC_REDIS"), (Valkey, "TORC_VALKEY")])
+                          (References, "TORC_REDIS"), (Producers, "TORC_REDIS"), (Claims, "TORC_REDIS"),
+                          (Valkey, "TORC_VALKEY")])
 def test_replies_are_those_of_the_newer_server(cluster, family, variable):
     compare_recorded([node.port for node in cluster.nodes], family, family.__name__.lower(), variable)

@@ -144,7 +144,7 @@ def test_the_time_of_a_read_that_got_nothing_survives_a_restart(new_cluster, mod
     assert cluster[0].ask("XINFO", "STREAM", "polled", "FULL") == full
 
 
-FOREIGN = {"array": "no arrays", "vector set": "of type vectorset", "idempotent stream": "XADD IDMP"}
+FOREIGN = {"array": "no arrays", "vector set": "of type vectorset"}
 
 
 def test_dumps_of_every_server_give_the_values_that_it_had(cluster):

@@ -232,7 +232,6 @@ def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path
         (commands + encode("MULTI") + commands, "the file ends within a transaction"),
         (commands + b"SET a b\r\n", "byte 27: this is no command"),
         (commands + encode("TS.ADD", "a", 1, 1), "byte 27: 'TS.ADD' is a command that Torc does not"),
-        (encode("XADD", "s", "MAXLEN", "=", 5, "IDMP", "p", 1, "1-1", "f", "v"), "'XADD' has an option that"),
     ]:
         (tmp_path / "bad").write_bytes(data)
         code, _, err = run(target, "import", tmp_path / "bad")

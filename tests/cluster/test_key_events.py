@@ -366,7 +366,10 @@ NEWER_STEPS = [
     ("xreadgroup group g c streams k >", "xgroup-createconsumer"), ("xdelex k acked ids 1 1", ""),
     ("xdelex k ids 2 1 2", "xdel"), ("xackdel k g ids 1 1", ""), ("xackdel k g acked ids 1 3", "xdel"),
     ("xack k g 5", ""), ("xtrim k maxlen 0 acked", "xtrim"), ("xtrim k maxlen 0 acked", ""),
-    ("xadd k delref maxlen 1 7 f v", "xadd xtrim"),
+    ("xadd k delref maxlen 1 7 f v", "xadd xtrim"), ("xnack k g fail ids 1 7 force", ""),
+    ("xreadgroup group g c claim 9 streams k >", ""), ("xcfgset k idmp-maxsize 5", ""),
+    ("xadd k idmp p a * f v", "xadd"), ("xadd k idmp p a * f v", ""), ("xidmprecord k p b 7", ""),
+    ("del k", "del"),
 ]
 
 

@@ -47,11 +47,12 @@ WRITES = """
     xreadgroup group g c streams @x @x2 > >; xsetid @x 9-1; xtrim @x maxlen 0"""
 # Redis 7.4 lacks these commands, or treats them otherwise than Redis 8.8 and Valkey 9.1 do. They are
 # refused in the same cases as SET, or as DEL.
-NEWER = {"set @t 1": "hsetex @h fields 1 a 1; increx @t; msetex 2 @n 1 @n2 2",
+NEWER = {"set @t 1": "hsetex @h fields 1 a 1; increx @t; msetex 2 @n 1 @n2 2; xidmprecord @x p a 1-1",
          "del @t @l": """
              delex @t; delifeq @t 10; hexpire @h 900 fields 1 f; hexpireat @h 1 fields 1 f;
              hpexpire @h 900000 fields 1 f; hpexpireat @h 1 fields 1 f; hgetdel @h fields 1 f;
-             hgetex @h fields 1 f; xackdel @x g ids 1 1-1; xdelex @x ids 1 1-1"""}
+             hgetex @h fields 1 f; xackdel @x g ids 1 1-1; xdelex @x ids 1 1-1; xnack @x g fail ids 1 1-1;
+             xcfgset @x idmp-maxsize 5"""}
 # These commands act on all keys or on none, or Redis lacks them.
 OTHER_WRITES = set("""flushall flushdb swapdb migrate restore-asking debug|crash torc.lock torc.once
     torc.unlock function|delete function|flush function|load function|restore item.flush""".split())

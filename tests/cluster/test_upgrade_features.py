@@ -91,7 +91,7 @@ def expect_new_dumps(node, key):
     """A new primary takes them, whatever the release of its replica."""
     with node.raw() as raw:
         for server, name, dump, value in recorded():
-            if (server, name) in {("redis-8.8", "released stream"), ("valkey-9.1", "timed hash")}:
+            if (server, name) in {("redis-8.8", "stream"), ("valkey-9.1", "timed hash")}:
                 assert raw.command("RESTORE", f"{{{key}}}{name}", 0, dump, "REPLACE") == b"OK"
                 assert value_of(raw, f"{{{key}}}{name}", timed=True) == value
 
@@ -150,8 +150,33 @@ def expect_bloom_filters(node, allowed):
     assert bool(node.ask("MODULE", "LIST")) == allowed
 
 
+def expect_level_3_streams(cluster, node, allowed):
+    """At a node of this release, with a key that it leads, and with keys that other nodes lead."""
+    table = cluster.primaries()
+    dumps = [dump for _, name, dump, _ in recorded() if name in ("released stream", "idempotent stream")]
+    keys = [key_for(lambda slot: table[slot] is owner, prefix="stream") for owner in cluster.nodes]
+    many = [f"{{{key}}}{i}" for key in keys for i in range(3)]
+    with node.raw() as raw:
+        for key in (*keys, *many):
+            raw.command("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+        for key, owner in zip(keys, cluster.nodes):
+            claim = ("XREADGROUP", "GROUP", "g", "c", "CLAIM", 1, "BLOCK", 1, "STREAMS")
+            for words in (("XADD", key, "IDMP", "p", "a", "*", "f", "v"), ("XCFGSET", key, "IDMP-MAXSIZE", 5),
+                          ("XNACK", key, "g", "FAIL", "IDS", 1, 1), (*claim, key, ">"),
+                          (*claim, *many, *">" * len(many)),
+                          *(("RESTORE", f"{{{key}}}new", 0, dump, "REPLACE") for dump in dumps)):
+                reply = raw.command(*words)
+                if allowed:
+                    assert not isinstance(reply, Exception), words
+                elif owner.program == NEW.node and len(words) < len(many) * 2:
+                    assert "once all nodes" in str(reply), words
+                elif words[0] != "RESTORE":  # level 2 translates released entries
+                    assert isinstance(reply, Exception), words
+
+
 def expect_level_3_settings(node, allowed):
-    for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own")):
+    for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own"),
+                        ("stream-idmp-maxsize", 50)):
         reply = node.ask("CONFIG", "SET", name, value)
         assert reply == b"OK" if allowed else "once all nodes" in str(reply)
     with node.raw(limit=60) as raw:
@@ -169,6 +194,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         expect_features(cluster)
         expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
         expect_bloom_filters(node, allowed=node is cluster.nodes[-1])
+        expect_level_3_streams(cluster, node, allowed=node is cluster.nodes[-1])
         if old.level >= 2:
             expect_level_2_works(cluster)
         elif node is not cluster.nodes[-1]:

@@ -45,6 +45,7 @@ def test_a_command_that_is_too_large_aborts_its_transaction(new_cluster):
 
 GROUP = [("XADD", "{t}a", "1-1", "f", 1), ("XGROUP", "CREATE", "{t}a", "g", 0)]
 READ_FOR_GROUP = ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "{t}a", ">")
+IDEMPOTENT_ADD = ("XADD", "{t}a", "IDMP", "p", "a", "*", "f", 1)
 # What is there, and commands that leave {t}a as it was. They abort no transaction in Redis.
 HARMLESS = {
     "del": ([("SET", "{t}b", 1)], [("DEL", "{t}a", "{t}b")]),
@@ -56,6 +57,11 @@ HARMLESS = {
     "condition": ([("SET", "{t}a", 1)], [("SETNX", "{t}a", 2), ("PERSIST", "{t}a"), ("SET", "{t}b", 1)]),
     "pop": ([("RPUSH", "{t}b", 1)], [("LMPOP", 2, "{t}a", "{t}b", "LEFT")]),
     "group": (GROUP, [READ_FOR_GROUP, ("XACK", "{t}a", "g", "1-1"), ("XGROUP", "DESTROY", "{t}a", "g")]),
+    "claim": ([*GROUP, READ_FOR_GROUP],
+              [("XNACK", "{t}a", "g", "FAIL", "IDS", 1, "1-1"),
+               ("XREADGROUP", "GROUP", "g", "d", "CLAIM", 0, "STREAMS", "{t}a", ">")]),
+    "retry": ([*GROUP, IDEMPOTENT_ADD], [IDEMPOTENT_ADD, ("XIDMPRECORD", "{t}a", "p", "b", "1-1"),
+                                         ("XCFGSET", "{t}a", "IDMP-MAXSIZE", 5)]),
 }
 
 

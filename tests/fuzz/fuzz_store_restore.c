@@ -9,6 +9,8 @@
 #include "node/store/types/list/list.h"
 #include "node/store/types/set/set.h"
 #include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_producers.h"
 #include "node/store/types/zset/zset.h"
 
 #include <assert.h>
@@ -153,6 +155,10 @@ static void check_same_stream(const struct object *object, const struct object *
         }
     }
     assert(!stream_next(&b, &other));
+    const struct stream *stream = object_stream(object), *same = object_stream(copy);
+    assert(groups_digest(stream->groups) == groups_digest(same->groups));
+    assert((stream->producers == NULL) == (same->producers == NULL));
+    assert(stream->producers == NULL || stream->producers->digest == same->producers->digest);
 }
 
 static void check_round_trip(struct keyspace *keys, struct bytes key)

@@ -178,7 +178,7 @@ static void apply_options(struct settings_driver *driver, const struct settings 
                      (int)buf_size(&option->start), buf_head(&option->start));
         }
     }
-    node_follow_trim_step(node);
+    node_follow_stream_options(node);
     node_restart_timing(node);
     memory_follow_policy(node);
 }

@@ -21,6 +21,7 @@
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
+#include "node/requests/machine/claim_timer.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/long_command.h"
@@ -353,6 +354,7 @@ static bool wait_for_value(struct request *request)
         const uint64_t now_ms = clock_monotonic_ms();
         start_timer(request->blocked, until_ms > now_ms ? (double)(until_ms - now_ms) / 1000 : 0);
     }
+    claim_timer_start(request->blocked);
     return wait_for(request, WAIT_VALUE);
 }
 
@@ -814,6 +816,7 @@ static void end_wait_for_value(struct request *request)
 {
     request->blocked->waiting = false;
     ev_timer_stop(request->worker->loop, &request->blocked->timer);
+    claim_timer_stop(request->blocked);
     request_wake(request, WAIT_VALUE);
 }
 

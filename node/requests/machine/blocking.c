@@ -256,25 +256,22 @@ static void remove_duplicate(struct slot *slot, const struct blocking_state *blo
     }
 }
 
-/* The consumer group of an XREADGROUP; data NULL for other commands. */
-static struct bytes group_of(const struct queued_command *queued)
+/* True if two waiters would get the same entries of a stream. */
+static bool await_the_same(const struct awaited_group *a, const struct awaited_group *b)
 {
-    if (!queued->if_gone) {
-        return (struct bytes){NULL, 0};
-    }
-    if ((queued->command->flags & COMMAND_KEY_STREAMS) != 0) {
-        return queued->argv[stream_read_places(queued->argv, queued->argc).group];
-    }
-    return awaited_group_read(queued->argv[1]).group;
+    return (a->group.data == NULL) == (b->group.data == NULL) && bytes_equal(a->group, b->group) &&
+           a->claim_idle_ms == b->claim_idle_ms;
 }
 
-/* Marks each queue of a new waiter in which not all waiters read for the same consumer group. */
+/* Marks each queue of a new waiter in which not all waiters would get the same entries. */
 static void note_other_readers(const struct queued_command *queued)
 {
+    const struct awaited_group own = queued_command_awaits(queued);
     for (size_t i = 0; i < queued->waiter.place_count; i++) {
         const struct waiter_place *place = &queued->waiter.places[i];
-        const struct queued_command *other = queued_at(place->previous); /* or the queue's last */
-        if (other->if_gone != queued->if_gone || !bytes_equal(group_of(other), group_of(queued))) {
+        /* The first place of a queue has the last as its previous. */
+        const struct awaited_group other = queued_command_awaits(queued_at(place->previous));
+        if (!await_the_same(&own, &other)) {
             waiters_kept(place)->is_mixed = true;
         }
     }
@@ -453,9 +450,10 @@ static bool is_fetched_by_other(const struct queued_command *queued,
     if (!fetches(queued) || (queued->ticket == 0 && !queued->if_gone)) {
         return false;
     }
+    const struct bytes group = queued_command_awaits(queued).group;
     while (served != NULL &&
            (served->client_node != queued->blocked->client_node || !fetches(served->served) ||
-            !bytes_equal(group_of(served->served), group_of(queued)))) {
+            !bytes_equal(queued_command_awaits(served->served).group, group))) {
         served = served->next;
     }
     return served != NULL;
@@ -472,14 +470,13 @@ static struct blocking_state **serve_queue(struct worker *worker, struct slot *s
     struct blocking_state *const *served_here = end;
     const bool is_overdue = kept->turns >= KEPT_TURNS;
     /* A consumer group that has no new entries, or whose reader was just woken. Skip its other
-     * readers. */
-    struct bytes finished = {NULL, 0};
+     * readers that would get the same. */
+    struct awaited_group finished = {0};
     while (place != NULL && count_values(object) > (is_overdue ? 0 : kept->count)) {
         struct queued_command *queued = queued_at(place);
-        const struct bytes group = group_of(queued);
-        const bool has_turn =
-            count_values(object) > kept->count &&
-            (group.data == NULL || finished.data == NULL || !bytes_equal(group, finished));
+        const struct awaited_group awaited = queued_command_awaits(queued);
+        const bool has_turn = count_values(object) > kept->count &&
+                              (finished.group.data == NULL || !await_the_same(&awaited, &finished));
         place = place->next;
         if (object_type(object) != queued->type ||
             (!has_turn && (!is_overdue || is_fetched_by_other(queued, *served_here)))) {
@@ -494,10 +491,10 @@ static struct blocking_state **serve_queue(struct worker *worker, struct slot *s
             add_ticket(&kept->tickets, queued->ticket);
         }
         if (served == NOT_SERVED || (served == SERVED && fetches(queued))) {
-            finished = group;
+            finished = awaited;
         }
         object = keyspace_find(keys, key, hash);
-        if (finished.data != NULL && !kept->is_mixed && !is_overdue) {
+        if (finished.group.data != NULL && !kept->is_mixed && !is_overdue) {
             break; /* all other waiters would be skipped */
         }
     }
@@ -595,9 +592,18 @@ bool blocking_is_kept_for_others(const struct call *call, struct bytes key, uint
            find_ticket(&kept->tickets, ticket) == NULL;
 }
 
+void blocking_serve_key(struct worker *worker, struct slot *slot, uint16_t database,
+                        struct bytes key)
+{
+    struct blocking_state *served = NULL;
+    assert(!worker->serves_waiters);
+    worker->serves_waiters = true;
+    struct blocking_state **end = serve_key(worker, slot, database, key, &served);
+    end_serving(worker, slot, served, end);
+}
+
 void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket)
 {
-    struct worker *worker = call->worker;
     struct slot *slot = slot_of(call);
     struct kept_values *kept = kept_of(call, key);
     uint16_t *own = kept == NULL ? NULL : find_ticket(&kept->tickets, ticket);
@@ -607,12 +613,7 @@ void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket
     *own = 0;
     kept->count--;
     kept->until_ms = kept->count == 0 ? 0 : kept->until_ms; /* the next one gets a whole turn */
-    struct blocking_state *served = NULL;
-    assert(!worker->serves_waiters);
-    worker->serves_waiters = true;
-    struct blocking_state **end =
-        serve_key(worker, slot, (uint16_t)keyspace_number(call->keys), key, &served);
-    end_serving(worker, slot, served, end);
+    blocking_serve_key(call->worker, slot, (uint16_t)keyspace_number(call->keys), key);
 }
 
 /* Takes out all commands that wait in the slot, to be tried again. */

@@ -24,7 +24,7 @@
  * The first slot that serves it claims it, and the others skip it.
  *
  * A waiting XREADGROUP is also executed when its stream or group is deleted, and then replies with
- * an error.
+ * an error. With CLAIM, time alone can end its wait: see claim_timer.h.
  *
  * When a node stops serving a slot, it removes all waiting commands from the slot's queues. Each
  * command is retried, on this node or another, with the time that it has left. It keeps its place
@@ -42,6 +42,7 @@
 struct call;
 struct key_listener;
 struct request;
+struct slot;
 struct worker;
 
 /* ---- called by the request's worker; the waits begin and end in advance.c ---- */
@@ -87,6 +88,11 @@ bool blocking_is_kept_for_others(const struct call *call, struct bytes key, uint
 void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket);
 
 /* ---- called by the node ---- */
+
+/* Serves the commands that wait for a key, as after a change of that key. Slot lock held; the slot
+ * must be served. */
+void blocking_serve_key(struct worker *worker, struct slot *slot, uint16_t database,
+                        struct bytes key);
 
 /* Worker 0 calls it at each tick. Serves the next waiters of values that were kept for too long. */
 void blocking_tick(struct worker *worker, uint64_t now_ms);

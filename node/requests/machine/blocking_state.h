@@ -2,6 +2,8 @@
 #ifndef TORC_NODE_REQUESTS_MACHINE_BLOCKING_STATE_H
 #define TORC_NODE_REQUESTS_MACHINE_BLOCKING_STATE_H
 
+#include "node/commands/command.h"
+#include "node/commands/stream_read_options.h"
 #include "node/core/answer.h"
 #include "node/os/mailbox.h"
 #include "node/requests/execute/execute.h"
@@ -45,6 +47,17 @@ static inline void queued_command_deinit(struct queued_command *queued)
     }
 }
 
+/* What an XREADGROUP waits for. Other commands wait for no group, and claim nothing. */
+static inline struct awaited_group queued_command_awaits(const struct queued_command *queued)
+{
+    if (!queued->if_gone) {
+        return (struct awaited_group){.claim_idle_ms = CLAIM_NEVER};
+    }
+    return (queued->command->flags & COMMAND_KEY_STREAMS) != 0
+               ? awaited_group_of(queued->argv, queued->argc)
+               : awaited_group_read(queued->argv[1]);
+}
+
 struct blocking_state {
     struct value_waiter execution;
 
@@ -79,6 +92,7 @@ struct blocking_state {
     bool gone;       /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;
+    ev_timer claim_timer; /* see claim_timer.h */
 };
 
 /* Resets a command that is in no queue any more, so that it can wait again. */

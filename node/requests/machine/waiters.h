@@ -67,7 +67,7 @@ struct kept_values {
     unsigned turns;    /* reservations that have expired since a value was last taken */
     struct tickets tickets;
     size_t if_gone; /* waiters that are also woken when the key is deleted */
-    bool is_mixed;  /* the queue has had readers of a consumer group together with other waiters */
+    bool is_mixed;  /* the queue has had waiters that would get different entries */
 };
 
 /* The kept values of the queue that contains `place`. */

@@ -29,6 +29,13 @@ void dump_begin(struct buf *out, uint8_t type)
     write_u8(out, type);
 }
 
+void dump_mark_extended(struct buf *out)
+{
+    if (!out->failed) {
+        ((uint8_t *)buf_tail(out))[-1] |= DUMP_EXTENDED;
+    }
+}
+
 void dump_seal(struct buf *out, size_t begin)
 {
     if (!out->failed) {

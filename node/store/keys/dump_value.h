@@ -18,6 +18,8 @@
 uint8_t dump_type(const struct object *object);
 /* Appends what comes before the payload. */
 void dump_begin(struct buf *out, uint8_t type);
+/* Directly after dump_begin: the payload turns out to need the second format. */
+void dump_mark_extended(struct buf *out);
 /* Appends the checksum. The dump began at byte `begin` of *out. */
 void dump_seal(struct buf *out, size_t begin);
 /* Verifies the checksum, and makes *content read the bytes before it. 0 or TORC_ECORRUPT. */

@@ -37,7 +37,7 @@ static void note_entered(struct keyspace *keys, uint64_t hash, const struct obje
 static void note_leaving(struct keyspace *keys, uint64_t hash, const struct object *object)
 {
     if (TORC_UNLIKELY(keys->timed_hashes > 0)) {
-        keyspace_note_field_expiry(keys, hash, object_is_timed_hash(object), 0);
+        keyspace_note_field_expiry(keys, hash, object_next_field_expiry_ms(object) != 0, 0);
     }
 }
 

@@ -25,7 +25,7 @@ struct keyspace {
     bool journaled : 1;         /* see journal.h */
     bool has_snapshot : 1;      /* see snapshot.h */
     bool had_stream : 1;        /* since it was last cleared; for rdb_survey */
-    unsigned timed_hashes : 29; /* hashes with a field that expires */
+    unsigned timed_hashes : 29; /* keys whose object_next_field_expiry_ms is not 0 */
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
@@ -56,6 +56,7 @@ struct store {
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
     _Atomic uint64_t trim_step_max;  /* any thread; see store_set_trim_step_max */
+    _Atomic uint32_t producer_duration_s, producer_count_max; /* see store_set_producer_limits */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
     struct eviction *eviction; /* constant; `own_eviction`, or that of another store */

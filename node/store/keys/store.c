@@ -55,6 +55,7 @@ struct store *store_create(void)
     atomic_init(&store->freed, 0);
     atomic_init(&store->allocation_max, SIZE_MAX);
     atomic_init(&store->trim_step_max, 100);
+    store_set_producer_limits(store, PRODUCER_LIMITS_DEFAULT);
     atomic_init(&store->remains, NULL);
     for (size_t i = 0; i < DATABASES_MAX; i++) {
         atomic_init(&store->databases[i], NULL);
@@ -82,6 +83,20 @@ void store_set_allocation_max(struct store *store, size_t size)
 void store_set_trim_step_max(struct store *store, uint64_t count)
 {
     atomic_store_explicit(&store->trim_step_max, count, memory_order_relaxed);
+}
+
+void store_set_producer_limits(struct store *store, struct producer_limits limits)
+{
+    atomic_store_explicit(&store->producer_duration_s, limits.duration_s, memory_order_relaxed);
+    atomic_store_explicit(&store->producer_count_max, limits.count_max, memory_order_relaxed);
+}
+
+struct producer_limits keyspace_producer_limits(const struct keyspace *keys)
+{
+    const struct store *store = keyspace_store(keys);
+    return (struct producer_limits){
+        .duration_s = atomic_load_explicit(&store->producer_duration_s, memory_order_relaxed),
+        .count_max = atomic_load_explicit(&store->producer_count_max, memory_order_relaxed)};
 }
 
 uint64_t keyspace_trim_step_max(const struct keyspace *keys)

@@ -39,18 +39,21 @@ static void survey_object(void *context, const struct object *object)
 }
 
 /* Only timed hashes and streams need more than the lowest version, and a keyspace knows whether it
- * may have those. */
+ * may have those. Its count of timed hashes includes streams whose messages expire. */
 uint64_t rdb_survey(struct keyspace *keys, enum rdb_family family, uint64_t cursor, size_t *budget,
                     uint16_t *version)
 {
-    const uint16_t streams_max =
-        family == RDB_FOR_REDIS_7_0 ? RDB_VERSION_OF_REDIS_7_0 : RDB_VERSION_OF_REDIS_7_2;
+    const uint16_t of_hashes =
+        family == RDB_FOR_VALKEY ? RDB_VERSION_OF_VALKEY : RDB_VERSION_OF_REDIS_7_4;
+    const uint16_t highest = family == RDB_FOR_REDIS    ? RDB_VERSION_OF_REDIS_8_8
+                             : keys->timed_hashes > 0   ? of_hashes
+                             : family == RDB_FOR_VALKEY ? RDB_VERSION_OF_REDIS_7_2
+                                                        : RDB_VERSION_OF_REDIS_7_0;
     struct survey survey = {.family = family, .version = *version};
-    if (keys->timed_hashes > 0) {
-        raise_version(&survey,
-                      family == RDB_FOR_VALKEY ? RDB_VERSION_OF_VALKEY : RDB_VERSION_OF_REDIS_7_4);
+    if (keys->timed_hashes > 0 && !keys->had_stream) {
+        raise_version(&survey, of_hashes);
     }
-    cursor = keys->had_stream && survey.version < streams_max
+    cursor = keys->had_stream && survey.version < highest
                  ? keyspace_scan(keys, cursor, *budget, survey_object, &survey)
                  : 0;
     *budget -= survey.count < *budget ? survey.count : *budget;

@@ -11,12 +11,13 @@
 #include "node/store/store.h"
 #include "rdb/rdb_type.h"
 
-/* Who is to load a file. Redis and Valkey differ only in hashes whose fields expire. These values
- * are part of the protocol between nodes. */
+/* Who is to load a file. Redis and Valkey differ in hashes whose fields expire. Only with
+ * RDB_FOR_REDIS do streams keep their idempotent producers, and released entries get no consumer.
+ * These values are part of the protocol between nodes. */
 enum rdb_family {
     RDB_FOR_REDIS = 0,
     RDB_FOR_VALKEY = 1,
-    RDB_FOR_REDIS_7_0 = 2, /* like RDB_FOR_REDIS, but consumers lose their active time */
+    RDB_FOR_REDIS_7_0 = 2, /* consumers also lose their active time */
 };
 
 /* How far a value has been written. */

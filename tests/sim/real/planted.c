@@ -14,6 +14,7 @@
 #include "node/requests/execute/replica_read.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/blocking.h"
+#include "node/requests/machine/claim_timer.h"
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/redirect.h"
 #include "node/scripts/engine.h"
@@ -40,6 +41,7 @@ const struct planted_fault planted_faults[] = {
     [TAKE_KEPT] = {"take-kept", "burst-of-jobs"},
     [KEEP_SPARE] = {"keep-spare", "burst-of-jobs"},
     [NO_LAST_LOOK] = {"no-last-look", "job-of-a-stalled-waiter"},
+    [CLAIM_UNTIMED] = {"claim-untimed", "claims-by-time"},
     [ERROR_DROPPED] = {"error-dropped", "suspended-scripts"},
     [GUESS_TRUSTED] = {"guess-trusted", "suspended-scripts"},
     [LOOP_TRUSTED] = {"loop-trusted", "suspended-scripts"},
@@ -212,6 +214,14 @@ REPLACE(void, blocking_pass_on, const struct call *call, struct bytes key, uint1
 {
     if (!is_planted(KEEP_SPARE)) {
         __real_blocking_pass_on(call, key, ticket);
+    }
+}
+
+void __real_claim_timer_start(struct blocking_state *blocked);
+REPLACE(void, claim_timer_start, struct blocking_state *blocked)
+{
+    if (!is_planted(CLAIM_UNTIMED)) {
+        __real_claim_timer_start(blocked);
     }
 }
 

@@ -17,6 +17,7 @@ enum {
     TAKE_KEPT,          /* a pop from many keys leaves the values that are kept for others */
     KEEP_SPARE,         /* such a pop passes on the values that were kept for it in vain */
     NO_LAST_LOOK,       /* such a pop does not time out beside a value that is only kept */
+    CLAIM_UNTIMED,      /* a waiting XREADGROUP CLAIM is served when an entry becomes idle */
     ERROR_DROPPED,      /* a script stops at a failed `redis.call`, also if it drops the reply */
     GUESS_TRUSTED,      /* a script is repeated if a guessed reply was wrong */
     LOOP_TRUSTED,       /* a transaction begins again if its script cannot be repeated */

@@ -1,6 +1,7 @@
 #include "tests/sim/real/scripted.h"
 
 #include "node/core/node.h"
+#include "tests/sim/real/claims.h"
 #include "tests/sim/real/commits.h"
 #include "tests/sim/real/compression.h"
 #include "tests/sim/real/corks.h"
@@ -589,6 +590,7 @@ const struct script scripts[] = {
     {"waits-beside-transactions", with_three_nodes_and_no_fault, waits_beside_transactions},
     {"waits-while-slots-move", with_three_nodes, waits_while_slots_move},
     {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
+    {"claims-by-time", with_three_nodes_and_no_fault, claims_by_time},
     {"crowd-of-group-readers", with_three_nodes_and_no_fault, waits_of_a_crowd},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
     {"turns-of-list-waiters", turns_set_up, turns_of_list_waiters},

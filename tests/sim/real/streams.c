@@ -45,8 +45,39 @@ static size_t queue_add(struct client *client, unsigned stream)
     return entry_count++;
 }
 
+/* Sends one message up to three times, whatever became of the earlier attempts. */
+static void add_idempotently(struct client *client)
+{
+    assert(entry_count < ENTRIES_MAX);
+    const size_t number = entry_count++;
+    const unsigned stream = draw_index(STREAMS);
+    struct span *add = &entries[number].add;
+    char id[ID_SIZE] = "";
+    *add = span_begin();
+    enum outcome best = OUTCOME_REFUSED;
+    for (uint64_t attempts = draw(2, 3); attempts > 0; attempts--) {
+        (void)client_connect(client);
+        const struct reply *reply = client_call(
+            client, "XADD stream:%u IDMP adder %zu * number %zu", stream, number, number);
+        const bool is_done = span_end(add, client, reply);
+        if (is_done && id[0] != 0 && strcmp(id, reply->text) != 0) {
+            fail("streams", "entry %zu has the ids %s and %s", number, id, reply->text);
+        }
+        if (is_done) {
+            snprintf(id, sizeof(id), "%s", reply->text);
+        }
+        best = best == OUTCOME_DONE || add->outcome == OUTCOME_REFUSED ? best : add->outcome;
+        add->outcome = best == OUTCOME_DONE ? best : OUTCOME_UNKNOWN;
+    }
+    add->outcome = best;
+}
+
 static void add(struct client *client)
 {
+    if (chance(0.3)) {
+        add_idempotently(client);
+        return;
+    }
     if (chance(0.6)) {
         const size_t number = queue_add(client, draw_index(STREAMS));
         span_end(&entries[number].add, client, client_read(client));

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 #define ROUNDS 20
-#define STEPS 3000
+#define STEPS 3750
 #define COMPARE_EVERY 4 /* steps: it takes longer than all else */
 
 static struct harness primary;
@@ -111,7 +111,7 @@ START_TEST(a_replica_ends_up_the_same)
             compare(seed, step, buf_head(&request));
         }
     }
-    ck_assert_uint_gt(effects, STEPS / 4);
+    ck_assert_uint_gt(effects, STEPS / 5); /* most commands meet a key of another type */
     buf_deinit(&request);
 }
 END_TEST

@@ -55,6 +55,10 @@ static const char *const before[] = {
     "ZADD zset 1 a 2 b 3 c",
     "JSON.SET document $ [[1],[2]]",
     "BF.INSERT filter CAPACITY 2 EXPANSION 32768 ITEMS a b",
+    "XADD stream 1 f v",
+    "XADD stream 2 f v",
+    "XGROUP CREATE stream g 0",
+    "XADD sent IDMP p a * f v",
 };
 
 #define LARGE_MEMBERS 600 /* past what any small form holds */
@@ -118,6 +122,13 @@ static const char *const commands[] = {
     "GEOADD new 1 2 a",
     "GEORADIUSBYMEMBER zset a 1 km STORE text",
     "SORT large-set ALPHA STORE list",
+    "XADD new IDMP p a * f v",
+    "XADD stream IDMPAUTO p MAXLEN 1 * f v",
+    "XADD sent IDMP q a * f v",
+    "XIDMPRECORD stream p a 1",
+    "XCFGSET sent IDMP-MAXSIZE 5",
+    "XNACK stream g FAIL IDS 2 1 2 FORCE",
+    "COPY sent sent-copy",
 };
 
 static struct harness h;

@@ -17,7 +17,7 @@
 struct parse {
     struct config config;
     enum config_outcome outcome;
-    char text[16384];
+    char text[32768];
 };
 
 static void parse_words(struct parse *parse, int argc, char **argv)

@@ -370,15 +370,34 @@ START_TEST(released_entries_stay_pending)
     struct reader payload;
     struct stream *stream;
     struct group_pending pending;
-    ck_assert_uint_eq(translate(seal_as(RELEASED_STREAM, 14), &object, &payload), OBJECT_STREAM);
+    ck_assert_uint_eq(translate(seal_as(RELEASED_STREAM, 14), &object, &payload),
+                      DUMP_EXTENDED | OBJECT_STREAM);
     ck_assert_int_eq(stream_read(&payload, &stream), 0);
     const struct stream_group *group = groups_find(stream->groups, BYTES_LITERAL("g"));
     ck_assert(group_find_pending(group, (struct stream_id){1, 1}, &pending));
-    ck_assert_uint_eq(consumer_name(pending.consumer).size, 0);
+    ck_assert_ptr_null(pending.consumer);
+    ck_assert_ptr_null(stream->producers);
     ck_assert_uint_eq(pending.delivered_ms, 0);
-    ck_assert_uint_eq(pending.deliveries, UINT32_MAX);
+    ck_assert_uint_eq(pending.deliveries, DELIVERIES_MAX);
     ck_assert_uint_eq(group_find_consumer(group, BYTES_LITERAL("c"))->pending.count, 1);
     ck_assert_uint_eq(group_find_consumer(group, BYTES_LITERAL("i"))->active_ms, 0);
+    stream_destroy(stream);
+    buf_deinit(&object);
+}
+END_TEST
+
+START_TEST(producers_are_kept)
+{
+    struct buf object = {0};
+    struct reader payload;
+    struct stream *stream;
+    struct sent_message message = {BYTES_LITERAL("producer"), BYTES_LITERAL("id"), {0}};
+    ck_assert_uint_eq(translate(seal_as(IDEMPOTENT_STREAM, 14), &object, &payload),
+                      DUMP_EXTENDED | OBJECT_STREAM);
+    ck_assert_int_eq(stream_read(&payload, &stream), 0);
+    ck_assert(producers_find(stream->producers, &message));
+    ck_assert_int_eq(stream_id_compare(message.id, stream->last_id), 0);
+    ck_assert_uint_eq(stream->producers->added, 1);
     stream_destroy(stream);
     buf_deinit(&object);
 }
@@ -398,7 +417,6 @@ START_TEST(what_torc_does_not_have_is_named)
         {"1c010000030178", 14, "no arrays"},
         {"1e00", 15, "template is in its file"},
         {"f301", 13, "no metadata of keys"},
-        {IDEMPOTENT_STREAM, 14, "XADD IDMP"},
         {"2400", 17, "type 36 of Redis's RDB version 17"},
         {"1800", 81, "type 24 of Valkey's RDB version 81"},
     };
@@ -475,6 +493,7 @@ int main(void)
     tcase_add_test(tcase, any_version_will_do_and_no_checksum);
     tcase_add_test(tcase, the_family_decides_what_a_type_means);
     tcase_add_test(tcase, released_entries_stay_pending);
+    tcase_add_test(tcase, producers_are_kept);
     tcase_add_test(tcase, what_torc_does_not_have_is_named);
     tcase_add_test(tcase, a_value_that_is_cut_is_refused);
     tcase_add_test(tcase, there_and_back);

@@ -273,7 +273,7 @@ START_TEST(digests_differ)
     struct known known = model[5];
     put(5, 2);
     struct group_pending pending = {id_of(5), put_consumer(1), known.delivered_ms,
-                                    known.deliveries};
+                                    .deliveries = known.deliveries};
     ck_assert_int_eq(group_put_pending(group, &pending), 0);
     ck_assert_uint_ne(groups_digest(groups), before); /* there is another consumer */
     remove_consumer(2);
@@ -315,7 +315,7 @@ START_TEST(a_million_entries)
 {
     struct stream_consumer *consumer = put_consumer(1);
     for (uint64_t i = 0; i < 1000000; i++) {
-        struct group_pending pending = {{i, 0}, consumer, i, 1};
+        struct group_pending pending = {{i, 0}, consumer, i, .deliveries = 1};
         require(group_put_pending(group, &pending) == 0);
     }
     ck_assert_uint_lt(groups_memory(groups), 1000000 * 54);

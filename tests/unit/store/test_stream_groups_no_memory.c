@@ -72,6 +72,12 @@ static int put(uint64_t number)
     return group_put_pending(group, &pending);
 }
 
+static int put_released(uint64_t number)
+{
+    struct group_pending released = {.id = {number, 0}, .release = group_next_release(group)};
+    return group_put_pending(group, &released);
+}
+
 static int clone(uint64_t number)
 {
     (void)number;
@@ -112,6 +118,9 @@ START_TEST(every_failure_leaves_all_as_it_was)
     for (uint64_t i = 0; i < IDS; i++) {
         const unsigned failed = grind(put, i % 2 == 0 ? 100000 + i : prng_below(&prng, 100000));
         most = failed > most ? failed : most;
+        if (i % 10 == 0) { /* an entry that is new, and then one that has a consumer */
+            require(grind(put_released, 200000 + i) > 0 && grind(put_released, 100000 + i) > 0);
+        }
         if (i % 1000 == 0) {
             require(add_consumer(i) ==
                     0); /* who gets what comes next, and some of what was there */

@@ -1,10 +1,13 @@
-/* A stream with consumer groups is copied in pieces while both are changed: at the end the copy's
- * groups are the same. */
+/* A stream with consumer groups and producers is copied in pieces while both are changed: at the
+ * end the copy is the same. */
 #include "base/error.h"
 #include "node/store/keys/piece.h"
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_messages.h"
 #include "tests/unit/store/support.h"
+
+#include <stdio.h>
 
 #define ENTRIES 3000
 #define CHANGES 20 /* between two pieces */
@@ -37,7 +40,20 @@ static void add(struct keyspace *keys, uint64_t number)
 
 /* What is done to both, as effects do it. */
 struct change {
-    enum { ADD, TRIM, DELETE, DELIVER, ACKNOWLEDGE, CREATE, DESTROY, FORGET, CHANGE_KINDS } kind;
+    enum {
+        ADD,
+        TRIM,
+        DELETE,
+        DELIVER,
+        ACKNOWLEDGE,
+        CREATE,
+        DESTROY,
+        FORGET,
+        RELEASE,
+        REMEMBER,
+        EXPIRE,
+        LIMIT
+    } kind;
     uint64_t number; /* of an entry */
     const char *group, *consumer;
 };
@@ -55,12 +71,34 @@ static void change_group(struct stream *stream, struct stream_group *group,
         require(group_put_pending(group, &pending) == 0);
         group->last_id = id;
         break;
+    case RELEASE:
+        pending = (struct group_pending){.id = id, .release = ENTRIES * 9 - change->number};
+        require(group_put_pending(group, &pending) == 0);
+        break;
     case ACKNOWLEDGE: (void)group_remove_pending(group, id); break;
     case DESTROY: groups_remove(&stream->groups, group); break;
     default:
         if (consumer != NULL) {
             group_remove_consumer(group, consumer);
         }
+    }
+}
+
+static void change_producers(struct keyspace *keys, const struct change *change)
+{
+    const uint64_t hash = key_hash(key);
+    const struct stream_id id = {change->number, 0};
+    const struct producer_limits limits = {100, change->kind == LIMIT ? 200u + (uint32_t)id.ms % 2
+                                                                      : 200u};
+    char iid[32];
+    snprintf(iid, sizeof(iid), "%u", (unsigned)change->number);
+    const struct sent_message message = {bytes_of(change->consumer), bytes_of(iid), id};
+    if (change->kind == REMEMBER) {
+        require(keyspace_stream_remember(keys, key, hash, &message, limits) == 0);
+    } else if (change->kind == LIMIT) {
+        require(keyspace_stream_set_limits(keys, key, hash, limits) == 0);
+    } else if (object_stream(keyspace_find(keys, key, hash))->producers != NULL) {
+        keyspace_stream_forget(keys, key, hash, id);
     }
 }
 
@@ -77,6 +115,8 @@ static void make(struct keyspace *keys, const struct change *change)
                              stream_count_before(stream, (struct stream_id){change->number, 0}));
     } else if (change->kind == DELETE) {
         (void)keyspace_stream_delete(keys, key, hash, (struct stream_id){change->number, 0});
+    } else if (change->kind >= REMEMBER) {
+        change_producers(keys, change);
     } else if (change->kind == CREATE || group != NULL) {
         stream = keyspace_stream_change(keys, key, hash);
         if (change->kind != CREATE) {
@@ -88,6 +128,8 @@ static void make(struct keyspace *keys, const struct change *change)
         keyspace_stream_changed(keys, stream);
     }
 }
+
+static bool is_extended; /* the stream may get released entries and producers */
 
 static struct change draw(uint64_t *last)
 {
@@ -101,6 +143,10 @@ static struct change draw(uint64_t *last)
         static const uint8_t rare[] = {TRIM, DESTROY, FORGET};
         change.kind = rare[prng_below(&prng, 3)];
         change.number = change.kind == TRIM ? 1 + change.number / 3 : change.number;
+    }
+    if (is_extended && prng_below(&prng, 3) == 0) {
+        const uint64_t rare = prng_below(&prng, 1000);
+        change.kind = rare < 2 ? LIMIT : rare < 6 ? EXPIRE : rare < 300 ? RELEASE : REMEMBER;
     }
     if (change.kind == ADD) {
         change.number = ++*last;
@@ -129,6 +175,7 @@ START_TEST(groups_arrive_whole)
     for (uint64_t number = 1; number <= ENTRIES; number++) {
         add(from, number);
     }
+    is_extended = _i % 3 == 0;
     for (unsigned i = 0; i < 3 * ENTRIES; i++) {
         const struct change change = draw(&last);
         make(from, &change);
@@ -140,6 +187,7 @@ START_TEST(groups_arrive_whole)
         ck_assert_int_eq(keyspace_add_piece(to, key, key_hash(key), buf_bytes(&piece), 0, first),
                          0);
         buf_deinit(&piece);
+        is_extended = _i % 3 < 2; /* some streams get their first extension between two pieces */
         for (unsigned i = 0; i < CHANGES; i++) {
             const struct change change = draw(&last);
             make(from, &change);

@@ -36,7 +36,8 @@ START_TEST(no_other_byte_names_a_format)
 {
     for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
         const bool known = (byte >= OBJECT_STRING && byte <= OBJECT_TYPE_LAST) ||
-                           byte == DUMP_TIMED_HASH || byte == DUMP_ITEM;
+                           byte == DUMP_TIMED_HASH || byte == (DUMP_EXTENDED | OBJECT_STREAM) ||
+                           byte == DUMP_ITEM;
         ck_assert_int_eq(value_format_find((uint8_t)byte) != NULL, known);
     }
 }
@@ -70,6 +71,11 @@ static const struct {
     {"ZADD", OBJECT_ZSET, PIECE_EFFECT_FORWARD, false},
     {"ZREMRANGEBYRANK", OBJECT_ZSET, PIECE_EFFECT_RESTART, false},
     {"XACK", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"XCFGSET", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"torc.release", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"torc.remember", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"torc.forget", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
+    {"torc.duplicate", OBJECT_STREAM, PIECE_EFFECT_FORWARD, true},
     {"RESTORE", OBJECT_STREAM, PIECE_EFFECT_RESTART, false},
     {"torc.bfinsert", OBJECT_BLOOM, PIECE_EFFECT_FORWARD, true},
     {"BF.LOADCHUNK", OBJECT_BLOOM, PIECE_EFFECT_RESTART, false},

@@ -78,6 +78,15 @@ void keyspace_stream_take(struct keyspace *keys, struct bytes key, uint64_t hash
     account(keys, stream, before);
 }
 
+void keyspace_stream_retract(struct keyspace *keys, struct bytes key, uint64_t hash,
+                             struct stream_id last_id)
+{
+    struct stream *stream = find(keys, key, hash);
+    keyspace_stream_take(keys, key, hash, stream->last_id);
+    stream->last_id = last_id;
+    stream->entries_added--;
+}
+
 static int add_to(struct keyspace *keys, struct stream *stream, const struct entry_draft *draft)
 {
     const size_t before = stream->memory;

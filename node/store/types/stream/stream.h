@@ -4,7 +4,8 @@
  * the slot's lock.
  *
  *      stream ── index of blocks, by id ──► block { fields, entries }       see stream_blocks.h
- *             └─ groups                                                     see stream_groups.h
+ *             ├─ groups                                                     see stream_groups.h
+ *             └─ idempotent producers                                       see stream_producers.h
  */
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_H
@@ -14,6 +15,7 @@
 #include "node/store/types/stream/stream_id.h"
 
 struct groups;
+struct producers;
 struct stream_block;
 
 struct stream {
@@ -21,11 +23,12 @@ struct stream {
     struct stream_id last_id;        /* the largest that was ever used; may be set */
     struct stream_id max_deleted_id; /* the largest that XDEL has removed; may be set */
     struct groups *groups;           /* NULL = none */
+    struct producers *producers;     /* NULL until XADD IDMP or XCFGSET is used */
     /* Internal to the store: */
     uint64_t count;             /* entries */
-    size_t memory;              /* bytes allocated, with this struct and without groups */
+    size_t memory;              /* bytes allocated, with this struct and the entries */
     size_t largest;             /* see struct container_type */
-    size_t accounted;           /* bytes with groups that the keyspace knows of */
+    size_t accounted;           /* all its bytes that the keyspace knows of */
     size_t size;                /* bytes that the entries take in a dump */
     uint64_t next_number;       /* of a new block at the end */
     struct stream_block *index; /* has `capacity` places; NULL if that is 0 */
@@ -84,6 +87,9 @@ uint64_t stream_count_between(const struct stream *stream, struct stream_id from
  * TORC_ETOOBIG; TORC_ENOMEM. On failure nothing changed. */
 int keyspace_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash, struct stream_id id,
                         const struct bytes *pairs, size_t count, struct object **out) TORC_MUST_USE;
+/* Reverts the keyspace_stream_add that has just been made. `last_id` is the one from before. */
+void keyspace_stream_retract(struct keyspace *keys, struct bytes key, uint64_t hash,
+                             struct stream_id last_id);
 /* Creates an empty stream under a key that is absent. 0 or TORC_ENOMEM. */
 int keyspace_stream_create(struct keyspace *keys, struct bytes key, uint64_t hash,
                            struct object **out) TORC_MUST_USE;

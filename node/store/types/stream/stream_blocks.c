@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/store/allocate.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_producers.h"
 
 #include <assert.h>
 
@@ -59,6 +60,9 @@ bool stream_free_some(struct stream *stream, struct freeing *freeing)
         }
         stream->groups = NULL;
     }
+    if (producers_free_some(stream->producers, freeing)) {
+        return true;
+    }
     freeing_release(freeing, stream->index);
     freeing_release(freeing, stream);
     return false;
@@ -66,7 +70,7 @@ bool stream_free_some(struct stream *stream, struct freeing *freeing)
 
 size_t stream_memory(const struct stream *stream)
 {
-    return stream->memory + groups_memory(stream->groups);
+    return stream->memory + groups_memory(stream->groups) + producers_memory(stream->producers);
 }
 
 static int clone_blocks(struct stream *clone, const struct stream *stream)
@@ -105,9 +109,11 @@ struct stream *stream_clone(const struct stream *stream)
     *clone = *stream;
     clone->memory = memory;
     clone->groups = NULL;
+    clone->producers = stream->producers == NULL ? NULL : producers_clone(stream->producers);
     clone->index = NULL;
     clone->capacity = clone->first = clone->length = 0;
-    if (clone_blocks(clone, stream) != TORC_OK ||
+    if ((stream->producers != NULL && clone->producers == NULL) ||
+        clone_blocks(clone, stream) != TORC_OK ||
         groups_clone(stream->groups, &clone->groups) != TORC_OK) {
         stream_destroy(clone);
         return NULL;

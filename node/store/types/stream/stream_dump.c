@@ -6,31 +6,23 @@
 
 /* ---- what is said of the stream as a whole ---- */
 
-static void write_id(struct buf *out, struct stream_id id)
-{
-    write_u64(out, id.ms);
-    write_u64(out, id.seq);
-}
-
-static struct stream_id read_id(struct reader *in)
-{
-    struct stream_id id = {.ms = read_u64(in)};
-    id.seq = read_u64(in);
-    return id;
-}
-
 static void write_state(const struct stream *stream, struct buf *out)
 {
-    write_id(out, stream->last_id);
-    write_id(out, stream->max_deleted_id);
+    stream_id_write(out, stream->last_id);
+    stream_id_write(out, stream->max_deleted_id);
     write_u64(out, stream->entries_added);
 }
 
 static void read_state(struct reader *in, struct stream *stream)
 {
-    stream->last_id = read_id(in);
-    stream->max_deleted_id = read_id(in);
+    stream->last_id = stream_id_read(in);
+    stream->max_deleted_id = stream_id_read(in);
     stream->entries_added = read_u64(in);
+}
+
+bool stream_is_extended(const struct stream *stream)
+{
+    return stream->producers != NULL || groups_have_released(stream->groups);
 }
 
 /* ---- dumps ---- */
@@ -43,6 +35,17 @@ void stream_write(const struct stream *stream, struct buf *out)
         stream_write_block(stream_block_at(stream, i), out);
     }
     groups_dump(stream->groups, out);
+    if (stream_is_extended(stream)) {
+        groups_dump_released(stream->groups, STREAM_ID_MIN, STREAM_ID_MAX, out);
+        (void)stream_messages_write(stream->producers, 0, SIZE_MAX, out);
+    }
+}
+
+static int read_extension(struct reader *payload, struct stream *stream)
+{
+    int result = groups_restore_released(payload, stream->groups);
+    result = result == TORC_OK ? stream_messages_read(stream, payload) : result;
+    return result == TORC_OK && !stream_is_extended(stream) ? TORC_ECORRUPT : result;
 }
 
 int stream_read(struct reader *payload, struct stream **out)
@@ -62,6 +65,9 @@ int stream_read(struct reader *payload, struct stream **out)
         result = TORC_ECORRUPT;
     }
     result = result == TORC_OK ? groups_restore(payload, &stream->groups) : result;
+    if (result == TORC_OK && reader_left(payload) > 0) {
+        result = read_extension(payload, stream);
+    }
     result = result == TORC_OK ? reader_finish(payload) : result;
     if (result != TORC_OK) {
         stream_destroy(stream);
@@ -76,13 +82,16 @@ void stream_dump(const struct object *object, struct buf *out)
     stream_write(object_stream(object), out);
 }
 
-int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
-                   uint64_t expire_at_ms)
+/* The type must match the content, because RESTORE checks the cluster's level by the type. */
+static int restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
+                   uint64_t expire_at_ms, bool is_extended)
 {
     struct stream *stream;
     int result = stream_read(payload, &stream);
     if (result == TORC_OK) {
-        result = large_put(keys, OBJECT_STREAM, key, hash, expire_at_ms, stream);
+        result = stream_is_extended(stream) == is_extended
+                     ? large_put(keys, OBJECT_STREAM, key, hash, expire_at_ms, stream)
+                     : TORC_ECORRUPT;
         if (result != TORC_OK) {
             stream_destroy(stream);
         }
@@ -90,7 +99,22 @@ int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struc
     return result;
 }
 
+int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
+                   uint64_t expire_at_ms)
+{
+    return restore(keys, key, hash, payload, expire_at_ms, false);
+}
+
+int stream_restore_extended(struct keyspace *keys, struct bytes key, uint64_t hash,
+                            struct reader *payload, uint64_t expire_at_ms)
+{
+    return restore(keys, key, hash, payload, expire_at_ms, true);
+}
+
 /* ---- pieces ---- */
+
+/* A cursor is the number of a block, or this flag plus the time of a message. */
+#define CURSOR_IN_MESSAGES (MESSAGES_FROM_MS_MAX + 1)
 
 /* Pending entries travel with the blocks that they belong to, or did. From the last piece on some
  * may come again: blocks in between may be gone. */
@@ -104,11 +128,15 @@ static void write_pending(const struct stream *stream, size_t from, size_t to, s
         (void)stream_id_previous(&last);
     }
     groups_dump_pending(stream->groups, first, last, out);
+    if (stream_is_extended(stream)) {
+        groups_dump_released(stream->groups, first, last, out);
+        (void)stream_messages_write(stream->producers, 0, 0, out);
+    }
 }
 
-uint64_t stream_piece(const struct object *object, uint64_t cursor, size_t budget, struct buf *out)
+static uint64_t write_blocks(const struct stream *stream, uint64_t cursor, size_t budget,
+                             struct buf *out)
 {
-    const struct stream *stream = object_stream(object);
     const size_t before = buf_size(out);
     const size_t from = stream_block_from(stream, cursor);
     size_t at = from;
@@ -129,7 +157,30 @@ uint64_t stream_piece(const struct object *object, uint64_t cursor, size_t budge
     }
     write_u8(out, 0);
     write_pending(stream, from, at, out);
-    return at < stream->length ? stream_block_at(stream, at)->number : 0;
+    if (at < stream->length) {
+        return stream_block_at(stream, at)->number;
+    }
+    return producers_next_expiry_ms(stream->producers) == 0 ? 0 : CURSOR_IN_MESSAGES;
+}
+
+static uint64_t write_messages(const struct stream *stream, uint64_t from_ms, size_t budget,
+                               struct buf *out)
+{
+    write_state(stream, out);
+    write_u8(out, 0); /* not the first piece */
+    write_u8(out, 0); /* no block */
+    groups_dump_pending(NULL, STREAM_ID_MIN, STREAM_ID_MAX, out);
+    groups_dump_released(NULL, STREAM_ID_MIN, STREAM_ID_MAX, out);
+    from_ms = stream_messages_write(stream->producers, from_ms, budget > 0 ? budget : 1, out);
+    return from_ms == 0 ? 0 : CURSOR_IN_MESSAGES + from_ms;
+}
+
+uint64_t stream_piece(const struct object *object, uint64_t cursor, size_t budget, struct buf *out)
+{
+    const struct stream *stream = object_stream(object);
+    return cursor < CURSOR_IN_MESSAGES
+               ? write_blocks(stream, cursor, budget, out)
+               : write_messages(stream, cursor - CURSOR_IN_MESSAGES, budget, out);
 }
 
 int stream_add_piece(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
@@ -155,6 +206,9 @@ int stream_add_piece(struct keyspace *keys, struct bytes key, uint64_t hash, str
         result = stream_read_block(stream, piece);
     }
     result = result == TORC_OK ? groups_restore_pending(piece, stream->groups) : result;
+    const bool is_extended = result == TORC_OK && reader_left(piece) > 0;
+    result = is_extended ? groups_restore_released(piece, stream->groups) : result;
     keyspace_stream_changed(keys, stream);
-    return result;
+    return is_extended && result == TORC_OK ? stream_messages_add_piece(keys, key, hash, piece)
+                                            : result;
 }

@@ -1,6 +1,7 @@
 #include "node/store/types/stream/stream_groups.h"
 
 #include "base/error.h"
+#include "node/store/algorithms/treap.h"
 #include "node/store/types/stream/stream_groups_undo.h"
 
 #include <assert.h>
@@ -11,6 +12,13 @@ struct groups {
     uint32_t count, room;
     struct stream_group **by_name;
     struct buf *undo; /* see stream_groups_undo.h; NULL = nothing is noted */
+};
+
+/* An item of stream_group.released. */
+struct released {
+    struct treap_link link;
+    uint64_t number;
+    struct stream_id id;
 };
 
 void groups_note_undo(struct groups *groups, struct buf *undo)
@@ -66,6 +74,16 @@ size_t groups_count(const struct groups *groups)
 size_t groups_memory(const struct groups *groups)
 {
     return groups == NULL ? 0 : groups->memory;
+}
+
+bool groups_have_released(const struct groups *groups)
+{
+    for (size_t i = 0; i < groups_count(groups); i++) {
+        if (groups->by_name[i]->released != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct stream_group *groups_at(const struct groups *groups, size_t index)
@@ -186,7 +204,11 @@ static bool group_free_some(struct stream_group *group, struct freeing *freeing)
         }
         group->consumer_count--;
     }
-    if (group->consumer_count > 0 || pending_tree_free_some(&group->pending, freeing)) {
+    while (group->released != NULL && freeing->budget > 0) {
+        freeing_release(freeing, treap_remove_first(&group->released));
+    }
+    if (group->consumer_count > 0 || group->released != NULL ||
+        pending_tree_free_some(&group->pending, freeing)) {
         return true;
     }
     freeing_release(freeing, group->by_name);
@@ -367,10 +389,67 @@ void group_remove_consumer(struct stream_group *group, struct stream_consumer *c
 static struct group_pending pending_of(const struct stream_group *group, struct stream_id id,
                                        const struct pending_details *details)
 {
-    return (struct group_pending){.id = id,
-                                  .consumer = group->by_number[details->consumer],
-                                  .delivered_ms = details->delivered_ms,
-                                  .deliveries = details->deliveries};
+    struct group_pending pending = {
+        .id = id,
+        .deliveries = details->deliveries < UINT32_MAX ? details->deliveries : DELIVERIES_MAX};
+    if (details->consumer == PENDING_RELEASED) {
+        pending.release = details->release;
+    } else {
+        pending.consumer = group->by_number[details->consumer];
+        pending.delivered_ms = details->delivered_ms;
+    }
+    return pending;
+}
+
+static uint32_t stored_deliveries(const struct group_pending *pending)
+{
+    return pending->deliveries < UINT32_MAX ? (uint32_t)pending->deliveries : UINT32_MAX;
+}
+
+/* The key is a struct group_pending. Only a forged dump has a number twice. */
+static int by_release(const void *key, struct treap_link *link)
+{
+    const struct group_pending *pending = key;
+    const struct released *released = TREAP_ITEM(link, struct released, link);
+    if (pending->release != released->number) {
+        return pending->release < released->number ? -1 : 1;
+    }
+    return stream_id_compare(pending->id, released->id);
+}
+
+/* Takes an entry from its consumer, or from the released entries. */
+static void disown(struct stream_group *group, struct stream_id id,
+                   const struct pending_details *details)
+{
+    if (details->consumer == PENDING_RELEASED) {
+        const struct group_pending key = {.id = id, .release = details->release};
+        release(group->owner, treap_remove(&group->released, &key, by_release));
+        group->released_count--;
+    } else {
+        (void)pending_tree_remove(&group->by_number[details->consumer]->pending, id, NULL);
+    }
+}
+
+static int put_released(struct stream_group *group, const struct group_pending *pending)
+{
+    bool added;
+    struct pending_details *details;
+    struct released *released = allocate(group->owner, sizeof(*released));
+    if (released == NULL ||
+        pending_tree_put(&group->pending, pending->id, 0, &added, &details) != TORC_OK) {
+        release(group->owner, released);
+        return TORC_ENOMEM;
+    }
+    if (!added) {
+        disown(group, pending->id, details);
+    }
+    *released = (struct released){.number = pending->release, .id = pending->id};
+    treap_insert(&group->released, &released->link, pending, by_release);
+    group->released_count++;
+    *details = (struct pending_details){.release = pending->release,
+                                        .consumer = PENDING_RELEASED,
+                                        .deliveries = stored_deliveries(pending)};
+    return TORC_OK;
 }
 
 bool group_find_pending(const struct stream_group *group, struct stream_id id,
@@ -392,6 +471,9 @@ int group_put_pending(struct stream_group *group, const struct group_pending *pe
     if (TORC_UNLIKELY(group->owner->undo != NULL)) {
         undo_note_pending(group->owner->undo, group, pending->id);
     }
+    if (consumer == NULL) {
+        return put_released(group, pending);
+    }
     int result =
         pending_tree_put(&group->pending, pending->id, pending->delivered_ms, &added, &details);
     if (result != 0) {
@@ -407,15 +489,12 @@ int group_put_pending(struct stream_group *group, const struct group_pending *pe
             return TORC_ENOMEM;
         }
         if (given && !added) {
-            struct stream_consumer *before = group->by_number[details->consumer];
-            (void)pending_tree_remove(&before->pending, pending->id, NULL);
+            disown(group, pending->id, details);
         }
     }
     *details = (struct pending_details){.delivered_ms = pending->delivered_ms,
                                         .consumer = consumer->number,
-                                        .deliveries = pending->deliveries < UINT32_MAX
-                                                          ? (uint32_t)pending->deliveries
-                                                          : UINT32_MAX};
+                                        .deliveries = stored_deliveries(pending)};
     return 0;
 }
 
@@ -425,8 +504,34 @@ bool group_remove_pending(struct stream_group *group, struct stream_id id)
     if (TORC_UNLIKELY(group->owner->undo != NULL)) {
         undo_note_pending(group->owner->undo, group, id);
     }
-    return pending_tree_remove(&group->pending, id, &details) &&
-           pending_tree_remove(&group->by_number[details.consumer]->pending, id, NULL);
+    if (!pending_tree_remove(&group->pending, id, &details)) {
+        return false;
+    }
+    disown(group, id, &details);
+    return true;
+}
+
+uint64_t group_next_release(const struct stream_group *group)
+{
+    const struct released *last = TREAP_ITEM(treap_last(group->released), struct released, link);
+    return last == NULL ? 0 : last->number + 1;
+}
+
+static bool released_at(const struct stream_group *group, struct treap_link *link,
+                        struct group_pending *out)
+{
+    return link != NULL &&
+           group_find_pending(group, TREAP_ITEM(link, struct released, link)->id, out);
+}
+
+bool group_first_released(const struct stream_group *group, struct group_pending *out)
+{
+    return released_at(group, treap_first(group->released), out);
+}
+
+bool group_next_released(const struct stream_group *group, struct group_pending *released)
+{
+    return released_at(group, treap_after(group->released, released, by_release), released);
 }
 
 struct stream_id group_first_pending(const struct stream_group *group)
@@ -506,7 +611,7 @@ static int clone_pending(const struct stream_group *group, struct stream_group *
     while (result == 0 && group_next_pending(&cursor, &pending)) {
         if (pending.consumer != last) {
             last = pending.consumer;
-            copy = group_find_consumer(clone, consumer_name(last));
+            copy = last == NULL ? NULL : group_find_consumer(clone, consumer_name(last));
         }
         pending.consumer = copy;
         result = group_put_pending(clone, &pending);

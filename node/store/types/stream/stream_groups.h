@@ -6,7 +6,11 @@
  *
  *      groups ── group "mail" ── pending    id ─► consumer, time, deliveries     all of the group
  *                     │
- *                     └── consumer "a" ── pending    id, id, id ...              its own alone
+ *                     ├── consumer "a" ── pending    id, id, id ...              its own alone
+ *                     └── released                   id, id, id ...              in the order of
+ * their release
+ *
+ * A *released* entry is pending, but has no consumer: XNACK has given it back to the group.
  *
  * Changes and lookups take logarithmic time. A walk takes time in proportion to the entries that it
  * visits.
@@ -26,8 +30,11 @@
 #include <stdint.h>
 
 #define GROUP_READ_UNKNOWN (-1)
+/* Deliveries are stored in 32 bits. A count that reaches UINT32_MAX reads as this number. */
+#define DELIVERIES_MAX ((uint64_t)INT64_MAX)
 
 struct groups;
+struct treap_link;
 
 struct stream_consumer {
     uint64_t seen_ms;            /* when it last asked for entries */
@@ -42,13 +49,15 @@ struct stream_consumer {
 struct stream_group {
     struct stream_id last_id;    /* the last one delivered */
     int64_t entries_read;        /* up to last_id, since the stream's first; GROUP_READ_UNKNOWN */
-    struct pending_tree pending; /* pending.count: entries of all consumers */
+    struct pending_tree pending; /* pending.count: entries of all consumers, and released */
     uint32_t consumer_count;
+    uint32_t released_count;
     /* internal */
     uint32_t number_room; /* of both arrays */
     uint32_t number_free; /* no lower number is free */
     struct stream_consumer **by_name;
     struct stream_consumer **by_number; /* NULL = free */
+    struct treap_link *released;
     struct groups *owner;
     uint32_t name_size;
     char name[];
@@ -56,9 +65,10 @@ struct stream_group {
 
 struct group_pending {
     struct stream_id id;
-    struct stream_consumer *consumer;
-    uint64_t delivered_ms;
-    uint64_t deliveries; /* at most UINT32_MAX are counted */
+    struct stream_consumer *consumer; /* NULL = released */
+    uint64_t delivered_ms;            /* 0 if released */
+    uint64_t deliveries;              /* see DELIVERIES_MAX */
+    uint64_t release;                 /* if released: lower numbers are claimed first */
 };
 
 /* ---- all groups: what the type `stream` calls ---- */
@@ -71,7 +81,10 @@ bool groups_free_some(struct groups *groups, struct freeing *freeing); /* see fr
 /* *out is NULL if there are none. 0 or TORC_ENOMEM. */
 int groups_clone(const struct groups *groups, struct groups **out) TORC_MUST_USE;
 
-/* Appends all groups, as a part of a dump. Source of the format: docs/internals/protocol.md. */
+bool groups_have_released(const struct groups *groups);
+
+/* Appends all groups without their released entries, as a part of a dump. Source of the format:
+ * docs/internals/protocol.md. */
 void groups_dump(const struct groups *groups, struct buf *out);
 /* For a stream that is sent in pieces: the first function appends the groups without their pending
  * entries, the second the pending entries with ids from `first` to `last`. */
@@ -84,6 +97,15 @@ int groups_restore_pending(struct reader *dump, struct groups *groups) TORC_MUST
 /* Reads what groups_dump wrote; more may follow. *out is NULL if there are none. 0, TORC_ECORRUPT,
  * TORC_ENOMEM. */
 int groups_restore(struct reader *dump, struct groups **out) TORC_MUST_USE;
+/* Appends the released entries with ids from `first` to `last`. */
+void groups_dump_released(const struct groups *groups, struct stream_id first,
+                          struct stream_id last, struct buf *out);
+/* As groups_restore_pending, for what groups_dump_released wrote. */
+int groups_restore_released(struct reader *dump, struct groups *groups) TORC_MUST_USE;
+/* One released entry, as dumps and effects have it. */
+#define RELEASED_SIZE 28
+void released_write(struct buf *out, const struct group_pending *released);
+struct group_pending released_read(struct reader *in);
 /* Equal in copies that hold the same. When consumers were last seen does not count. */
 uint64_t groups_digest(const struct groups *groups);
 
@@ -137,6 +159,13 @@ bool group_remove_pending(struct stream_group *group, struct stream_id id);
 /* The first and the last pending entry; there must be one. */
 struct stream_id group_first_pending(const struct stream_group *group);
 struct stream_id group_last_pending(const struct stream_group *group);
+
+/* The number that puts an entry behind all released entries. */
+uint64_t group_next_release(const struct stream_group *group);
+/* Walk over the released entries, in the order of their numbers. The second function replaces
+ * *released by the entry after it. False if there is none. */
+bool group_first_released(const struct stream_group *group, struct group_pending *out);
+bool group_next_released(const struct stream_group *group, struct group_pending *released);
 
 /* A walk over pending entries in the order of their ids. It ends when one is added or removed. */
 struct group_cursor {

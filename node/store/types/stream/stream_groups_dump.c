@@ -6,18 +6,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-static void write_id(struct buf *out, struct stream_id id)
-{
-    write_u64(out, id.ms);
-    write_u64(out, id.seq);
-}
-
-static struct stream_id read_id(struct reader *dump)
-{
-    uint64_t ms = read_u64(dump);
-    return (struct stream_id){.ms = ms, .seq = read_u64(dump)};
-}
-
 /* ---- writing ---- */
 
 static void write_pending(const struct stream_group *group, const struct stream_consumer *consumer,
@@ -27,7 +15,7 @@ static void write_pending(const struct stream_group *group, const struct stream_
     struct group_pending pending;
     write_u64(out, consumer->pending.count);
     while (!out->failed && group_next_pending(&cursor, &pending)) {
-        write_id(out, pending.id);
+        stream_id_write(out, pending.id);
         write_u64(out, pending.delivered_ms);
         write_u32(out, (uint32_t)pending.deliveries);
     }
@@ -36,7 +24,7 @@ static void write_pending(const struct stream_group *group, const struct stream_
 static void write_group(const struct stream_group *group, bool pending, struct buf *out)
 {
     dump_write_value(out, group_name(group));
-    write_id(out, group->last_id);
+    stream_id_write(out, group->last_id);
     write_u64(out, (uint64_t)group->entries_read);
     write_u32(out, group->consumer_count);
     for (size_t i = 0; i < group->consumer_count; i++) {
@@ -60,9 +48,41 @@ static void write_groups(const struct groups *groups, bool pending, struct buf *
     }
 }
 
+void released_write(struct buf *out, const struct group_pending *released)
+{
+    stream_id_write(out, released->id);
+    write_u64(out, released->release);
+    write_u32(out, released->deliveries < UINT32_MAX ? (uint32_t)released->deliveries : UINT32_MAX);
+}
+
+static void write_released(const struct stream_group *group, struct stream_id first,
+                           struct stream_id last, struct buf *out)
+{
+    struct group_cursor cursor = group_idle_from(group, NULL, first, 0);
+    struct group_pending pending;
+    while (group_next_idle(&cursor, 0, &pending) && stream_id_compare(pending.id, last) <= 0) {
+        if (pending.consumer == NULL) {
+            write_u8(out, 1);
+            released_write(out, &pending);
+        }
+    }
+    write_u8(out, 0);
+}
+
+void groups_dump_released(const struct groups *groups, struct stream_id first,
+                          struct stream_id last, struct buf *out)
+{
+    write_u32(out, (uint32_t)groups_count(groups));
+    for (size_t i = 0; i < groups_count(groups); i++) {
+        dump_write_value(out, group_name(groups_at(groups, i)));
+        write_released(groups_at(groups, i), first, last, out);
+    }
+}
+
 void group_dump(const struct stream_group *group, struct buf *out)
 {
     write_group(group, true, out);
+    write_released(group, STREAM_ID_MIN, STREAM_ID_MAX, out);
 }
 
 void groups_dump(const struct groups *groups, struct buf *out)
@@ -87,8 +107,11 @@ void groups_dump_pending(const struct groups *groups, struct stream_id first, st
         dump_write_value(out, group_name(group));
         while (!out->failed && group_next_pending(&cursor, &pending) &&
                stream_id_compare(pending.id, last) <= 0) {
+            if (pending.consumer == NULL) {
+                continue;
+            }
             write_u8(out, 1);
-            write_id(out, pending.id);
+            stream_id_write(out, pending.id);
             write_u64(out, pending.delivered_ms);
             write_u32(out, (uint32_t)pending.deliveries);
             dump_write_value(out, consumer_name(pending.consumer));
@@ -105,7 +128,7 @@ static int read_pending(struct reader *dump, struct stream_group *group,
 {
     uint64_t count = read_u64(dump);
     for (uint64_t i = 0; i < count; i++) {
-        struct group_pending pending = {.id = read_id(dump), .consumer = consumer};
+        struct group_pending pending = {.id = stream_id_read(dump), .consumer = consumer};
         pending.delivered_ms = read_u64(dump);
         pending.deliveries = read_u32(dump);
         size_t before = group->pending.count;
@@ -133,19 +156,18 @@ static int read_consumer(struct reader *dump, struct stream_group *group)
     return read_pending(dump, group, consumer);
 }
 
-int group_restore(struct reader *dump, struct groups **groups)
+static int read_group(struct reader *dump, struct groups **groups, struct stream_group **out)
 {
     struct bytes name = dump_read_value(dump);
-    struct stream_id last_id = read_id(dump);
+    struct stream_id last_id = stream_id_read(dump);
     int64_t entries_read = (int64_t)read_u64(dump);
     uint32_t consumers = read_u32(dump);
     if (dump->failed || entries_read < GROUP_READ_UNKNOWN) {
         return TORC_ECORRUPT;
     }
-    struct stream_group *group;
-    int result = groups_add(groups, name, last_id, entries_read, &group);
+    int result = groups_add(groups, name, last_id, entries_read, out);
     for (uint32_t i = 0; i < consumers && result == 0; i++) {
-        result = read_consumer(dump, group);
+        result = read_consumer(dump, *out);
     }
     return result == TORC_EEXIST ? TORC_ECORRUPT : result;
 }
@@ -156,7 +178,8 @@ int groups_restore(struct reader *dump, struct groups **out)
     uint32_t count = read_u32(dump);
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0; i++) {
-        result = group_restore(dump, &groups);
+        struct stream_group *group;
+        result = read_group(dump, &groups, &group);
     }
     if (result == 0 && dump->failed) {
         result = TORC_ECORRUPT;
@@ -174,7 +197,7 @@ static int restore_pending(struct reader *dump, struct stream_group *group)
 {
     int result = TORC_OK;
     while (result == TORC_OK && read_u8(dump) != 0) {
-        struct group_pending pending = {.id = read_id(dump)};
+        struct group_pending pending = {.id = stream_id_read(dump)};
         pending.delivered_ms = read_u64(dump);
         pending.deliveries = read_u32(dump);
         pending.consumer = group_find_consumer(group, dump_read_value(dump));
@@ -184,15 +207,52 @@ static int restore_pending(struct reader *dump, struct stream_group *group)
     return result;
 }
 
-int groups_restore_pending(struct reader *dump, struct groups *groups)
+struct group_pending released_read(struct reader *in)
+{
+    struct group_pending released = {.id = stream_id_read(in)};
+    released.release = read_u64(in);
+    released.deliveries = read_u32(in);
+    return released;
+}
+
+static int restore_released(struct reader *dump, struct stream_group *group)
+{
+    int result = TORC_OK;
+    while (result == TORC_OK && read_u8(dump) != 0) {
+        const struct group_pending released = released_read(dump);
+        result = dump->failed ? TORC_ECORRUPT : group_put_pending(group, &released);
+    }
+    return result;
+}
+
+int group_restore(struct reader *dump, struct groups **groups)
+{
+    struct stream_group *group;
+    const int result = read_group(dump, groups, &group);
+    return result == TORC_OK ? restore_released(dump, group) : result;
+}
+
+/* Reads a count of groups, and for each group its name and what `restore` reads. */
+static int restore_each(struct reader *dump, struct groups *groups,
+                        int (*restore)(struct reader *dump, struct stream_group *group))
 {
     uint32_t count = read_u32(dump);
     int result = TORC_OK;
     for (uint32_t i = 0; i < count && result == TORC_OK; i++) {
         struct stream_group *group = groups_find(groups, dump_read_value(dump));
-        result = dump->failed || group == NULL ? TORC_ECORRUPT : restore_pending(dump, group);
+        result = dump->failed || group == NULL ? TORC_ECORRUPT : restore(dump, group);
     }
     return dump->failed ? TORC_ECORRUPT : result;
+}
+
+int groups_restore_pending(struct reader *dump, struct groups *groups)
+{
+    return restore_each(dump, groups, restore_pending);
+}
+
+int groups_restore_released(struct reader *dump, struct groups *groups)
+{
+    return restore_each(dump, groups, restore_released);
 }
 
 /* ---- digest ---- */
@@ -212,6 +272,18 @@ static uint64_t add_numbers(uint64_t digest, uint64_t a, uint64_t b, uint64_t c,
     return add_bytes(digest, (struct bytes){bytes, sizeof(bytes)});
 }
 
+/* Only the order of released entries counts, because a dump for Redis loses their numbers. */
+static uint64_t add_released(uint64_t digest, const struct stream_group *group)
+{
+    struct group_pending released;
+    for (bool more = group_first_released(group, &released); more;
+         more = group_next_released(group, &released)) {
+        digest =
+            add_numbers(digest, released.id.ms, released.id.seq, 0, (uint32_t)released.deliveries);
+    }
+    return digest;
+}
+
 uint64_t groups_digest(const struct groups *groups)
 {
     uint64_t digest = 0;
@@ -227,9 +299,10 @@ uint64_t groups_digest(const struct groups *groups)
             digest = add_bytes(digest, consumer_name(consumer));
             while (group_next_pending(&cursor, &pending)) {
                 digest = add_numbers(digest, pending.id.ms, pending.id.seq, pending.delivered_ms,
-                                     pending.deliveries);
+                                     (uint32_t)pending.deliveries);
             }
         }
+        digest = add_released(digest, group);
     }
     return digest;
 }

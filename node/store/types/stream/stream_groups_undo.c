@@ -7,7 +7,7 @@
 
 /* A note: its kind, the name of the group, what belongs to that kind, and the size of all this, so
  * that notes can be read from the last to the first. */
-enum undo_kind { UNDO_ADDED, UNDO_REMOVED, UNDO_STATE, UNDO_CONSUMER, UNDO_PENDING };
+enum undo_kind { UNDO_ADDED, UNDO_REMOVED, UNDO_STATE, UNDO_CONSUMER, UNDO_PENDING, UNDO_RELEASED };
 
 /* ---- noting ---- */
 
@@ -61,6 +61,12 @@ void undo_note_pending(struct buf *undo, const struct stream_group *group, struc
 {
     struct group_pending pending = {0};
     const bool present = group_find_pending(group, id, &pending);
+    if (present && pending.consumer == NULL) {
+        const size_t start = begin(undo, UNDO_RELEASED, group_name(group));
+        released_write(undo, &pending);
+        finish(undo, start);
+        return;
+    }
     const size_t start = begin(undo, UNDO_PENDING, group_name(group));
     write_u64(undo, id.ms);
     write_u64(undo, id.seq);
@@ -116,6 +122,12 @@ static int put_pending_back(struct reader *note, struct stream_group *group)
     return group_put_pending(group, &pending);
 }
 
+static int put_released_back(struct reader *note, struct stream_group *group)
+{
+    const struct group_pending released = released_read(note);
+    return group_put_pending(group, &released);
+}
+
 static int undo_one(struct groups **groups, struct reader *note)
 {
     const uint8_t kind = read_u8(note);
@@ -128,6 +140,7 @@ static int undo_one(struct groups **groups, struct reader *note)
     case UNDO_ADDED: groups_remove(groups, group); return TORC_OK;
     case UNDO_STATE: put_state_back(note, group); return TORC_OK;
     case UNDO_CONSUMER: return put_consumer_back(note, group);
+    case UNDO_RELEASED: return put_released_back(note, group);
     default: return put_pending_back(note, group);
     }
 }

@@ -23,7 +23,7 @@ void undo_note_state(struct buf *undo, const struct stream_group *group);
 void undo_note_consumer(struct buf *undo, const struct stream_group *group, struct bytes name);
 void undo_note_pending(struct buf *undo, const struct stream_group *group, struct stream_id id);
 
-/* For stream_groups_undo.c: one group, as it is in a dump. */
+/* For stream_groups_undo.c: one group as it is in a dump, and then its released entries. */
 void group_dump(const struct stream_group *group, struct buf *out);
 int group_restore(struct reader *dump, struct groups **groups) TORC_MUST_USE;
 

@@ -6,6 +6,8 @@
 #ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_ID_H
 #define TORC_NODE_STORE_TYPES_STREAM_STREAM_ID_H
 
+#include "base/codec.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -50,6 +52,19 @@ static inline bool stream_id_previous(struct stream_id *id)
     id->ms -= id->seq == 0 ? 1 : 0;
     id->seq--;
     return true;
+}
+
+/* As dumps and effects have an id. */
+static inline void stream_id_write(struct buf *out, struct stream_id id)
+{
+    write_u64(out, id.ms);
+    write_u64(out, id.seq);
+}
+
+static inline struct stream_id stream_id_read(struct reader *in)
+{
+    const uint64_t ms = read_u64(in);
+    return (struct stream_id){.ms = ms, .seq = read_u64(in)};
 }
 
 #endif

@@ -235,7 +235,8 @@ static bool is_idle_leaf(const struct idle_search *search, struct pending_leaf *
     for (uint32_t i = 0; i < leaf->count; i++) {
         const struct pending_details *details =
             own != NULL ? own + i : pending_tree_find_next(search->details, leaf->ids[i], &near);
-        oldest_ms = earlier(oldest_ms, details->delivered_ms);
+        oldest_ms =
+            details->consumer == PENDING_RELEASED ? 0 : earlier(oldest_ms, details->delivered_ms);
     }
     leaf->oldest_ms = oldest_ms;
     return oldest_ms <= search->latest_ms &&

@@ -26,8 +26,13 @@
 #define PENDING_LEAF_MAX 62u /* with this a leaf is just below a size that allocators have */
 #define PENDING_NODE_MAX 31u /* the same */
 
+#define PENDING_RELEASED UINT32_MAX /* in place of a consumer; the delivery time counts as 0 */
+
 struct pending_details {
-    uint64_t delivered_ms;
+    union {
+        uint64_t delivered_ms;
+        uint64_t release; /* with PENDING_RELEASED: see struct group_pending */
+    };
     uint32_t consumer; /* its number in the group */
     uint32_t deliveries;
 };

@@ -13,6 +13,7 @@
 
 #include "base/attributes.h"
 #include "node/store/rdb/rdb_format.h"
+#include "node/store/types/stream/stream_producers.h"
 
 #include <stdbool.h>
 
@@ -23,8 +24,15 @@ enum rdb_stream_flag {
 
 extern const struct rdb_format stream_rdb_format;
 
-/* As rdb_format.read. False: the stream remembers ids of idempotent producers, which Torc does not
- * have. */
+/* True if a reader would miss more of the producers, which may be NULL, than their counters. */
+static inline bool rdb_needs_producers(const struct producers *producers)
+{
+    return producers != NULL &&
+           (producers->message_count > 0 ||
+            !producer_limits_equal(producers->limits, PRODUCER_LIMITS_DEFAULT));
+}
+
+/* As rdb_format.read. */
 bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out) TORC_MUST_USE;
 
 #endif

@@ -170,7 +170,8 @@ static int compare_pending(const void *a, const void *b)
                              ((const struct group_pending *)b)->id);
 }
 
-/* Reads `count` ids of the group's pending entries, and assigns those entries to the consumer. */
+/* Reads `count` ids of the group's pending entries, and assigns those entries to the consumer. With
+ * a NULL consumer they are released, in that order. */
 static int read_owned(struct reader *in, uint64_t count, const struct pending_list *pending,
                       struct stream_group *group, struct stream_consumer *consumer)
 {
@@ -185,6 +186,7 @@ static int read_owned(struct reader *in, uint64_t count, const struct pending_li
         }
         struct group_pending own = *found;
         own.consumer = consumer;
+        own.release = i;
         result = group_put_pending(group, &own);
     }
     return in->failed ? TORC_ECORRUPT : result;
@@ -210,21 +212,6 @@ static int read_consumer(struct reader *in, enum rdb_type type, const struct pen
     return read_owned(in, rdb_read_length(in), pending, group, consumer);
 }
 
-/* In Redis, entries that XNACK has released are pending without a consumer. In Torc each pending
- * entry has a consumer, so these entries get the consumer with the empty name, as Redis's XPENDING
- * shows them too. Their delivery time is 0, so any consumer can claim them at once. */
-static int read_released(struct reader *in, const struct pending_list *pending,
-                         struct stream_group *group)
-{
-    struct stream_consumer *nobody;
-    const uint64_t count = rdb_read_length(in);
-    if (count == 0) {
-        return TORC_OK;
-    }
-    const int result = group_put_consumer(group, BYTES_LITERAL(""), 0, &nobody, NULL);
-    return result != TORC_OK ? result : read_owned(in, count, pending, group, nobody);
-}
-
 static int read_group(struct reader *in, enum rdb_type type, struct stream *stream)
 {
     struct buf scratch = {0};
@@ -247,12 +234,57 @@ static int read_group(struct reader *in, enum rdb_type type, struct stream *stre
         result = read_consumer(in, type, &pending, group);
     }
     if (result == TORC_OK && type >= RDB_STREAM_8_8) {
-        result = read_released(in, &pending, group);
+        result = read_owned(in, rdb_read_length(in), &pending, group, NULL);
     }
     if (result == TORC_OK && group->pending.count != pending.count) {
-        result = TORC_ECORRUPT; /* an entry is pending for nobody */
+        result = TORC_ECORRUPT; /* an entry has no consumer, and is not released */
     }
     free(pending.items);
+    return result;
+}
+
+/* ---- idempotent producers ---- */
+
+static int read_producer(struct reader *in, struct stream *stream)
+{
+    struct buf name = {0}, iid = {0};
+    struct sent_message message = {.producer = rdb_read_string(in, &name)};
+    int result = TORC_OK;
+    for (uint64_t left = rdb_read_length(in); left > 0 && result == TORC_OK; left--) {
+        message.iid = rdb_read_string(in, &iid);
+        message.id = read_id_lengths(in);
+        result = in->failed ? TORC_ECORRUPT : stream_messages_add(stream, &message);
+    }
+    result = name.failed || iid.failed ? TORC_ENOMEM : result;
+    buf_deinit(&name);
+    buf_deinit(&iid);
+    return result;
+}
+
+static int read_producers(struct reader *in, struct stream *stream)
+{
+    const uint64_t duration_s = rdb_read_length(in);
+    const uint64_t count_max = rdb_read_length(in);
+    if (!producer_limits_are_valid(duration_s, count_max)) {
+        return TORC_ECORRUPT;
+    }
+    struct producers *producers =
+        producers_create((struct producer_limits){(uint32_t)duration_s, (uint32_t)count_max});
+    if (producers == NULL) {
+        return TORC_ENOMEM;
+    }
+    stream->producers = producers;
+    int result = TORC_OK;
+    for (uint64_t left = rdb_read_length(in); left > 0 && result == TORC_OK; left--) {
+        result = in->failed ? TORC_ECORRUPT : read_producer(in, stream);
+    }
+    producers->added = rdb_read_length(in);
+    producers->duplicates = rdb_read_length(in);
+    /* Redis writes this part for every stream. Most streams stay plain, which older nodes read. */
+    if (!rdb_needs_producers(producers)) {
+        producers_destroy(producers);
+        stream->producers = NULL;
+    }
     return result;
 }
 
@@ -280,26 +312,7 @@ static int read_stream(struct reader *in, enum rdb_type type, struct stream *str
     for (uint64_t i = 0; i < groups && result == TORC_OK; i++) {
         result = in->failed ? TORC_ECORRUPT : read_group(in, type, stream);
     }
-    return result;
-}
-
-/* Skips the state of XADD IDMP: two settings, the ids that each producer has sent, and two
- * counters. Returns the number of those ids. */
-static uint64_t skip_producers(struct reader *in, struct buf *scratch)
-{
-    uint64_t ids = 0;
-    (void)rdb_read_length(in);
-    (void)rdb_read_length(in);
-    for (uint64_t producers = rdb_read_length(in); producers > 0 && !in->failed; producers--) {
-        (void)rdb_read_string(in, scratch);
-        for (uint64_t left = rdb_read_length(in); left > 0 && !in->failed; left--, ids++) {
-            (void)rdb_read_string(in, scratch);
-            (void)read_id_lengths(in);
-        }
-    }
-    (void)rdb_read_length(in);
-    (void)rdb_read_length(in);
-    return ids;
+    return result == TORC_OK && type >= RDB_STREAM_8_6 ? read_producers(in, stream) : result;
 }
 
 bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out)
@@ -307,14 +320,13 @@ bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out)
     struct stream *stream = stream_create();
     int result = stream == NULL ? TORC_ENOMEM : read_stream(in, type, stream);
     if (result == TORC_OK) {
+        if (stream_is_extended(stream)) {
+            dump_mark_extended(out);
+        }
         stream_write(stream, out);
     }
     out->failed = out->failed || result == TORC_ENOMEM;
     in->failed = in->failed || result != TORC_OK;
     stream_destroy(stream);
-    struct buf scratch = {0};
-    const bool whole = type < RDB_STREAM_8_6 || skip_producers(in, &scratch) == 0;
-    out->failed = out->failed || scratch.failed;
-    buf_deinit(&scratch);
-    return whole;
+    return true;
 }

@@ -4,7 +4,9 @@
 #include "node/store/types/stream/stream_rdb.h"
 #include "rdb/rdb_string.h"
 
+#include <assert.h>
 #include <endian.h>
+#include <stdio.h>
 
 static void write_id_lengths(struct buf *out, struct stream_id id)
 {
@@ -142,6 +144,8 @@ static void write_block(struct buf *out, const struct stream *stream, size_t ind
 
 /* ---- the whole, item by item ---- */
 
+#define ITEMS_AT_ONCE 64 /* pending entries or messages that one step looks at */
+
 enum stage {
     STAGE_BEGIN,
     STAGE_BLOCKS,
@@ -149,6 +153,8 @@ enum stage {
     STAGE_GROUP_PENDING,
     STAGE_CONSUMER,
     STAGE_CONSUMER_PENDING,
+    STAGE_RELEASED,
+    STAGE_MESSAGES,
     STAGE_END,
 };
 
@@ -157,7 +163,7 @@ struct progress {
     enum stage stage;
     enum rdb_type type;
     size_t block, group, consumer; /* indexes */
-    struct stream_id pending;      /* the next pending entry has this id, or a larger one */
+    struct stream_id next; /* where the pending entries, released entries or messages go on */
 };
 static_assert(sizeof(struct progress) <= sizeof((struct rdb_record_writer){0}.state), "it fits");
 
@@ -181,12 +187,11 @@ static enum stage write_next_block(struct progress *progress, const struct strea
 static bool write_pending(struct progress *progress, const struct stream_group *group,
                           const struct stream_consumer *consumer, struct buf *out)
 {
-    enum { PENDING_AT_ONCE = 64 };
-    struct group_cursor cursor = group_pending_from(group, consumer, progress->pending);
+    struct group_cursor cursor = group_pending_from(group, consumer, progress->next);
     struct group_pending pending;
     for (unsigned count = 0; group_next_pending(&cursor, &pending); count++) {
-        if (count == PENDING_AT_ONCE) {
-            progress->pending = pending.id;
+        if (count == ITEMS_AT_ONCE) {
+            progress->next = pending.id;
             return true;
         }
         write_raw_id(out, pending.id);
@@ -195,8 +200,76 @@ static bool write_pending(struct progress *progress, const struct stream_group *
             rdb_write_length(out, pending.deliveries);
         }
     }
-    progress->pending = STREAM_ID_MIN;
+    progress->next = STREAM_ID_MIN;
     return false;
+}
+
+static void write_consumer_head(const struct progress *progress, struct bytes name,
+                                const struct stream_consumer *consumer, struct buf *out)
+{
+    rdb_write_string(out, name);
+    write_u64(out, consumer->seen_ms);
+    if (progress->type >= RDB_STREAM_7_2) {
+        write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
+    }
+    rdb_write_length(out, consumer->pending.count);
+}
+
+/* Before Redis 8.8, each pending entry needs a consumer. So released entries get one more. */
+static bool needs_stand_in(const struct progress *progress, const struct stream_group *group)
+{
+    return progress->type < RDB_STREAM_8_8 && group->released_count > 0;
+}
+
+static void write_stand_in(const struct progress *progress, const struct stream_group *group,
+                           struct buf *out)
+{
+    char name[sizeof("released-4294967295")] = "released";
+    for (unsigned i = 2; group_find_consumer(group, bytes_of(name)) != NULL; i++) {
+        (void)snprintf(name, sizeof(name), "released-%u", i);
+    }
+    const struct stream_consumer stand_in = {.pending.count = group->released_count};
+    write_consumer_head(progress, bytes_of(name), &stand_in, out);
+}
+
+static enum stage end_group(struct progress *progress)
+{
+    progress->consumer = 0;
+    progress->group++;
+    progress->next = STREAM_ID_MIN;
+    return STAGE_GROUP;
+}
+
+static enum stage begin_released(struct progress *progress, const struct stream_group *group,
+                                 struct buf *out)
+{
+    struct group_pending first;
+    if (progress->type >= RDB_STREAM_8_8) {
+        rdb_write_length(out, group->released_count);
+    } else if (needs_stand_in(progress, group)) {
+        write_stand_in(progress, group, out);
+    }
+    if (!group_first_released(group, &first)) {
+        return end_group(progress);
+    }
+    progress->next = first.id;
+    return STAGE_RELEASED;
+}
+
+static enum stage write_released(struct progress *progress, const struct stream_group *group,
+                                 struct buf *out)
+{
+    struct group_pending released;
+    const bool found = group_find_pending(group, progress->next, &released);
+    assert(found);
+    for (unsigned count = 0; count < ITEMS_AT_ONCE; count++) {
+        write_raw_id(out, released.id);
+        if (!group_next_released(group, &released)) {
+            return end_group(progress);
+        }
+    }
+    progress->next = released.id;
+    return STAGE_RELEASED;
 }
 
 static enum stage write_of_group(struct progress *progress, const struct stream_group *group,
@@ -213,28 +286,67 @@ static enum stage write_of_group(struct progress *progress, const struct stream_
         if (write_pending(progress, group, NULL, out)) {
             return STAGE_GROUP_PENDING;
         }
-        rdb_write_length(out, group->consumer_count);
+        rdb_write_length(out, group->consumer_count + (needs_stand_in(progress, group) ? 1u : 0u));
         return STAGE_CONSUMER;
     }
+    if (progress->stage == STAGE_RELEASED) {
+        return write_released(progress, group, out);
+    }
     if (progress->consumer == group->consumer_count) {
-        progress->consumer = 0;
-        progress->group++;
-        return STAGE_GROUP;
+        return begin_released(progress, group, out);
     }
     const struct stream_consumer *consumer = group_consumer_at(group, progress->consumer);
     if (progress->stage == STAGE_CONSUMER) {
-        rdb_write_string(out, consumer_name(consumer));
-        write_u64(out, consumer->seen_ms);
-        if (progress->type >= RDB_STREAM_7_2) {
-            write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
-        }
-        rdb_write_length(out, consumer->pending.count);
+        write_consumer_head(progress, consumer_name(consumer), consumer, out);
     }
     if (write_pending(progress, group, consumer, out)) {
         return STAGE_CONSUMER_PENDING;
     }
     progress->consumer++;
     return STAGE_CONSUMER;
+}
+
+/* Writes the message's producer with all its messages, if this message is its oldest. */
+static void write_producer(const struct producers *producers, const struct sent_message *at,
+                           struct buf *out)
+{
+    struct sent_message message;
+    const size_t count = producer_first(producers, at->producer, &message);
+    if (!bytes_equal(message.iid, at->iid)) {
+        return;
+    }
+    rdb_write_string(out, message.producer);
+    rdb_write_length(out, count);
+    do {
+        rdb_write_string(out, message.iid);
+        write_id_lengths(out, message.id);
+    } while (producer_next(producers, &message));
+}
+
+static enum stage write_producers(struct progress *progress, const struct producers *producers,
+                                  struct buf *out)
+{
+    const struct producers none = {.limits = PRODUCER_LIMITS_DEFAULT};
+    producers = producers == NULL ? &none : producers;
+    if (progress->stage != STAGE_MESSAGES) {
+        rdb_write_length(out, producers->limits.duration_s);
+        rdb_write_length(out, producers->limits.count_max);
+        rdb_write_length(out, producers->count);
+    }
+    struct sent_message message;
+    bool more = producers_seek(producers, progress->next, &message);
+    for (unsigned count = 0; more; count++) {
+        const bool is_new_id = stream_id_compare(message.id, progress->next) != 0;
+        progress->next = message.id;
+        if (count >= ITEMS_AT_ONCE && is_new_id) {
+            return STAGE_MESSAGES;
+        }
+        write_producer(producers, &message, out);
+        more = producers_next(producers, &message);
+    }
+    rdb_write_length(out, producers->added);
+    rdb_write_length(out, producers->duplicates);
+    return STAGE_END;
 }
 
 static enum stage write_item(struct progress *progress, const struct stream *stream,
@@ -247,9 +359,11 @@ static enum stage write_item(struct progress *progress, const struct stream *str
     if (progress->stage == STAGE_BLOCKS) {
         return write_next_block(progress, stream, out);
     }
-    return progress->group == groups_count(stream->groups)
-               ? STAGE_END
-               : write_of_group(progress, groups_at(stream->groups, progress->group), out);
+    if (progress->group < groups_count(stream->groups)) {
+        return write_of_group(progress, groups_at(stream->groups, progress->group), out);
+    }
+    return progress->type >= RDB_STREAM_8_6 ? write_producers(progress, stream->producers, out)
+                                            : STAGE_END;
 }
 
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
@@ -281,20 +395,26 @@ static bool needs_active_times(const struct stream *stream)
     return false;
 }
 
-/* The oldest type that loses nothing of the stream. */
+/* The oldest type that loses nothing of the stream, or else the newest that the family reads. */
 static enum rdb_type choose_type(const struct object *object, enum rdb_family family)
 {
-    return family != RDB_FOR_REDIS_7_0 && needs_active_times(object_stream(object))
-               ? RDB_STREAM_7_2
-               : RDB_STREAM_7_0;
+    const struct stream *stream = object_stream(object);
+    if (family == RDB_FOR_REDIS && groups_have_released(stream->groups)) {
+        return RDB_STREAM_8_8;
+    }
+    if (family == RDB_FOR_REDIS && rdb_needs_producers(stream->producers)) {
+        return RDB_STREAM_8_6;
+    }
+    return family != RDB_FOR_REDIS_7_0 && needs_active_times(stream) ? RDB_STREAM_7_2
+                                                                     : RDB_STREAM_7_0;
 }
 
 static const struct rdb_variant variants[] = {
     {.type = RDB_STREAM},
     {.type = RDB_STREAM_7_0, .version = RDB_VERSION_OF_REDIS_7_0},
     {.type = RDB_STREAM_7_2, .version = RDB_VERSION_OF_REDIS_7_2},
-    {.type = RDB_STREAM_8_6},
-    {.type = RDB_STREAM_8_8},
+    {.type = RDB_STREAM_8_6, .version = RDB_VERSION_OF_REDIS_8_6},
+    {.type = RDB_STREAM_8_8, .version = RDB_VERSION_OF_REDIS_8_8},
 };
 
 const struct rdb_format stream_rdb_format = {

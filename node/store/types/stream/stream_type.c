@@ -11,7 +11,8 @@
 /* These effects name entries by id. */
 static const struct piece_effects piece_effects = {
     .combinable = (const char *const[]){"xadd", "xdel", "xtrim", "xsetid", "xack", "xgroup",
-                                        "torc.deliver", "torc.xtrim", NULL},
+                                        "torc.deliver", "torc.xtrim", "torc.release", "xcfgset",
+                                        "torc.remember", "torc.forget", "torc.duplicate", NULL},
 };
 
 /* ---- digests ---- */
@@ -20,6 +21,15 @@ static void add_id(struct digest_part *part, struct stream_id id)
 {
     digest_add_number(part, id.ms);
     digest_add_number(part, id.seq);
+}
+
+static void add_producers(struct digest_part *part, const struct producers *producers)
+{
+    digest_add_number(part, producers->limits.duration_s);
+    digest_add_number(part, producers->limits.count_max);
+    digest_add_number(part, producers->added);
+    digest_add_number(part, producers->duplicates);
+    digest_add_number(part, producers->digest);
 }
 
 /* The order of the entries matters. The stream's ids, counters and groups go into its last part,
@@ -35,6 +45,9 @@ static void stream_digest(const struct object *object, struct digest_part *part)
         add_id(part, stream->max_deleted_id);
         digest_add_number(part, stream->entries_added);
         digest_add_number(part, groups_digest(stream->groups));
+        if (stream->producers != NULL) {
+            add_producers(part, stream->producers);
+        }
     }
     stream_cursor_seek(&cursor, stream, at);
     while (digest_part_has(part, at) && stream_next(&cursor, &entry)) {
@@ -50,14 +63,6 @@ static void stream_digest(const struct object *object, struct digest_part *part)
 
 /* ---- undoing ---- */
 
-enum undo_step {
-    UNDO_ADD, /* the entry `data` with the id `number`-`from` */
-    UNDO_REMOVE,
-    UNDO_STATE,         /* `data`, a struct stream_state */
-    UNDO_GROUPS,        /* `owned`, a struct groups */
-    UNDO_GROUP_CHANGES, /* `owned`, a struct buf of which `number` bytes are accounted for */
-};
-
 /* What a stream has beside entries and groups. */
 struct stream_state {
     struct stream_id last_id, max_deleted_id;
@@ -70,11 +75,11 @@ static void note_state(struct keyspace *keys, struct bytes key, uint64_t hash,
     const struct stream *stream = object_stream(object);
     const struct stream_state state = {stream->last_id, stream->max_deleted_id,
                                        stream->entries_added};
-    (void)journal_add_note(keys, OBJECT_STREAM, UNDO_STATE, key, hash,
+    (void)journal_add_note(keys, OBJECT_STREAM, STREAM_UNDO_STATE, key, hash,
                            (struct bytes){(const char *)&state, sizeof(state)}, NOTE_NOTHING);
 }
 
-static struct note *note_entry(struct keyspace *keys, enum undo_step step, struct bytes key,
+static struct note *note_entry(struct keyspace *keys, enum stream_undo_step step, struct bytes key,
                                uint64_t hash, struct stream_id id, struct bytes data)
 {
     struct note *note = journal_add_note(keys, OBJECT_STREAM, step, key, hash, data, NOTE_NOTHING);
@@ -98,7 +103,7 @@ static void note_removed(struct keyspace *keys, struct bytes key, uint64_t hash,
     const size_t size = entry_size(&frame, &draft, &own);
     char *bytes = journal_must(store_allocate(size));
     entry_write(&frame, &draft, own, bytes);
-    note_entry(keys, UNDO_ADD, key, hash, entry->id, (struct bytes){bytes, size});
+    note_entry(keys, STREAM_UNDO_ADD, key, hash, entry->id, (struct bytes){bytes, size});
     store_release(bytes);
 }
 
@@ -107,7 +112,7 @@ void journal_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash, 
     const struct object *object = journal_edit(keys, key, hash);
     if (object != NULL) {
         note_state(keys, key, hash, object);
-        note_entry(keys, UNDO_REMOVE, key, hash, id, NOTE_NOTHING);
+        note_entry(keys, STREAM_UNDO_REMOVE, key, hash, id, NOTE_NOTHING);
     }
 }
 
@@ -147,16 +152,17 @@ void journal_stream_change(struct keyspace *keys, struct bytes key, uint64_t has
     struct groups *now = object_stream(object)->groups;
     note_state(keys, key, hash, object);
     if (groups_memory(now) > JOURNAL_COPY_MAX) {
-        struct note *note = journal_add_note(keys, OBJECT_STREAM, UNDO_GROUP_CHANGES, key, hash,
-                                             NOTE_NOTHING, NOTE_NOTHING);
+        struct note *note = journal_add_note(keys, OBJECT_STREAM, STREAM_UNDO_GROUP_CHANGES, key,
+                                             hash, NOTE_NOTHING, NOTE_NOTHING);
         note->owned = journal_must(calloc(1, sizeof(struct buf)));
         groups_note_undo(now, note->owned);
-    } else if (!journal_has_note(keys, OBJECT_STREAM, UNDO_GROUPS, key, hash)) {
+    } else if (!journal_has_note(keys, OBJECT_STREAM, STREAM_UNDO_GROUPS, key, hash)) {
         struct groups *groups;
         if (groups_clone(now, &groups) != TORC_OK) {
             abort();
         }
-        journal_add_note(keys, OBJECT_STREAM, UNDO_GROUPS, key, hash, NOTE_NOTHING, NOTE_NOTHING)
+        journal_add_note(keys, OBJECT_STREAM, STREAM_UNDO_GROUPS, key, hash, NOTE_NOTHING,
+                         NOTE_NOTHING)
             ->owned = groups;
         journal_account(keys, (int64_t)groups_memory(groups));
     }
@@ -166,7 +172,7 @@ void journal_stream_changed(struct keyspace *keys, struct groups *groups)
 {
     struct note *note = journal_last(keys);
     groups_note_undo(groups, NULL);
-    if (note != NULL && note_is(note, OBJECT_STREAM, UNDO_GROUP_CHANGES)) {
+    if (note != NULL && note_is(note, OBJECT_STREAM, STREAM_UNDO_GROUP_CHANGES)) {
         const struct buf *changes = note->owned;
         if (changes->failed) {
             abort();
@@ -220,27 +226,34 @@ static void undo_groups(struct keyspace *keys, const struct note *note)
 
 static void stream_undo(struct keyspace *keys, struct note *note)
 {
-    switch ((enum undo_step)note->step) {
-    case UNDO_ADD: put_entry_back(keys, note); break;
-    case UNDO_REMOVE:
+    switch ((enum stream_undo_step)note->step) {
+    case STREAM_UNDO_ADD: put_entry_back(keys, note); break;
+    case STREAM_UNDO_REMOVE:
         keyspace_stream_take(keys, note_key(note), note->hash,
                              (struct stream_id){note->number, note->from});
         break;
-    case UNDO_STATE: put_state_back(keys, note); break;
-    case UNDO_GROUPS: put_groups_back(keys, note); break;
-    case UNDO_GROUP_CHANGES: undo_groups(keys, note); break;
+    case STREAM_UNDO_STATE: put_state_back(keys, note); break;
+    case STREAM_UNDO_GROUPS: put_groups_back(keys, note); break;
+    case STREAM_UNDO_GROUP_CHANGES: undo_groups(keys, note); break;
+    case STREAM_UNDO_REMEMBER:
+    case STREAM_UNDO_FORGET:
+    case STREAM_UNDO_COUNTERS:
+    case STREAM_UNDO_PRODUCERS: stream_messages_undo(keys, note); break;
     }
 }
 
 static void stream_release_note(struct keyspace *keys, struct note *note)
 {
-    if (note->step == UNDO_GROUPS) {
+    if (note->step == STREAM_UNDO_GROUPS) {
         journal_account(keys, -(int64_t)groups_memory(note->owned));
         groups_destroy(note->owned);
-    } else if (note->step == UNDO_GROUP_CHANGES) {
+    } else if (note->step == STREAM_UNDO_GROUP_CHANGES) {
         journal_account(keys, -(int64_t)note->number);
         buf_deinit(note->owned);
         free(note->owned);
+    } else if (note->step == STREAM_UNDO_PRODUCERS) {
+        journal_account(keys, -(int64_t)producers_memory(note->owned));
+        producers_destroy(note->owned);
     }
 }
 
@@ -284,13 +297,27 @@ static const struct container_type container = {
     .free_some = outside_free_some,
 };
 
+static uint64_t next_message_expiry_ms(const struct object *object)
+{
+    return producers_next_expiry_ms(object_stream(object)->producers);
+}
+
+static bool is_extended(const struct object *object)
+{
+    return stream_is_extended(object_stream(object));
+}
+
 const struct value_type stream_value_type = {
     .name = "stream",
     .encoding_name = encoding_name,
     .count = entry_count,
     .container = &container,
+    .field_expiry = &(const struct field_expiry){.next_ms = next_message_expiry_ms},
     .format = {stream_dump, stream_restore, stream_piece, stream_add_piece},
     .support = {1, "streams"},
+    .is_extended = is_extended,
+    .extended_format = {stream_dump, stream_restore_extended, stream_piece, stream_add_piece},
+    .extended_support = {3, "streams with released entries or idempotent producers"},
     .piece_effects = &piece_effects,
     .rdb = &stream_rdb_format,
     .digest = stream_digest,

@@ -238,6 +238,18 @@ static const char *const templates[] = {"GET K",
                                         "XCLAIM K g V 2 I I I JUSTID",
                                         "XCLAIM K g V 0 I I IDLE T RETRYCOUNT 3 LASTID I",
                                         "XAUTOCLAIM K g V T 0",
+                                        "XNACK K g SILENT IDS 4 I I I I",
+                                        "XNACK K g FATAL IDS 4 I I I I FORCE",
+                                        "XNACK K h FAIL IDS 4 I I I I FORCE RETRYCOUNT T",
+                                        "XREADGROUP GROUP g V CLAIM T STREAMS K >",
+                                        "XREADGROUP GROUP h V COUNT 1 CLAIM 0 NOACK STREAMS K >",
+                                        "XADD K IDMP p V * V V",
+                                        "XADD K IDMP V V MAXLEN 2 * V V",
+                                        "XADD K IDMPAUTO p * V V",
+                                        "XADD K REPLAYIDMP p V I V V",
+                                        "XIDMPRECORD K p V I",
+                                        "XCFGSET K IDMP-MAXSIZE T",
+                                        "XCFGSET K IDMP-DURATION 1",
                                         "XPENDING K g - + 9"};
 
 void random_request(struct buf *out, struct prng *prng, uint64_t now_ms)
