@@ -104,6 +104,7 @@ enum feature {
     FEATURE_ITEMS,         /* strings with memcached's flags and token */
     FEATURE_STREAM_CLAIM,  /* XREADGROUP CLAIM, and waits for it */
     FEATURE_EXTENDED_STREAMS, /* released entries (XNACK), idempotent producers (XADD IDMP) */
+    FEATURE_POLYGONS,         /* GEOSEARCH BYPOLYGON */
 
     FEATURE_COUNT
 };
@@ -191,6 +192,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_ITEMS] = 3,
     [FEATURE_STREAM_CLAIM] = 3,
     [FEATURE_EXTENDED_STREAMS] = 3,
+    [FEATURE_POLYGONS] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -4,6 +4,8 @@
 #include "node/commands/geo.h"
 #include "node/resp/number.h"
 
+#include <stdlib.h>
+
 static bool read_member(struct call *call, size_t index, struct geo_query *query)
 {
     if (query->zset != NULL &&
@@ -46,6 +48,49 @@ static bool read_box(struct call *call, size_t index, struct geo_query *query)
     }
     query->area.width_m = width * query->unit_m;
     query->area.height_m = height * query->unit_m;
+    return true;
+}
+
+/* Reads the number of vertices at argument `index`, and the vertices. Returns the number of these
+ * arguments, or 0 after an error reply or call_defer. */
+static size_t read_polygon(struct call *call, size_t index, struct geo_query *query)
+{
+    int64_t count;
+    if (!parse_int64(call->argv[index], &count) || count > INT32_MAX || count < INT32_MIN) {
+        return refuse_call(call, "invalid number of vertices");
+    }
+    if (count < 3 || (size_t)count > (call->argc - index - 1) / 2) {
+        return refuse_call(call, "GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    }
+    if (!known_everywhere(call, FEATURE_POLYGONS, "BYPOLYGON") || call_defer(call, call->argc)) {
+        return 0;
+    }
+    free(query->vertices);
+    query->vertices = malloc((size_t)count * sizeof(*query->vertices));
+    if (query->vertices == NULL) {
+        call_reply_no_memory(call);
+        return 0;
+    }
+    for (size_t i = 0; i < (size_t)count; i++) {
+        if (!geo_point_parse(call, index + 1 + 2 * i, &query->vertices[i])) {
+            return 0;
+        }
+    }
+    query->unit_m = 1;
+    query->area.vertices = query->vertices;
+    query->area.vertex_count = (size_t)count;
+    query->area.centre = geo_polygon_centre(query->vertices, (size_t)count);
+    return 1 + 2 * (size_t)count;
+}
+
+/* Chooses the shape. False if the query has another one already. */
+static bool take_shape(struct geo_query *query, enum geo_shape shape)
+{
+    if (query->has_shape && query->area.shape != shape) {
+        return false;
+    }
+    query->has_shape = true;
+    query->area.shape = shape;
     return true;
 }
 
@@ -99,21 +144,25 @@ static size_t read_option(struct call *call, size_t at, struct geo_query *query)
         query->store_distance = call_argument_is(call, at, "storedist");
         return 2;
     }
-    if (search && !query->from_point && option_is(call, at, "frommember", 1)) {
+    const bool takes_centre = search && query->area.shape != GEO_POLYGON;
+    if (takes_centre && !query->from_point && option_is(call, at, "frommember", 1)) {
         query->from_member = true;
         return read_member(call, at + 1, query) ? 2 : 0;
     }
-    if (search && !query->from_member && option_is(call, at, "fromlonlat", 2)) {
+    if (takes_centre && !query->from_member && option_is(call, at, "fromlonlat", 2)) {
         query->from_point = true;
         return geo_point_parse(call, at + 1, &query->area.centre) ? 3 : 0;
     }
-    if (search && !query->area.is_box && option_is(call, at, "byradius", 2)) {
-        query->by_radius = true;
+    if (search && option_is(call, at, "byradius", 2) && take_shape(query, GEO_CIRCLE)) {
         return read_radius(call, at + 1, query) ? 3 : 0;
     }
-    if (search && !query->by_radius && option_is(call, at, "bybox", 3)) {
-        query->area.is_box = true;
+    if (search && option_is(call, at, "bybox", 3) && take_shape(query, GEO_BOX)) {
         return read_box(call, at + 1, query) ? 4 : 0;
+    }
+    if (search && !query->from_member && !query->from_point &&
+        option_is(call, at, "bypolygon", 2) && take_shape(query, GEO_POLYGON)) {
+        const size_t used = read_polygon(call, at + 1, query);
+        return used > 0 ? 1 + used : 0;
     }
     call_reply_syntax_error(call);
     return 0;
@@ -137,9 +186,11 @@ static size_t read_positional(struct call *call, struct geo_query *query)
 
 static bool is_consistent(struct call *call, const struct geo_query *query)
 {
-    const char *missing = !query->from_member && !query->from_point  ? "FROMMEMBER or FROMLONLAT"
-                          : !query->by_radius && !query->area.is_box ? "BYRADIUS and BYBOX"
-                                                                     : NULL;
+    const bool has_centre =
+        query->from_member || query->from_point || query->area.shape == GEO_POLYGON;
+    const char *missing = !has_centre         ? "FROMMEMBER or FROMLONLAT"
+                          : !query->has_shape ? "BYRADIUS and BYBOX"
+                                              : NULL;
     if (query->store != 0 && (query->with_distance || query->with_hash || query->with_point)) {
         reply_error(call->reply,
                     "ERR %s is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
@@ -172,4 +223,9 @@ bool geo_query_parse(struct call *call, enum geo_syntax syntax, struct geo_query
         query->order = GEO_ASCENDING; /* COUNT means the nearest ones */
     }
     return used > 0 && is_consistent(call, query);
+}
+
+void geo_query_deinit(struct geo_query *query)
+{
+    free(query->vertices);
 }

@@ -17,11 +17,14 @@ struct geo_query {
     enum { GEO_UNSORTED, GEO_ASCENDING, GEO_DESCENDING } order;
     bool any, store_distance;
     bool with_distance, with_hash, with_point;
-    bool from_member, from_point, by_radius; /* which options of GEOSEARCH were given */
+    struct geo_point *vertices;              /* of `area`; owned */
+    bool from_member, from_point, has_shape; /* which options of GEOSEARCH were given */
 };
 
-/* Finds the sorted set and parses the request. False after an error reply. */
+/* Finds the sorted set and parses the request. False after an error reply. Either way, call
+ * geo_query_deinit afterwards. */
 bool geo_query_parse(struct call *call, enum geo_syntax syntax,
                      struct geo_query *query) TORC_MUST_USE;
+void geo_query_deinit(struct geo_query *query);
 
 #endif

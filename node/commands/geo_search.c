@@ -97,25 +97,30 @@ static void answer(struct call *call, const struct geo_query *query, struct geo_
     }
 }
 
-static void search(struct call *call, enum geo_syntax syntax)
+static void run_query(struct call *call, const struct geo_query *query)
 {
-    struct geo_query query;
-    if (!geo_query_parse(call, syntax, &query)) {
-        return;
-    }
     /* The amount of work shows only during the search. */
-    const struct geo_limits limits = {.matches = query.any ? (size_t)query.count : SIZE_MAX,
+    const struct geo_limits limits = {.matches = query->any ? (size_t)query->count : SIZE_MAX,
                                       .steps = call->may_defer ? CALL_STEPS_MAX : SIZE_MAX};
     struct buf matches = {0};
-    if (query.zset != NULL && !geo_area_search(&query.area, query.zset, limits, &matches)) {
+    if (query->zset != NULL && !geo_area_search(&query->area, query->zset, limits, &matches)) {
         (void)call_defer(call, UINT64_MAX);
     } else if (matches.failed) {
         call_reply_no_memory(call);
     } else {
-        answer(call, &query, (void *)buf_head(&matches),
+        answer(call, query, (void *)buf_head(&matches),
                buf_size(&matches) / sizeof(struct geo_match));
     }
     buf_deinit(&matches);
+}
+
+static void search(struct call *call, enum geo_syntax syntax)
+{
+    struct geo_query query;
+    if (geo_query_parse(call, syntax, &query)) {
+        run_query(call, &query);
+    }
+    geo_query_deinit(&query);
 }
 
 void georadius_command(struct call *call)

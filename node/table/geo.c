@@ -5,6 +5,11 @@
 #define O_AREA                                                                                     \
     "O(log(N)+M) where N is the size of the sorted set and M the number of members in the "        \
     "bounding box."
+#define AREA                                                                                       \
+    "[FROMMEMBER member | FROMLONLAT longitude:double latitude:double] (BYRADIUS radius:double "   \
+    "(M | KM | FT | MI) | BYBOX width:double height:double (M | KM | FT | MI) | BYPOLYGON "        \
+    "num-vertices:int (longitude:double latitude:double) ...) [ASC | DESC] [COUNT count:int "      \
+    "[ANY]] "
 
 const struct command geo_rows[] = {
     {"geoadd", -5, GROW, ROUTE_SLOT, ONE_KEY, GROUP_GEO, geoadd_command,
@@ -42,16 +47,10 @@ const struct command geo_rows[] = {
                "[COUNT count:int [ANY]] [ASC | DESC]",
      .level = 1},
     {"geosearch", -7, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, geosearch_command,
-     "Returns the members in a circle or a box.", "6.2.0", O_AREA,
-     .syntax = "key (FROMMEMBER member | FROMLONLAT longitude:double latitude:double) (BYRADIUS "
-               "radius:double (M | KM | FT | MI) | BYBOX width:double height:double (M | KM | FT | "
-               "MI)) [ASC | DESC] [COUNT count:int [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
-     .level = 1},
+     "Returns the members in a circle, a box or a polygon.", "6.2.0", O_AREA,
+     .syntax = "key " AREA "[WITHCOORD] [WITHDIST] [WITHHASH]", .level = 1},
     {"geosearchstore", -8, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_GEO, geosearchstore_command,
-     "Stores the members in a circle or a box.", "6.2.0", O_AREA,
-     .syntax = "destination:key source:key (FROMMEMBER member | FROMLONLAT longitude:double "
-               "latitude:double) (BYRADIUS radius:double (M | KM | FT | MI) | BYBOX width:double "
-               "height:double (M | KM | FT | MI)) [ASC | DESC] [COUNT count:int [ANY]] [STOREDIST]",
-     .level = 1},
+     "Stores the members in a circle, a box or a polygon.", "6.2.0", O_AREA,
+     .syntax = "destination:key source:key " AREA "[STOREDIST]", .level = 1},
     {0},
 };

@@ -322,6 +322,40 @@ class Claims(References):
               (lambda s: ["DEL", s.key()], 0.7))
 
 
+class Polygons(Newer):
+    """Polygons are at most 40 degrees wide: Valkey misses members of some that span half of the map."""
+
+    def point(self):
+        return [round(self.rng.uniform(-10, 30), 4), round(self.rng.uniform(30, 70), 4)]
+
+    def geoadd(self):
+        return ["GEOADD", self.one("{t}a", "d"), *self.point(), self.rng.randrange(60)]
+
+    def area(self):
+        count = self.one(3, 3, 4, 5, 9)
+        said = count if self.rng.random() < 0.95 else self.one(2, -1, "x", 99)
+        points = [word for _ in range(count) for word in self.point()]
+        return [["BYPOLYGON", said, *points[:-1], points[-1] if self.rng.random() < 0.98 else 89],
+                [self.one("ASC", "DESC")], self.maybe("COUNT", self.one(1, 4)),
+                self.maybe(*self.one(["FROMLONLAT", 1, 40], ["BYRADIUS", 1, "m"]), chance=0.03)]
+
+    def geosearch(self):
+        return ["GEOSEARCH", self.one("{t}a", "d", "none"),
+                *self.arranged(*self.area(), self.maybe("WITHDIST"), self.maybe("WITHHASH"))]
+
+    def store(self):
+        return ["GEOSEARCHSTORE", "{t}b", self.one("{t}a", "d"),
+                *self.arranged(*self.area(), self.maybe("STOREDIST"))]
+
+    def compared(self, words, reply):
+        if isinstance(reply, list) and words[0] == b"GEOSEARCH" and not {b"ASC", b"DESC"} & set(words):
+            return sorted(reply[1:], key=repr)
+        # These two errors have the words of Redis.
+        return b"-" if is_error(reply) and (b"from script" in reply or b"one of BY" in reply) else reply
+
+    MAKERS = ((geoadd, 30), (geosearch, 50), (store, 10), (lambda s: ["ZRANGE", "{t}b", 0, -1], 10))
+
+
 class Valkey(Fields):
     """What Valkey alone has, and that the choices made for Redis suit its users. Its errors have other
     words, and its options stand before the fields."""
@@ -354,6 +388,6 @@ class Valkey(Fields):
 @pytest.mark.parametrize("family, variable",
                          [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Bits, "TORC_REDIS"),
                           (References, "TORC_REDIS"), (Producers, "TORC_REDIS"), (Claims, "TORC_REDIS"),
-                          (Valkey, "TORC_VALKEY")])
+                          (Polygons, "TORC_VALKEY"), (Valkey, "TORC_VALKEY")])
 def test_replies_are_those_of_the_newer_server(cluster, family, variable):
     compare_recorded([node.port for node in cluster.nodes], family, family.__name__.lower(), variable)

@@ -164,6 +164,7 @@ def expect_level_3_streams(cluster, node, allowed):
             for words in (("XADD", key, "IDMP", "p", "a", "*", "f", "v"), ("XCFGSET", key, "IDMP-MAXSIZE", 5),
                           ("XNACK", key, "g", "FAIL", "IDS", 1, 1), (*claim, key, ">"),
                           (*claim, *many, *">" * len(many)),
+                          ("GEOSEARCH", f"{{{key}}}geo", "BYPOLYGON", 3, 0, 0, 1, 0, 0, 1),
                           *(("RESTORE", f"{{{key}}}new", 0, dump, "REPLACE") for dump in dumps)):
                 reply = raw.command(*words)
                 if allowed:

@@ -210,6 +210,7 @@ static double some_metres(void)
 }
 
 #define POINTS 1500
+#define VERTICES_MAX 6
 
 START_TEST(a_search_finds_what_a_full_scan_finds)
 {
@@ -226,9 +227,17 @@ START_TEST(a_search_finds_what_a_full_scan_finds)
                 0);
         points[i] = geo_cell_centre(geohash_decode(entry.score));
     }
-    for (int round = 0; round < 300; round++) {
-        const struct geo_area area = {below(2) == 0 ? some_point() : points[below(POINTS)],
-                                      round % 2 == 0, some_metres(), some_metres(), some_metres()};
+    for (int round = 0; round < 450; round++) {
+        struct geo_point vertices[VERTICES_MAX];
+        for (size_t i = 0; i < VERTICES_MAX; i++) {
+            vertices[i] = some_point();
+        }
+        struct geo_area area = {.shape = (enum geo_shape)(round % 3), .vertices = vertices};
+        area.centre = below(2) == 0 ? some_point() : points[below(POINTS)];
+        area.radius_m = some_metres();
+        area.width_m = some_metres();
+        area.height_m = some_metres();
+        area.vertex_count = area.shape == GEO_POLYGON ? 3 + below(VERTICES_MAX - 2) : 0;
         struct buf found = {0};
         unsigned times[POINTS] = {0};
         REQUIRE(geo_area_search(&area, zset, (struct geo_limits){SIZE_MAX, SIZE_MAX}, &found));

@@ -5,7 +5,8 @@
  */
 #include "node/store/types/zset/geo_area.h"
 
-#define SCAN_COUNT 32 /* members that are cheaper to read than to halve */
+#define SCAN_COUNT 32        /* members that are cheaper to read than to halve */
+#define VERTICES_PER_STEP 64 /* edges that take as long to test as a member takes to read */
 #define HALF_EQUATOR_M 20037726.37
 
 struct search {
@@ -23,22 +24,53 @@ struct tile {
     unsigned bits;
 };
 
+struct geo_point geo_polygon_centre(const struct geo_point *vertices, size_t count)
+{
+    double x = 0, y = 0, z = 0;
+    for (size_t i = 0; i < count; i++) {
+        const double longitude = vertices[i].longitude * GEO_RADIANS;
+        const double latitude = vertices[i].latitude * GEO_RADIANS;
+        x += cos(latitude) * cos(longitude);
+        y += cos(latitude) * sin(longitude);
+        z += sin(latitude);
+    }
+    return (struct geo_point){atan2(y, x) / GEO_RADIANS, atan2(z, hypot(x, y)) / GEO_RADIANS};
+}
+
+/* A point is inside if an odd number of edges crosses the ray from the point to the east. */
+static bool polygon_contains(const struct geo_area *area, struct geo_point point)
+{
+    bool inside = false;
+    struct geo_point from = area->vertices[area->vertex_count - 1];
+    for (size_t i = 0; i < area->vertex_count; from = area->vertices[i++]) {
+        const struct geo_point to = area->vertices[i];
+        if ((from.latitude > point.latitude) != (to.latitude > point.latitude)) {
+            const double share = (point.latitude - from.latitude) / (to.latitude - from.latitude);
+            inside ^= point.longitude < from.longitude + share * (to.longitude - from.longitude);
+        }
+    }
+    return inside;
+}
+
 bool geo_area_contains(const struct geo_area *area, struct geo_point point, double *distance_m)
 {
+    if (area->shape == GEO_POLYGON && !polygon_contains(area, point)) {
+        return false;
+    }
     const struct geo_point corner = {area->centre.longitude, point.latitude};
-    if (area->is_box && (geo_distance_m(corner, area->centre) > area->height_m / 2 ||
-                         geo_distance_m(point, corner) > area->width_m / 2)) {
+    if (area->shape == GEO_BOX && (geo_distance_m(corner, area->centre) > area->height_m / 2 ||
+                                   geo_distance_m(point, corner) > area->width_m / 2)) {
         return false;
     }
     *distance_m = geo_distance_m(area->centre, point);
-    return area->is_box || *distance_m <= area->radius_m;
+    return area->shape != GEO_CIRCLE || *distance_m <= area->radius_m;
 }
 
 /* The largest difference in longitude within the area. All angles are in radians. */
 static double longitude_reach(const struct geo_area *area, double latitude_reach)
 {
     const double latitude = fabs(area->centre.latitude) * GEO_RADIANS;
-    if (!area->is_box) {
+    if (area->shape == GEO_CIRCLE) {
         const bool has_pole = latitude + latitude_reach >= M_PI_2;
         return has_pole ? M_PI : asin(fmin(1, sin(latitude_reach) / cos(latitude)));
     }
@@ -47,17 +79,40 @@ static double longitude_reach(const struct geo_area *area, double latitude_reach
     return 2 * asin(fmin(1, sin(half_angle) / cos(farthest)));
 }
 
-/* Members lie at the centres of cells, which leaves half a cell for rounding errors. */
-static void set_bounds(struct search *search)
+static struct geo_cell set_polygon_bounds(struct search *search)
 {
     const struct geo_area *area = search->area;
+    struct geo_point low = area->vertices[0], high = low;
+    for (size_t i = 1; i < area->vertex_count; i++) {
+        const struct geo_point at = area->vertices[i];
+        low =
+            (struct geo_point){fmin(low.longitude, at.longitude), fmin(low.latitude, at.latitude)};
+        high = (struct geo_point){fmax(high.longitude, at.longitude),
+                                  fmax(high.latitude, at.latitude)};
+    }
+    search->low = geo_cell_of(low);
+    search->high = geo_cell_of(high);
+    return (struct geo_cell){(search->low.column + search->high.column) / 2,
+                             (search->low.row + search->high.row) / 2};
+}
+
+/* Returns the cell around which the search starts. Members lie at the centres of cells, which
+ * leaves half a cell for rounding errors. */
+static struct geo_cell set_bounds(struct search *search)
+{
+    const struct geo_area *area = search->area;
+    if (area->shape == GEO_POLYGON) {
+        return set_polygon_bounds(search);
+    }
     const struct geo_point centre = area->centre;
-    const double reach = (area->is_box ? area->height_m / 2 : area->radius_m) / GEO_EARTH_RADIUS_M;
+    const double reach =
+        (area->shape == GEO_BOX ? area->height_m / 2 : area->radius_m) / GEO_EARTH_RADIUS_M;
     const double north = reach / GEO_RADIANS, east = longitude_reach(area, reach) / GEO_RADIANS;
     search->low = geo_cell_of((struct geo_point){centre.longitude - east,
                                                  fmax(centre.latitude - north, -GEO_LATITUDE_MAX)});
     search->high = geo_cell_of((struct geo_point){centre.longitude + east,
                                                   fmin(centre.latitude + north, GEO_LATITUDE_MAX)});
+    return geo_cell_of(centre);
 }
 
 enum overlap { OVERLAP_NONE, OVERLAP_PART, OVERLAP_ALL };
@@ -167,7 +222,8 @@ static void visit(struct search *search, struct tile tile, size_t rank, size_t e
 static unsigned start_side_bits(const struct search *search, struct geo_cell centre)
 {
     const struct geo_area *area = search->area;
-    const double reach_m = area->is_box ? hypot(area->width_m, area->height_m) / 2 : area->radius_m;
+    const double reach_m =
+        area->shape == GEO_BOX ? hypot(area->width_m, area->height_m) / 2 : area->radius_m;
     const double latitude = fabs(area->centre.latitude);
     const double cells = reach_m / HALF_EQUATOR_M * GEO_GRID_SIZE;
     const double wanted = logb(cells) + 1 + (latitude > 66) + (latitude > 80);
@@ -190,8 +246,8 @@ bool geo_area_search(const struct geo_area *area, const struct object *zset,
     static const struct geo_cell around[] = {{0, 0}, {0, 1},  {0, -1}, {1, 0},  {-1, 0},
                                              {1, 1}, {-1, 1}, {1, -1}, {-1, -1}};
     struct search search = {.area = area, .zset = zset, .left = limits, .matches = matches};
-    set_bounds(&search);
-    const struct geo_cell centre = geo_cell_of(area->centre);
+    search.left.steps /= 1 + area->vertex_count / VERTICES_PER_STEP;
+    const struct geo_cell centre = set_bounds(&search);
     const unsigned bits = start_side_bits(&search, centre);
     const int64_t side = INT64_C(1) << bits, mask = GEO_GRID_SIZE - side;
     for (size_t i = 0; i < sizeof(around) / sizeof(around[0]); i++) {
