@@ -78,8 +78,9 @@ def measure_one_server(options: harness.Options, report: Report, stack: contextl
 
 
 def lose_a_server(ports: Sequence[int], victim: servers.Process, returns: Callable[[], None] | None,
-                  count: int) -> dict[str, float]:
-    """The victim is killed, unless it `returns`: then it hangs while all keys get a new value."""
+                  count: int) -> float:
+    """The percentage of keys that are missing or stale. The victim is killed, unless it `returns`: then it
+    hangs while all keys get a new value."""
     def connect() -> pymemcache.HashClient:
         return pymemcache.HashClient([(servers.LOOPBACK, port) for port in ports], timeout=5,
                                      default_noreply=False, retry_attempts=0, dead_timeout=3600)
@@ -101,8 +102,7 @@ def lose_a_server(ports: Sequence[int], victim: servers.Process, returns: Callab
         returns()
         cache = connect()
     values = cache.get_many(keys)
-    return {"misses": 100 * (count - len(values)) / count,
-            "stale values": 100 * sum(value != latest for value in values.values()) / count}
+    return 100 * sum(values.get(key) != latest for key in keys) / count
 
 
 def measure_loss(options: harness.Options, report: Report, label: str, returns: bool) -> None:
@@ -116,8 +116,7 @@ def measure_loss(options: harness.Options, report: Report, label: str, returns: 
         cluster[0].expected_to_end = not returns
         ours = lose_a_server([node.memcached_port for node in cluster.nodes], cluster[0].process,
                              cluster.wait_formed if returns else None, count)
-    for what in theirs:
-        report.row(f"{label}: {what}", {"memcached": round(theirs[what]), "Torc": ours[what]}, "%")
+    report.row(label, {"memcached": round(theirs), "Torc": ours}, "%")
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
@@ -125,7 +124,7 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
         with contextlib.ExitStack() as stack:
             measure_one_server(options, report, stack)
     report.table("of all keys, when one of three servers", ["memcached", "Torc"])
-    for label, returns in (("is killed", False), ("hangs and returns", True)):
+    for label, returns in (("is killed: misses", False), ("hangs and returns: stale values", True)):
         if report.wants(label):
             measure_loss(options, report, label, returns)
 

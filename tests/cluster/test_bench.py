@@ -154,7 +154,7 @@ def test_a_measurement_has_all_its_figures(tables, verb, expected):
 def test_a_comparison_with_memcached(tables):
     *one_server, loss = tables("memcached", "--keys", 30000, "--only", "get", "set", "flags", "killed")
     assert shape(one_server) == [[2], 6 * [2]]
-    assert [row["Torc"] for row in loss.values()] == [0, 0] and loss["is killed: misses"]["memcached"] > 20
+    assert loss["is killed: misses"]["Torc"] == 0 and loss["is killed: misses"]["memcached"] > 20
 
 
 def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
