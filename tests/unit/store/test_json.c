@@ -335,6 +335,25 @@ START_TEST(edits_agree_with_the_model)
 }
 END_TEST
 
+START_TEST(an_export_takes_a_document_in_small_steps)
+{
+    begin(_i, 3000);
+    struct buf whole = {0}, stepped = {0};
+    struct rdb_record_writer writer;
+    rdb_record_begin(&writer, RDB_FOR_REDIS, find(keys), 0, &whole);
+    require(rdb_record_continue(&writer, find(keys), JSON_SIZE_MAX, &whole));
+    rdb_record_begin(&writer, RDB_FOR_REDIS, find(keys), 0, &stepped);
+    size_t steps = 1;
+    while (!rdb_record_continue(&writer, find(keys), 9, &stepped)) {
+        steps++;
+    }
+    require(bytes_equal(buf_bytes(&stepped), buf_bytes(&whole)));
+    ck_assert_uint_eq(steps, 2 * ((json_size(json_root(find(keys))) + 9) / 10) - 1);
+    buf_deinit(&whole);
+    buf_deinit(&stepped);
+}
+END_TEST
+
 START_TEST(a_document_that_keeps_changing_arrives_in_pieces)
 {
     begin(_i, 3000);
@@ -492,6 +511,7 @@ int main(void)
     tcase_set_timeout(tests, 120);
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, edits_agree_with_the_model, 0, SEEDS);
+    tcase_add_loop_test(tests, an_export_takes_a_document_in_small_steps, 0, SEEDS);
     tcase_add_loop_test(tests, a_document_that_keeps_changing_arrives_in_pieces, 0, 4 * SEEDS);
     tcase_add_loop_test(tests, a_journal_and_a_savepoint_undo_edits, 0, SEEDS);
     tcase_add_loop_test(tests, an_edit_without_memory_changes_nothing, 0, SEEDS);

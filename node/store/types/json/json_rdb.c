@@ -25,28 +25,36 @@ static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
     return result == TORC_OK;
 }
 
-static void write_head(struct rdb_record_writer *writer, const struct object *object,
-                       struct buf *out)
+/* Writes the text of about `budget` bytes of the document, and moves the offset *at behind them. */
+static void write_part(struct json_writer *text, struct json_value root, uint64_t *at,
+                       size_t budget)
 {
-    (void)writer;
-    struct json_writer measure;
-    json_writer_init(&measure, NULL, NULL);
-    json_write(&measure, json_root(object));
-    rdb_module_begin_string(out, json_writer_size(&measure));
+    const uint32_t from = (uint32_t)*at;
+    *at = budget < json_size(root) - from ? from + budget + 1 : json_size(root);
+    json_write_part(text, root, from, (uint32_t)*at);
 }
 
-/* The cursor is an offset in the document. */
+/* The size of the text precedes the text, so the first steps only measure. */
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out)
 {
-    const uint32_t size = json_size(json_root(object));
-    const uint32_t from = (uint32_t)writer->cursor;
-    writer->cursor = budget < size - from ? from + budget + 1 : size;
+    const struct json_value root = json_root(object);
+    uint64_t *measured_offset = &writer->state[0];
+    uint64_t *text_size = &writer->state[1];
     struct json_writer text;
+    if (*measured_offset < json_size(root)) {
+        json_writer_init(&text, NULL, NULL);
+        write_part(&text, root, measured_offset, budget);
+        *text_size += json_writer_size(&text);
+        if (*measured_offset < json_size(root)) {
+            return false;
+        }
+        rdb_module_begin_string(out, *text_size);
+    }
     json_writer_init(&text, json_sink_to_buf, out);
-    json_write_part(&text, json_root(object), from, (uint32_t)writer->cursor);
+    write_part(&text, root, &writer->cursor, budget);
     json_writer_flush(&text);
-    return writer->cursor == size;
+    return writer->cursor == json_size(root);
 }
 
 static const struct rdb_variant variants[] = {
@@ -58,6 +66,5 @@ const struct rdb_format json_rdb_format = {
     .variants = variants,
     .variant_count = sizeof(variants) / sizeof(*variants),
     .read = read_value,
-    .write_head = write_head,
     .write_some = write_some,
 };
