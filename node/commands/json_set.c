@@ -103,8 +103,8 @@ static bool change_matches(struct json_call *json, struct put *put)
 {
     const struct json_value value = json_document_root(&put->document);
     json_call_keep_outermost(json);
-    /* A patch may need an edit for each of its members. */
-    const size_t size = put->merges ? JSON_MERGE_EXPANSION * put->text.size : put->text.size;
+    const size_t more_edits = put->merges ? json_merge_edit_count(value) - 1 : 0;
+    const size_t size = put->text.size + more_edits * JSON_EDIT_HEAD_SIZE;
     if (!json_call_will_edit(json, json->match_count, size)) {
         return false;
     }

@@ -78,6 +78,19 @@ static void merge(struct json_edits *edits, struct json_value target, struct jso
     }
 }
 
+size_t json_merge_edit_count(struct json_value patch)
+{
+    size_t count = 0;
+    if (json_kind(patch) == JSON_OBJECT) {
+        struct json_cursor cursor;
+        struct json_value member;
+        for (json_cursor_init(&cursor, patch, 0); json_next(&cursor, &member);) {
+            count += json_merge_edit_count(member);
+        }
+    }
+    return count > 0 ? count : 1;
+}
+
 void json_edits_merge(struct json_edits *edits, struct json_value target, struct json_value patch)
 {
     struct buf scratch = {0};

@@ -4,9 +4,8 @@
 
 #include "node/store/types/json/json_edits.h"
 
-/* The edits of a merge take at most about so many times the bytes of the patch's text. */
-#define JSON_MERGE_EXPANSION 4
-
+/* The most edits that merging the patch into one value can need. */
+size_t json_merge_edit_count(struct json_value patch);
 /* Adds the edits that merge `patch` into `target`. The time grows with the size of the patch. */
 void json_edits_merge(struct json_edits *edits, struct json_value target, struct json_value patch);
 
