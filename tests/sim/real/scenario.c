@@ -23,8 +23,9 @@ static const struct workload *const workloads[] = {
     &lists_workload,   &messages_workload,  &caches_workload,   &queues_workload,
     &streams_workload, &expiry_workload,    &moves_workload,    &operators_workload,
     &large_workload,   &pipelines_workload, &all_keys_workload, &scripts_workload,
-    &exports_workload, &many_keys_workload, &filters_workload,  &memory_workload,
-    &direct_workload,  &sentinel_workload,  &once_workload,     &items_workload};
+    &exports_workload, &many_keys_workload, &filters_workload,  &documents_workload,
+    &memory_workload,  &direct_workload,    &sentinel_workload, &once_workload,
+    &items_workload};
 
 static struct actor {
     struct client client;

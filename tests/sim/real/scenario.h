@@ -56,7 +56,8 @@ struct workload {
 extern const struct workload lists_workload, messages_workload, caches_workload, queues_workload,
     streams_workload, expiry_workload, moves_workload, operators_workload, large_workload,
     pipelines_workload, memory_workload, all_keys_workload, scripts_workload, exports_workload,
-    many_keys_workload, direct_workload, sentinel_workload, once_workload, filters_workload;
+    many_keys_workload, direct_workload, sentinel_workload, once_workload, filters_workload,
+    documents_workload;
 
 /* A step of a client of the expiry workload. */
 void expiry_look_at_new_keys(struct client *client);
