@@ -175,6 +175,15 @@ def expect_level_3_streams(cluster, node, allowed):
                     assert isinstance(reply, Exception), words
 
 
+def expect_documents(node, allowed):
+    keys = [f"document:{i}" for i in range(8)]
+    for words in (("JSON.MSET", *(word for key in keys for word in (key, "$", "[1]"))),
+                  *(("JSON.SET", key, "$", "[2]") for key in keys)):
+        reply = node.ask(*words)
+        assert reply == b"OK" if allowed else "all nodes" in str(reply)
+    assert node.ask("EXISTS", *keys) == (8 if allowed else 0)
+
+
 def expect_level_3_settings(node, allowed):
     for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own"),
                         ("stream-idmp-maxsize", 50)):
@@ -196,6 +205,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
         expect_bloom_filters(node, allowed=node is cluster.nodes[-1])
         expect_level_3_streams(cluster, node, allowed=node is cluster.nodes[-1])
+        expect_documents(node, allowed=node is cluster.nodes[-1])
         if old.level >= 2:
             expect_level_2_works(cluster)
         elif node is not cluster.nodes[-1]:

@@ -222,6 +222,10 @@ START_TEST(a_result_that_would_be_huge_is_refused)
                          "-ERR the JSON value would be larger than 512 MiB\r\n");
     }
     buf_deinit(&long_text);
+    store_set_allocation_max(h.store, 100000);
+    ck_assert_int_eq(*run("JSON.GET k"), '$');
+    ck_assert_int_eq(strncmp(run("JSON.GET k INDENT 0123456789"), "-OOM ", 5), 0);
+    ck_assert_int_eq(strncmp(run("JSON.RESP k $[*,*]"), "-OOM ", 5), 0);
 }
 END_TEST
 
