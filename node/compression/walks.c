@@ -15,9 +15,7 @@
 
 bool walk_find_slot(const struct node *node, struct walk_place *place)
 {
-    const unsigned a = store_next_filled(node->store, place->slot);
-    const unsigned b = store_next_filled(node->incoming_store, place->slot);
-    const unsigned slot = a < b ? a : b;
+    const unsigned slot = node_next_filled(node, place->slot);
     if (slot != place->slot) {
         *place = (struct walk_place){.slot = slot};
     }

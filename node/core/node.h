@@ -303,6 +303,14 @@ static inline size_t node_freeing(const struct node *node)
 {
     return store_freeing(node->store) + store_freeing(node->incoming_store);
 }
+/* The first slot from `from` on that has keys, also those of a refill; SLOT_COUNT if there is none.
+ */
+static inline unsigned node_next_filled(const struct node *node, unsigned from)
+{
+    const unsigned kept = store_next_filled(node->store, from);
+    const unsigned incoming = kept == from ? from : store_next_filled(node->incoming_store, from);
+    return kept < incoming ? kept : incoming;
+}
 /* Memory of keys and values, without deleted ones that wait to be freed. */
 static inline int64_t node_kept_memory(const struct node *node)
 {

@@ -13,13 +13,6 @@
 
 enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE };
 
-static unsigned next_filled(const struct node *node, unsigned from)
-{
-    unsigned a = store_next_filled(node->store, from);
-    unsigned b = store_next_filled(node->incoming_store, from);
-    return a < b ? a : b;
-}
-
 /* Slot lock held. */
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
 {
@@ -38,9 +31,9 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope)
 {
     struct node *node = worker->node;
-    unsigned index = next_filled(node, evictor_slot(evictor));
+    unsigned index = node_next_filled(node, evictor_slot(evictor));
     if (index == SLOT_COUNT) {
-        index = next_filled(node, 0);
+        index = node_next_filled(node, 0);
     }
     /* A whole round found no key that may be evicted. Half of the slots may be copies. */
     if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
@@ -90,7 +83,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope, uint64_t *bytes)
 {
     struct node *node = worker->node;
-    struct slot *slot = &node->slots[evictor_choose(evictor, node->store, worker->now_wall_ms)];
+    struct slot *slot = &node->slots[evictor_choose(evictor, node->store)];
     /* A long command may be waiting for room to read this very key. */
     if (slot_is_busy(slot) || !slot_try_lock(slot)) {
         return EVICT_MORE;

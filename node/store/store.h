@@ -125,6 +125,8 @@ const void *keyspace_likely_object(struct keyspace *keys, uint64_t hash);
 
 /* NULL if the key is absent. Also returns expired objects: see object_expired_at. */
 struct object *keyspace_find(struct keyspace *keys, struct bytes key, uint64_t hash);
+/* An object whose key has that hash; NULL if there is none. */
+struct object *keyspace_find_by_hash(struct keyspace *keys, uint64_t hash);
 /* When an object of the keyspace expires; 0 = never. */
 uint64_t keyspace_expire_at_ms(struct keyspace *keys, const struct object *object);
 /* Finds the object and its expiry in one search. If the key is absent: NULL and 0. */

@@ -113,30 +113,38 @@ struct look {
     unsigned wanted;
 };
 
+static uint64_t urgency_of(const struct look *look, const struct evictor_candidate *candidate)
+{
+    return urgency(look->evictor->policy, candidate, look->eviction, look->now_ms);
+}
+
+/* All keys age alike, so the candidates stay in order. Most keys take only one comparison. */
 static void keep_if_better(const struct look *look, unsigned queue,
                            const struct evictor_candidate *candidate)
 {
-    struct evictor *evictor = look->evictor;
-    struct evictor_candidate *best = evictor->best[queue];
-    unsigned count = evictor->best_count[queue];
-    unsigned least = 0;
-    uint64_t least_urgency = UINT64_MAX;
+    struct evictor_candidate *best = look->evictor->best[queue];
+    unsigned count = look->evictor->best_count[queue];
+    const uint64_t its = urgency_of(look, candidate);
+    if (count == EVICTOR_BEST && its <= urgency_of(look, &best[0])) {
+        return;
+    }
+    /* It replaces the same key, seen a round ago, or else the least urgent key of a full list. */
+    unsigned replaced = count == EVICTOR_BEST ? 0 : count;
     for (unsigned i = 0; i < count; i++) {
         if (best[i].hash == candidate->hash && best[i].database == candidate->database) {
-            best[i] = *candidate; /* it is the same key, seen a round ago */
-            return;
-        }
-        uint64_t its = urgency(evictor->policy, &best[i], look->eviction, look->now_ms);
-        if (its < least_urgency) {
-            least = i;
-            least_urgency = its;
+            replaced = i;
         }
     }
-    if (count < EVICTOR_BEST) {
-        best[evictor->best_count[queue]++] = *candidate;
-    } else if (urgency(evictor->policy, candidate, look->eviction, look->now_ms) > least_urgency) {
-        best[least] = *candidate;
+    count += replaced == count;
+    unsigned at = replaced;
+    for (; at > 0 && urgency_of(look, &best[at - 1]) >= its; at--) {
+        best[at] = best[at - 1];
     }
+    for (; at + 1 < count && urgency_of(look, &best[at + 1]) < its; at++) {
+        best[at] = best[at + 1];
+    }
+    best[at] = *candidate;
+    look->evictor->best_count[queue] = count;
 }
 
 static void pull_object(void *context, const struct object *object)
@@ -212,21 +220,12 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
     }
 }
 
-unsigned evictor_choose(struct evictor *evictor, const struct store *store, uint64_t now_ms)
+unsigned evictor_choose(struct evictor *evictor, const struct store *store)
 {
     unsigned queue = wanted_queue(evictor, store->eviction);
     queue = evictor->best_count[queue] == 0 ? 1 - queue : queue;
-    struct evictor_candidate *best = evictor->best[queue];
     assert(evictor->best_count[queue] > 0);
-    unsigned most = 0;
-    for (unsigned i = 1; i < evictor->best_count[queue]; i++) {
-        if (urgency(evictor->policy, &best[i], store->eviction, now_ms) >
-            urgency(evictor->policy, &best[most], store->eviction, now_ms)) {
-            most = i;
-        }
-    }
-    evictor->chosen = best[most];
-    best[most] = best[--evictor->best_count[queue]];
+    evictor->chosen = evictor->best[queue][--evictor->best_count[queue]];
     evictor->passed = 0;
     evictor->looked = 0;
     evictor->seen = 0;
@@ -237,23 +236,11 @@ unsigned evictor_choose(struct evictor *evictor, const struct store *store, uint
 static struct object *find_candidate(struct keyspace *keys,
                                      const struct evictor_candidate *candidate)
 {
-    const struct segment *segment = table_segment(&keys->table, candidate->hash);
-    uint64_t tag = segment_tag(segment, candidate->hash);
-    size_t at = segment_home(segment, tag);
-    size_t from;
-    unsigned match;
-    while (segment_next_group(segment, tag, &at, &from, &match)) {
-        for (; match != 0; match &= match - 1) {
-            size_t found = from + (size_t)__builtin_ctz(match);
-            struct object *object = segment_object(segment, found);
-            if (object != NULL && object_mark(object) == candidate->mark &&
-                segment_expire_at_ms(segment, found) == candidate->expire_at_ms &&
-                key_hash(object_key(object)) == candidate->hash) {
-                return object;
-            }
-        }
-    }
-    return NULL;
+    struct object *object = keyspace_find_by_hash(keys, candidate->hash);
+    return object != NULL && object_mark(object) == candidate->mark &&
+                   keyspace_expire_at_ms(keys, object) == candidate->expire_at_ms
+               ? object
+               : NULL;
 }
 
 /* True if the object has another chance: it goes to the main queue, or once more through it. */

@@ -43,7 +43,8 @@ struct evictor {
     int64_t small_seen;    /* recent share of the small queue among the keys seen, in 2^-32 */
     uint32_t evicted;      /* keys evicted since the last evictor_due */
     unsigned best_count[2];
-    struct evictor_candidate best[2][EVICTOR_BEST]; /* small queue, or all; main queue */
+    /* Of the small queue, or of all keys; and of the main queue. The most urgent one is last. */
+    struct evictor_candidate best[2][EVICTOR_BEST];
     struct evictor_candidate chosen;
     /* True for a key that must not be evicted. Set by the caller; NULL: no key is protected. */
     bool (*spares)(const void *context, struct bytes key);
@@ -77,7 +78,7 @@ void evictor_skip(struct evictor *evictor);
 /* Looks at some keys, and moves on. */
 void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms);
 /* Chooses the best candidate for evictor_claim, and returns its slot. */
-unsigned evictor_choose(struct evictor *evictor, const struct store *store, uint64_t now_ms);
+unsigned evictor_choose(struct evictor *evictor, const struct store *store);
 /* The chosen object, which the caller now deletes, and in *keys the keyspace that has it. NULL if
  * it is gone, was accessed meanwhile, or gets another chance. */
 struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, uint64_t now_ms);

@@ -38,24 +38,6 @@ uint16_t keyspace_slot(const struct keyspace *keys)
     return keys->slot;
 }
 
-struct object *keyspace_find_by_hash(struct keyspace *keys, uint64_t hash)
-{
-    const struct segment *segment = table_segment(&keys->table, hash);
-    const uint64_t tag = segment_tag(segment, hash);
-    size_t at = segment_home(segment, tag);
-    size_t from;
-    unsigned match;
-    while (segment_next_group(segment, tag, &at, &from, &match)) {
-        for (; match != 0; match &= match - 1) {
-            struct object *object = segment_object(segment, from + (size_t)__builtin_ctz(match));
-            if (object != NULL && key_hash(object_key(object)) == hash) {
-                return object;
-            }
-        }
-    }
-    return NULL;
-}
-
 static void exchange(struct keyspace *keys, const struct object *old, struct object *object)
 {
     const uint64_t hash = key_hash(object_key(old));

@@ -24,8 +24,6 @@ bool keyspace_may_compress(const struct keyspace *keys);
 /* True if the keyspace is one of that store. */
 bool keyspace_is_of(const struct keyspace *keys, const struct store *store);
 uint16_t keyspace_slot(const struct keyspace *keys);
-/* An object whose key has that hash; NULL if there is none. */
-struct object *keyspace_find_by_hash(struct keyspace *keys, uint64_t hash);
 
 /* `compressed` is from dictionary_compress. Without memory the value stays plain. */
 void keyspace_compress(struct keyspace *keys, const struct object *object, struct bytes compressed);

@@ -179,6 +179,24 @@ struct object *keyspace_find(struct keyspace *keys, struct bytes key, uint64_t h
     return place_object(keyspace_place(keys, key, hash));
 }
 
+struct object *keyspace_find_by_hash(struct keyspace *keys, uint64_t hash)
+{
+    const struct segment *segment = table_segment(&keys->table, hash);
+    const uint64_t tag = segment_tag(segment, hash);
+    size_t at = segment_home(segment, tag);
+    size_t from;
+    unsigned match;
+    while (segment_next_group(segment, tag, &at, &from, &match)) {
+        for (; match != 0; match &= match - 1) {
+            struct object *object = segment_object(segment, from + (size_t)__builtin_ctz(match));
+            if (object != NULL && key_hash(object_key(object)) == hash) {
+                return object;
+            }
+        }
+    }
+    return NULL;
+}
+
 /* Flattened, since every read passes through it. */
 __attribute__((flatten)) struct object *keyspace_find_with_expiry(struct keyspace *keys,
                                                                   struct bytes key, uint64_t hash,

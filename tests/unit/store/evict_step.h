@@ -18,7 +18,7 @@ static inline const struct object *evict_step(struct evictor *evictor, struct st
         evictor_look(evictor, store_keyspace(store, (uint16_t)slot), now_ms);
         return NULL;
     }
-    *keys = store_keyspace(store, (uint16_t)evictor_choose(evictor, store, now_ms));
+    *keys = store_keyspace(store, (uint16_t)evictor_choose(evictor, store));
     const struct object *victim = evictor_claim(evictor, keys, now_ms);
     if (evictor_due(evictor, store)) {
         store_fit_eviction(store, store_key_count(store));
