@@ -88,18 +88,18 @@ def measure_keys(options: harness.Options, report: Report, limit: int) -> None:
                     held[column] = [fill(server, corpus, 3 * limit) / 1000]
         arguments = [*servers.cluster_options(), "--memory", limit, "--compress", "auto"]
         with torc_cluster.Cluster(3, arguments, steady=True) as cluster:
-            held[AUTO] = [fill(servers.cluster_target(cluster, direct=False), corpus, limit) / 1000]
+            held[AUTO] = [fill(servers.cluster_target(cluster), corpus, limit) / 1000]
         report.ratios(label, held, "k")
 
 
 def measure_cpu(options: harness.Options, report: Report, limit: int) -> None:
     """The keys of a GET are so many that they are cold, and so few that every server holds them."""
     report.table("CPU of a full server, pipeline 16", starts(options, limit))
-    for name in (COSTED, "random"):
-        corpus = options.path(name)
-        labels = [f"`{command}`, {name}" for command in ("SET", "GET")[:2 if name == COSTED else 1]]
+    for name in ["yours"] if options.values else [COSTED, "random"]:
+        labels = [f"`{command}`, {name}" for command in ("SET", "GET")[:1 if name == "random" else 2]]
         if not any(map(report.wants, labels)):
             continue
+        corpus = options.path(name)
         with contextlib.ExitStack() as stack:
             full = {column: stack.enter_context(start()) for column, start in starts(options, limit).items()}
             for server in full.values():
@@ -143,8 +143,8 @@ def measure_latency(options: harness.Options, report: Report, limit: int) -> Non
     label, columns = "p99 of `GET`", ("before", "while it compresses")
     if report.wants(label):
         report.table("a full node is switched to `auto`", columns)
-        rounds = [latencies_at_the_switch(options, limit) for _ in range(options.rounds)]
-        report.ratios(label, dict(zip(columns, zip(*rounds))), "µs")
+        before, during = zip(*(latencies_at_the_switch(options, limit) for _ in range(options.rounds)))
+        report.ratios(label, dict(zip(columns, (before, during))), "µs")
 
 
 def times_ready(node: torc_cluster.Node) -> int:

@@ -173,6 +173,17 @@ def test_the_default_eviction_misses_less_than_redis(tables, control_program):
     assert ours < min(theirs) and ours <= 1.03 * 0.1950  # the simulated S3-FIFO of bench/traces/README.md
 
 
+def test_a_comparison_of_compression_has_all_its_figures(tables, control_program, tmp_path):
+    values = [b"".join(b"<field-%d>%d" % (at, number % (at + 900)) for at in range(80))
+              for number in range(2000)]
+    (tmp_path / "values").write_bytes(b"".join(len(each).to_bytes(4, "little") + each for each in values))
+    shown = tables("compression", "--server", control_program, "--values", tmp_path / "values", "--only",
+                   "yours", "p99", "files")
+    assert shape(shown) == [[3, 2], [3, 3], [2], [2]]
+    _, off, auto = shown[0]["yours"].values()
+    assert auto > 2 * off
+
+
 def test_an_import_is_measured(tables, control_program):
     shown = tables("imports", "--server", control_program)
     rows = {label: figures for table in shown for label, figures in table.items()}

@@ -192,6 +192,23 @@ void compression_of_a_full_cache(struct client *client)
     scenario_end_load(client);
 }
 
+/* The values are still plain when the room runs out. Eviction must wait for the walk. */
+void compression_at_a_lower_limit(struct client *client)
+{
+    switch_on(client);
+    write_keys(client, fitting_count() * 6 / 10);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "CONFIG SET memory %ld", MEMORY_LIMIT / 2));
+    }
+    fiber_sleep(3 * SECOND);
+    expect_keys(client, written, "at half the limit");
+    if (figure_of_all(client, "used_memory:") > scenario.node_count * MEMORY_LIMIT / 2) {
+        fail("compression", "the nodes stay beyond their limit");
+    }
+    scenario_end_load(client);
+}
+
 void compression_set_up_kills(void)
 {
     set_up(3,

@@ -15,6 +15,7 @@ bool compression_is_forced(bool is_random_run);
 
 void compression_set_up(void);
 void compression_of_a_full_cache(struct client *client);
+void compression_at_a_lower_limit(struct client *client);
 
 void compression_set_up_kills(void);
 void compression_through_kills(struct client *client);

@@ -570,6 +570,7 @@ const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"full-memory-on-disks", memory_set_up_disks, NULL},
     {"compression-of-a-full-cache", compression_set_up, compression_of_a_full_cache},
+    {"compression-at-a-lower-limit", compression_set_up, compression_at_a_lower_limit},
     {"compression-through-kills", compression_set_up_kills, compression_through_kills},
     {"memory-beside-a-hanging-disk", memory_set_up_one_hanging_disk, memory_beside_a_hanging_disk},
     {"memory-beside-a-slow-replica", memory_set_up_without_acks, memory_beside_a_slow_replica},
