@@ -46,7 +46,7 @@ static const struct command config_subcommands[] = {
 static const struct command debug_subcommands[] = {
     {"debug|compress-all", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      debug_compress_all_command, "Makes the node compress every value at once, for tests.", "1.0.0",
-     "O(1)", .syntax = "enabled:int"},
+     "O(1)", .syntax = "enabled:int", .level = 3},
     {"debug|crash", -3, WRITE | ADMIN, ROUTE_SLOT, SECOND_IS_KEY, GROUP_SERVER, debug_crash_command,
      "Crashes the node that leads the slot of a key.", "1.0.0", "O(1)", .syntax = "key how ...",
      .level = 2},
