@@ -148,7 +148,7 @@ def test_files_of_newer_servers(source, target, name):
 
 
 def test_every_encoding_of_every_server_is_cut_out_or_named(target, tmp_path):
-    foreign = {"array": "no arrays", "vector set": "type vectorset", "idempotent stream": "XADD IDMP"}
+    foreign = {"array": "no arrays", "vector set": "type vectorset"}
     for server, group in itertools.groupby(server_dumps.recorded(), lambda line: line[0]):
         dumps = [line[1:] for line in group if line[1] != "library"]
         version, = struct.unpack("<H", dumps[0][1][-10:-8])
