@@ -8,7 +8,7 @@ Kvrocks keeps its data on disk, so it has no row for memory.
 import contextlib
 import functools
 import itertools
-import os
+import pathlib
 import shutil
 import statistics
 import subprocess
@@ -55,7 +55,7 @@ def starters(options: harness.Options) -> dict[str, Callable[[], servers.Server]
     result: dict[str, Callable[[], servers.Server]] = {TORC: lambda: servers.start_torc("--compress", "off")}
     if options.valkey_json:
         result[VALKEY] = lambda: servers.start_release(servers.find_release(servers.VALKEY), "--loadmodule",
-                                                       options.valkey_json)
+                                                       options.valkey_json.resolve())
     return result
 
 
@@ -158,7 +158,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
 
 if __name__ == "__main__":
     benchmark = harness.Benchmark(__doc__)
-    benchmark.add_argument("--valkey-json", metavar="FILE", type=os.path.abspath,
+    benchmark.add_argument("--valkey-json", metavar="FILE", type=pathlib.Path,
                            help="libjson.so, built from github.com/valkey-io/valkey-json")
     benchmark.size("megabytes", "of text in each server, for memory", 100, 30, 1)
     benchmark.size("large-megabytes", "of the large document", 10, 10, 1)

@@ -177,10 +177,12 @@ def expect_level_3_streams(cluster, node, allowed):
 
 def expect_documents(node, allowed):
     keys = [f"document:{i}" for i in range(8)]
-    for words in (("JSON.MSET", *(word for key in keys for word in (key, "$", "[1]"))),
-                  *(("JSON.SET", key, "$", "[2]") for key in keys)):
-        reply = node.ask(*words)
-        assert reply == b"OK" if allowed else "all nodes" in str(reply)
+    for key in keys:
+        reply = node.ask("JSON.SET", key, "$", "[1]")
+        assert reply == b"OK" if allowed else "all nodes" in str(reply), reply
+    # An older node that coordinates the transaction, or leads one of its slots, refuses in its own words.
+    reply = node.ask("JSON.MSET", *(word for key in keys for word in (key, "$", "[2]")))
+    assert reply == b"OK" if allowed else "all nodes" in str(reply) or "does not know" in str(reply), reply
     assert node.ask("EXISTS", *keys) == (8 if allowed else 0)
 
 

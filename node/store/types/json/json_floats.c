@@ -22,7 +22,7 @@ const struct json_float_type *json_float_type_find(struct bytes name)
 
 void json_write_float32(struct json_writer *writer, float number)
 {
-    const int first = number == 0 ? 0 : (int)floor(log10(fabs(number)));
+    const int first = number == 0 ? 0 : (int)floor(log10(fabs((double)number)));
     double shortest = number;
     /* Fewer than FLT_DIG digits are found too: they are followed by zeros. */
     for (int digits = FLT_DIG; digits <= FLT_DECIMAL_DIG; digits++) {
