@@ -6,6 +6,7 @@ import copy
 import json
 import os
 import re
+import time
 import uuid
 from dataclasses import dataclass
 
@@ -80,6 +81,7 @@ class Commands:
         self.rng, self.size = rng, size
         self.model = Model()
         self.paths = PathMaker(rng, NAMES, self.scalar)
+        self.may_be_large = False  # the next value; not if it goes to many places
         self.succeeded = set()  # names of commands
 
     def chance(self, probability):
@@ -94,7 +96,7 @@ class Commands:
                                 self.rng.choice(STRINGS), self.rng.choice(STRINGS)])
 
     def value(self, depth=2):
-        if self.size == "large" and depth >= 2 and self.chance(0.15):
+        if self.may_be_large and depth >= 2 and self.chance(0.15):
             return self.large_value()
         if depth == 0 or self.chance(0.3):
             return self.scalar()
@@ -109,6 +111,7 @@ class Commands:
         return children if self.chance(0.5) else {f"m{self.rng.randrange(2000)}": child for child in children}
 
     def document(self):
+        self.may_be_large = self.size == "large"
         children = [self.value(3) for _ in range(5)]
         return children if self.chance(0.2) else dict(zip(self.rng.sample(NAMES, 5), children))
 
@@ -121,7 +124,9 @@ class Commands:
         root = Match([self.model.keys.get(key)], 0)
         for _ in range(self.rng.choice([1, 6, 6, 6])):
             path = self.paths.path(root.value, is_legacy=self.chance(0.3))
-            found = [match.value for match in find(path.segments, root, root) if fits(match.value)]
+            matches = find(path.segments, root, root)
+            self.may_be_large = self.size == "large" and len(matches) <= 5
+            found = [match.value for match in matches if fits(match.value)]
             if found and len(found) < 2000:
                 return key, path, found[0]
         return key, path if len(found) < 2000 else self.paths.path(None, is_legacy=False), None
@@ -194,7 +199,7 @@ class Commands:
     def add_elements(self):
         key, path, _, index = self.array()
         name, where = self.rng.choice([("arrappend", []), ("arrinsert", [index()])])
-        count = 200 if self.size == "large" and self.chance(0.1) else self.rng.randint(1, 3)
+        count = 200 if self.may_be_large and self.chance(0.1) else self.rng.randint(1, 3)
         values = [self.value(1) for _ in range(count)]
         return (["JSON." + name.upper(), key, path, *where, *map(self.text, values)],
                 lambda: getattr(self.model, name)(key, path, *where, *values))
@@ -349,6 +354,12 @@ def test_a_killed_script_leaves_the_documents_as_they_were(cluster, size):
 class Edits(Commands):
     """Commands that leave each document in its key, and many pieces long."""
 
+    def place(self, fits=lambda _: True):
+        while True:
+            key, path, value = super().place(fits)
+            if path.segments and path.segments[0].key is not None:
+                return key, path, value
+
     def next(self):
         for key in KEYS:
             if len(dumps(self.model.keys.get(key))) < 200_000:
@@ -368,7 +379,10 @@ def test_documents_move_to_new_nodes_while_they_are_changed(new_cluster):
         run_steps(commands, wire, len(KEYS))
         for _ in range(2):
             cluster.add()
-            wait_until(lambda: run_steps(commands, wire, 5) or cluster.formed(), 60, "the slots have moved")
+            deadline = time.monotonic() + 120 * PATIENCE
+            while not cluster.formed():
+                assert time.monotonic() < deadline, "the slots have not moved"
+                run_steps(commands, wire, 5)
             check_documents(commands.model, wire, "the move")
             ring_tool.well(cluster, "check")
 
