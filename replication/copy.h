@@ -292,7 +292,7 @@ struct copy_host {
     /* Appends an operation to the data files. Returns its end position in disk_stream. */
     uint64_t (*disk_add)(void *context, const struct op *op, bool is_checkpoint);
     /* Fills in the keys that effects->text may have changed. They are borrowed until the next
-     * call. */
+     * call. May be NULL if no copy is logged. */
     void (*find_keys)(void *context, struct effects *effects);
 
     bool replies_first; /* --acks primary, with which no replica may serve reads */

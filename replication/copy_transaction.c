@@ -131,6 +131,18 @@ bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint6
 
 /* ---- telling the members ---- */
 
+/* The one database that a transaction has changed in this slot, or DATABASE_ANY. Without it a
+ * refill or a checkpoint begins a large key again after each transaction, and might never end. */
+static uint16_t changed_database(const struct copy *copy, const struct copy_host *host,
+                                 struct bytes effects)
+{
+    struct effects found = {.text = effects};
+    if (host->find_keys != NULL && (copy->checkpoint != NULL || copy_is_urgent(copy))) {
+        host->find_keys(host->context, &found);
+    }
+    return found.keys != NULL && found.key_count > 0 ? found.database : DATABASE_ANY;
+}
+
 /* Numbers a commit step and sends it to the members. `payload` begins with the step, and op.more
  * follows. `applied` is what the step changes in the data; NULL = nothing. If its effects lack a
  * value, op.more is the effects before the value, the value, and the effects after the value. */
@@ -157,12 +169,14 @@ static void send_step(struct copy *copy, const struct copy_host *host, const str
     for (size_t i = 0; i < applied->key_count; i++) {
         keys[i] = read_bytes32(&reader, SIZE_MAX);
     }
-    const struct effects effects = {.text = applied->effects,
-                                    .value = op.more[1],
-                                    .value_at = op.more[1].size > 0 ? op.more[0].size : 0,
-                                    .keys = keys,
-                                    .key_count = applied->key_count,
-                                    .database = DATABASE_ANY};
+    const bool lacks_value = op.more[1].size > 0;
+    const struct effects effects = {
+        .text = applied->effects,
+        .value = op.more[1],
+        .value_at = lacks_value ? op.more[0].size : 0,
+        .keys = keys,
+        .key_count = applied->key_count,
+        .database = lacks_value ? DATABASE_ANY : changed_database(copy, host, applied->effects)};
     copy_sink(copy, host, &op, &effects);
     free(keys);
 }

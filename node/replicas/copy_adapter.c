@@ -393,6 +393,9 @@ static bool add_keys(void *context, const struct bytes *argv, size_t argc)
 static void find_keys(void *context, struct effects *effects)
 {
     struct copy_adapter *adapter = context;
+    if (adapter->worker == NULL) {
+        return;
+    }
     struct buf *keys = &adapter->worker->found_keys;
     buf_reset(keys, WORKER_BUFFER_KEPT);
     const bool are_known = each_command(&adapter->worker->looked_at, effects->text, add_keys,

@@ -1,10 +1,13 @@
 """Values of megabytes, and a slot of many keys, move to another node while they are changed."""
 
+import json
 import threading
+import time
 
 import pytest
 
 from recovery import fast_arguments
+from ring_tool import well
 from seeds import generator
 from torc_cluster import PATIENCE, Cluster, wait_until
 
@@ -132,3 +135,23 @@ def test_big_values_move_while_they_are_changed():
         sent = sum(int(node.client().info("migration")["migration_bytes_sent"])
                    for node in cluster.running())
         assert sent > 1_000_000
+
+
+@pytest.mark.parametrize("database", [0, 3])
+def test_big_values_move_while_transactions_over_slots_change_them(new_cluster, database):
+    """Each value takes half a second to send, so a move never ends if a transaction restarts the value."""
+    cluster = new_cluster(1, ["--migration-rate", 2_000_000], room=2)
+    members = {str(index): generator(index).randbytes(500).hex() for index in range(1000)}
+    client = cluster[0].client(db=database, decode_responses=True)
+    client.hset("hash", mapping=members)
+    client.execute_command("JSON.SET", "document", "$", json.dumps({"list": [], **members}))
+    cluster.add()
+    count, deadline = 0, time.monotonic() + 60 * PATIENCE
+    while not cluster.formed():
+        assert time.monotonic() < deadline, "the slots have not moved"
+        transaction = client.pipeline().hincrby("hash", "count", 1)
+        transaction.execute_command("JSON.ARRAPPEND", "document", ".list", count).execute()
+        count += 1
+    well(cluster, "check")
+    assert client.hget("hash", "count") == str(count)
+    assert json.loads(client.execute_command("JSON.GET", "document", ".list")) == list(range(count))
