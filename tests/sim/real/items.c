@@ -110,8 +110,9 @@ static void begin_own(struct client *client, struct own_key *key)
         read_item(client, client_call(client, "ITEM.GET own:%u c", key->number), &item)) {
         key->token = item.token;
     }
-    /* While a full disk refuses writes, the token is not stored. Then this read finds none. */
-    if (key->token != 0 && scenario.persist != PERSIST_OFF) {
+    /* While writes are paused, or a full disk refuses them, the token is not stored. Then this read
+     * finds none. */
+    if (key->token != 0 && (scenario.persist != PERSIST_OFF || scenario.has_pauses)) {
         const struct reply *reply = client_call(client, "ITEM.GET own:%u", key->number);
         key->token = read_item(client, reply, &item) && item.token != 0 ? key->token : 0;
     }

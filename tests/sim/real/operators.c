@@ -27,6 +27,7 @@ static void operate(struct client *client)
                                            "PUBSUB NUMSUB news",
                                            "MGET padding:0 queue:0 set:0",
                                            "WAIT 1 10"};
+    scenario.has_pauses = true;
     (void)outcome_of(client, client_call(client, "%s", commands[draw_index(COUNT_OF(commands))]));
 }
 

@@ -36,6 +36,7 @@ struct scenario {
     bool compresses_all;      /* see compression.h */
     bool has_scripts;         /* of journals.h */
     bool has_groups;          /* see groups.h */
+    bool has_pauses;          /* by CLIENT PAUSE */
     bool has_sentinels;       /* the nodes open their Sentinel ports */
     double vanishing;         /* chance that a client drops its connection in a request */
     bool disks_fail_together; /* is the usual fault, and exports run; only a script sets it */
