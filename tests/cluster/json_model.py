@@ -171,9 +171,13 @@ class Model:
         for key, _, _ in triples:
             if self.exists(key):
                 trial.keys[key] = copy.deepcopy(self.keys[key])
-        for triple in triples:
-            if trial.set(*triple) is None:
+        try:
+            if any(trial.set(*triple) is None for triple in triples):
                 raise Refused()
+        except Refused:
+            if len({key for key, _, _ in triples}) > 1:
+                raise Refused() from None  # each slot is tried alone, so the error may be a later triple's
+            raise
         self.keys.update(trial.keys)
         return OK
 
