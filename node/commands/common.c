@@ -78,17 +78,31 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
     call_effect(call, 3, argv);
 }
 
-bool reply_string_or_defer(struct call *call, const struct object *object)
+static inline bool reply_text_or_defer(struct call *call, struct bytes text)
+{
+    if (TORC_UNLIKELY(call_defer_copy(call, text.size))) {
+        return false;
+    }
+    reply_bulk(call->reply, text);
+    return true;
+}
+
+/* Not inlined, so that the usual string needs no stack frame. */
+static __attribute__((noinline)) bool reply_any_string(struct call *call,
+                                                       const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
     const size_t mark = object_begin_read(object);
-    const struct bytes string = object_string(object, scratch);
-    const bool is_deferred = call_defer_copy(call, string.size);
-    if (TORC_LIKELY(!is_deferred)) {
-        reply_bulk(call->reply, string);
-    }
+    const bool has_replied = reply_text_or_defer(call, object_string(object, scratch));
     object_end_read(mark);
-    return !is_deferred;
+    return has_replied;
+}
+
+bool reply_string_or_defer(struct call *call, const struct object *object)
+{
+    const struct bytes text = object_stored_text(object);
+    return TORC_LIKELY(text.data != NULL) ? reply_text_or_defer(call, text)
+                                          : reply_any_string(call, object);
 }
 
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)

@@ -199,6 +199,8 @@ size_t object_begin_read(const struct object *object);
 void object_end_read(size_t mark);
 bool object_is_compressed(const struct object *object);
 
+/* The usual string, which is stored as its text and nothing else. Otherwise `data` is NULL. */
+struct bytes object_stored_text(const struct object *object);
 /* For strings. An integer is written into `scratch`; otherwise the result is borrowed from the
  * object. */
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE]);

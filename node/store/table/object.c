@@ -440,6 +440,13 @@ size_t object_weight(const struct object *object)
            object_value_size(object);
 }
 
+struct bytes object_stored_text(const struct object *object)
+{
+    return TORC_LIKELY((object->kind & OBJECT_KIND_FORM) == OBJECT_STRING + ENCODING_TEXT)
+               ? object_stored(object)
+               : (struct bytes){NULL, 0};
+}
+
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE])
 {
     const unsigned form = object->kind & OBJECT_KIND_FORM;
