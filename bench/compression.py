@@ -156,9 +156,11 @@ def measure_faults(options: harness.Options, report: Report, limit: int) -> None
     report.table("full nodes with `auto`", columns)
     corpus = options.path(options.corpora[-1])
     arguments = [*servers.cluster_options(), "--memory", limit, "--compress", "auto"]
-    for label, count, more in (("a node starts from its files", 1, ["--persist", "snapshot"]),
-                               ("one of three nodes is killed and refilled", 3, []),
-                               ("all values change their kind", 1, [])):
+    rows: list[tuple[str, int, servers.Words]] = [
+        ("a node starts from its files", 1, ["--persist", "snapshot"]),
+        ("one of three nodes is killed and refilled", 3, []),
+        ("all values change their kind", 1, [])]
+    for label, count, more in rows:
         if not report.wants(label):
             continue
         with torc_cluster.Cluster(count, [*arguments, *more], steady=False) as cluster:

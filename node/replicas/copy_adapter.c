@@ -11,6 +11,7 @@
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/replicas/effect_commands.h"
 #include "node/replicas/refills.h"
 #include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
@@ -201,13 +202,6 @@ static struct keyspace *must_have(const struct copy_adapter *adapter, struct key
     return keys;
 }
 
-/* "SELECT number" in an effect says in which database the next command is executed. Commands
- * without it are executed in database 0. */
-static bool is_select(const struct bytes *argv, size_t argc)
-{
-    return argc == 2 && bytes_equal(argv[0], BYTES_LITERAL("SELECT"));
-}
-
 /* The keyspace that the SELECT names. NULL: the number is invalid. */
 static struct keyspace *selected(const struct copy_adapter *adapter, const struct bytes *argv,
                                  struct keyspace *keys)
@@ -216,18 +210,6 @@ static struct keyspace *selected(const struct copy_adapter *adapter, const struc
     return parse_uint64(argv[1], &number) && number < DATABASES_MAX
                ? must_have(adapter, keyspace_in(keys, (unsigned)number))
                : NULL;
-}
-
-/* The command of an effect. NULL: a primary would not send this. */
-static const struct command *find_command(const struct worker *worker, const struct bytes *argv,
-                                          size_t argc)
-{
-    const struct command *command = command_find(worker->node->commands, argv[0]);
-    command = command == NULL ? NULL : command_resolve(command, argv, argc);
-    return command == NULL || command->handler == NULL || !command_arity_ok(command, argc) ||
-                   (command->flags & (COMMAND_WRITE | COMMAND_BLOCKING)) != COMMAND_WRITE
-               ? NULL
-               : command;
 }
 
 struct application {
@@ -247,7 +229,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     struct copy_adapter *adapter = application->adapter;
     struct worker *worker = adapter->worker;
     struct keyspace *keys = application->keys;
-    if (is_select(argv, argc)) {
+    if (effect_is_select(argv, argc)) {
         application->keys = selected(adapter, argv, keys);
         return application->keys != NULL;
     }
@@ -256,7 +238,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         adapter->skipped--;
         return true;
     }
-    const struct command *command = find_command(worker, argv, argc);
+    const struct command *command = effect_find_command(worker, argv, argc);
     if (command == NULL) {
         return false;
     }
@@ -296,33 +278,6 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     return !call_is_deferred(&call) && !application->failed;
 }
 
-typedef bool command_visitor(void *context, const struct bytes *argv, size_t argc);
-
-/* Visits each command of the effects, until a visit returns false. False if one did, or if the
- * effects are invalid. */
-static bool each_command(struct argument_list *arguments, struct bytes effects,
-                         command_visitor *visit, void *context)
-{
-    struct request_parser parser;
-    request_parser_init(&parser);
-    /* The effects are in a buffer of this worker, so the parser may write to them. */
-    char *text = (char *)(uintptr_t)effects.data;
-    size_t used = 0;
-    bool goes_on = true;
-    while (goes_on && used < effects.size) {
-        struct parsed_request request;
-        arguments->count = 0;
-        goes_on = request_parse(&parser, text + used, effects.size - used, arguments, &request) ==
-                  REQUEST_COMPLETE;
-        if (goes_on) {
-            used += request.consumed;
-            goes_on = visit(context, arguments->items + request.first, request.count);
-        }
-    }
-    request_parser_deinit(&parser);
-    return goes_on;
-}
-
 static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, struct keyspace *keys,
                                struct bytes effects, bool may_defer)
 {
@@ -332,75 +287,17 @@ static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, stru
         adapter->deferred = true;
         return APPLY_REFUSED;
     }
-    bool is_valid = each_command(&adapter->worker->replayed, effects, apply_command, &application);
+    bool is_valid = effects_visit(&adapter->worker->replayed, effects, apply_command, &application);
     stat_add(&adapter->worker->stats.effects_applied, !adapter->deferred);
     return is_valid ? APPLY_DONE : application.failed ? APPLY_FAILED : APPLY_REFUSED;
 }
 
-struct effects_log {
-    struct key_log *log;
-    uint64_t database; /* of the next command */
-};
-
-static bool log_effect(void *context, const struct bytes *argv, size_t argc)
-{
-    struct effects_log *effects = context;
-    if (is_select(argv, argc)) {
-        return parse_uint64(argv[1], &effects->database);
-    }
-    key_log_add_effect(effects->log, (unsigned)effects->database, argc, argv);
-    effects->database = 0;
-    return true;
-}
-
-void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct key_log *log)
-{
-    if (!each_command(&worker->looked_at, effects, log_effect, &(struct effects_log){log, 0})) {
-        log->buffer->failed = true;
-    }
-}
-
-struct key_search {
-    struct copy_adapter *adapter;
-    struct effects *effects;
-    uint64_t database; /* of the next command */
-};
-
-/* Collects the keys of one command. False: any key may have changed. */
-static bool add_keys(void *context, const struct bytes *argv, size_t argc)
-{
-    struct key_search *search = context;
-    struct effects *effects = search->effects;
-    if (is_select(argv, argc)) {
-        return parse_uint64(argv[1], &search->database);
-    }
-    const struct command *command = find_command(search->adapter->worker, argv, argc);
-    if (command == NULL || command->first_key == 0 || (command->flags & COMMAND_ANY_KEY) != 0) {
-        return false;
-    }
-    const bool has_two = bytes_equal_nocase(argv[0], "move") || bytes_equal_nocase(argv[0], "copy");
-    const bool is_same = effects->key_count == 0 || effects->database == search->database;
-    effects->database = is_same && !has_two ? (uint16_t)search->database : DATABASE_ANY;
-    search->database = 0;
-    const size_t end = command_keys_end(command, argv, argc);
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        buf_append(&search->adapter->worker->found_keys, &argv[i], sizeof(argv[i]));
-        effects->key_count++;
-    }
-    return true;
-}
-
 static void find_keys(void *context, struct effects *effects)
 {
-    struct copy_adapter *adapter = context;
-    if (adapter->worker == NULL) {
-        return;
+    const struct copy_adapter *adapter = context;
+    if (adapter->worker != NULL) {
+        effects_find_keys(adapter->worker, effects);
     }
-    struct buf *keys = &adapter->worker->found_keys;
-    buf_reset(keys, WORKER_BUFFER_KEPT);
-    const bool are_known = each_command(&adapter->worker->looked_at, effects->text, add_keys,
-                                        &(struct key_search){adapter, effects, 0});
-    effects->keys = are_known && !keys->failed ? (const void *)buf_head(keys) : NULL;
 }
 
 static uint64_t add_to_disk(void *context, const struct op *op, bool is_checkpoint)
@@ -542,10 +439,10 @@ struct effect_look {
 static bool look_at_keys(void *context, const struct bytes *argv, size_t argc)
 {
     struct effect_look *look = context;
-    if (is_select(argv, argc)) {
+    if (effect_is_select(argv, argc)) {
         return true; /* the caller knows in which database the key is */
     }
-    const struct command *command = find_command(look->adapter->worker, argv, argc);
+    const struct command *command = effect_find_command(look->adapter->worker, argv, argc);
     size_t first = command == NULL ? 0 : (size_t)command->first_key;
     look->commands += !piece_effect_is_combinable(argv[0]);
     look->on_key_alone = first > 0 && command_keys_end(command, argv, argc) == first + 1 &&
@@ -558,17 +455,17 @@ static bool effect_is_on(void *context, struct bytes effects, struct bytes key)
     struct copy_adapter *adapter = context;
     struct effect_look look = {.adapter = adapter, .key = key};
     return adapter->worker != NULL &&
-           each_command(&adapter->worker->looked_at, effects, look_at_keys, &look);
+           effects_visit(&adapter->worker->looked_at, effects, look_at_keys, &look);
 }
 
 static bool judge_effect(void *context, const struct bytes *argv, size_t argc)
 {
     struct effect_look *look = context;
-    if (is_select(argv, argc)) {
+    if (effect_is_select(argv, argc)) {
         look->keys = selected(look->adapter, argv, look->keys);
         return look->keys != NULL;
     }
-    const struct command *command = find_command(look->adapter->worker, argv, argc);
+    const struct command *command = effect_find_command(look->adapter->worker, argv, argc);
     struct bytes key = argv[command->first_key];
     const struct object *object = keyspace_find(look->keys, key, key_hash(key));
     const enum piece_effect effect = piece_effect(object, argv, argc, look->cursor);
@@ -587,7 +484,7 @@ static enum piece_verdict judge_piece_effect(void *context, uint16_t slot, struc
                                .keys = slot_keys(slot_of(adapter, slot)),
                                .cursor = cursor,
                                .verdict = PIECE_BEGIN};
-    (void)each_command(&adapter->worker->looked_at, effects, judge_effect, &look);
+    (void)effects_visit(&adapter->worker->looked_at, effects, judge_effect, &look);
     return look.verdict;
 }
 

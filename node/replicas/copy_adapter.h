@@ -9,7 +9,6 @@
 #include "replication/copy.h"
 #include "replication/takeover.h"
 
-struct key_log;
 struct node;
 struct worker;
 
@@ -29,7 +28,5 @@ struct copy_adapter {
 };
 
 void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct worker *worker);
-/* Logs the keys that the effects of a transaction change. */
-void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct key_log *log);
 
 #endif

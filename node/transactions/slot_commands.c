@@ -13,6 +13,7 @@
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
+#include "node/replicas/effect_commands.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute/backlog.h"
 #include "node/requests/execute/execute.h"
@@ -498,8 +499,8 @@ static void log_changes(struct worker *worker, const struct slot *slot,
         if (outline.failed) {
             log->buffer->failed = true;
         } else {
-            copy_adapter_log_keys(
-                worker, buf_size(&outline) > 0 ? buf_bytes(&outline) : pending.effects, log);
+            effects_log_keys(worker, buf_size(&outline) > 0 ? buf_bytes(&outline) : pending.effects,
+                             log);
         }
         buf_deinit(&outline);
     }
