@@ -8,7 +8,9 @@
 #include <string.h>
 
 #define KEYS 100
-#define MOVE_TIME (500 * MS)        /* of these keys, with its views and slow syncs */
+/* Of these keys, with its views and slow syncs. A new generation of the files may begin meanwhile,
+ * whose syncs take another quarter of a second. */
+#define MOVE_TIME (750 * MS)
 #define DISK_LIMIT (SECOND + LEASE) /* after which a change gives up on the disks */
 #define FAULT_TIME (15 * SECOND)
 

@@ -7,6 +7,7 @@
 #include "node/access/login.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/compression/compression.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
 #include "node/core/filter.h"
@@ -134,6 +135,7 @@ static inline struct fixture *fixture_create(void)
     node->scripts = script_cache_create();
     node->config.threads = WORKERS;
     ck_assert(node->copy_audit != NULL && node->tracking != NULL);
+    ck_assert_int_eq(compression_create(node), TORC_OK);
     ck_assert_int_eq(pubsub_create(node), TORC_OK);
     ck_assert_int_eq(access_create(node), TORC_OK);
     session_registry_init(&node->sessions);
@@ -166,6 +168,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     command_table_destroy(node->commands);
     store_destroy(node->store);
     store_destroy(node->incoming_store);
+    compression_destroy(node);
     view_release(node->view);
     peers_destroy(node->peers);
     handover_stats_deinit(&node->handovers);
