@@ -134,9 +134,9 @@ def latencies_at_the_switch(options: harness.Options, limit: int) -> tuple[float
     with servers.start_torc("--memory", limit) as server:
         hold_for_reading(server, corpus, batch_size(corpus, limit))
         fill(server, corpus, limit)
-        before = server.bench(*load)["latency"]["get"]["p99_us"]
+        before = server.bench(*load)["latency"]["GET"]["p99_us"]
         server.command("CONFIG", "SET", "compress", "auto")
-        return before, server.bench(*load)["latency"]["get"]["p99_us"]
+        return before, server.bench(*load)["latency"]["GET"]["p99_us"]
 
 
 def measure_latency(options: harness.Options, report: Report, limit: int) -> None:

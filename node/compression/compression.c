@@ -10,7 +10,7 @@
 
 /* A tick walks for so long. The shorter slice takes 1 % of the time, and few clients notice it. */
 #define SLICE_US 100
-#define HURRIED_SLICE_US 450
+#define HURRIED_SLICE_US 250
 #define STEPS_PER_CALL 8
 #define FILL_MAX 1000
 
@@ -183,6 +183,13 @@ void compression_train_here(struct worker *helper)
 
 /* ---- writes ---- */
 
+static int64_t walk_for_writes(struct compressor *compressor, enum walk_goal goal, int64_t wanted)
+{
+    return wanted > 0 && walk_is_promising(compressor->thread->node, goal, compressor->fill)
+               ? walk_some(compressor, goal, STEPS_PER_CALL, wanted)
+               : 0;
+}
+
 void compression_step(struct worker *worker)
 {
     struct compressor *compressor = compressor_begin(worker);
@@ -194,33 +201,39 @@ void compression_step(struct worker *worker)
     compressor_take_notes(compressor, NULL, freed);
     compression_train_soon(worker);
     /* The walks keep pace with the writes, which add less than their compression has freed. */
-    (void)walk_some(compressor, WALK_COPIED, STEPS_PER_CALL, freed[WALK_COPIED]);
-    (void)walk_some(compressor, WALK_LED, STEPS_PER_CALL, freed[WALK_LED]);
+    (void)walk_for_writes(compressor, WALK_COPIED, freed[WALK_COPIED]);
+    (void)walk_for_writes(compressor, WALK_LED, freed[WALK_LED]);
     compressor_end(compressor);
 }
 
 int64_t compression_make_room(struct worker *thread, int64_t wanted)
 {
+    if (thread->is_helper ||
+        (thread->compressor != NULL && thread->compressor->notes_are_fruitless &&
+         !walk_is_promising(thread->node, WALK_LED, FILL_FULL))) {
+        return 0;
+    }
     struct compressor *compressor =
-        thread->is_helper || !compression_is_on(thread->node) ? NULL : compressor_begin(thread);
+        compression_is_on(thread->node) ? compressor_begin(thread) : NULL;
     if (compressor == NULL) {
         return 0;
     }
     int64_t freed[2];
     compressor_take_notes(compressor, NULL, freed);
     compression_train_soon(thread);
-    freed[WALK_LED] += walk_some(compressor, WALK_LED, STEPS_PER_CALL, wanted - freed[WALK_LED]);
+    freed[WALK_LED] += walk_for_writes(compressor, WALK_LED, wanted - freed[WALK_LED]);
     compressor_end(compressor);
     return freed[WALK_LED] > 0 ? freed[WALK_LED] : 0;
 }
 
 bool compression_will_make_room(const struct node *node, bool in_led)
 {
-    if (!compression_is_on(node) || LOAD(node->compression->is_forced)) {
-        return false;
-    }
-    return LOAD(node->compression->is_training) ||
-           walk_need(node, in_led ? WALK_LED : WALK_COPIED, compression_fill(node)) == NEED_URGENT;
+    const enum walk_goal goal = in_led ? WALK_LED : WALK_COPIED;
+    /* The first look spares most calls the computation of the fill. */
+    const bool is_at_work = LOAD(node->compression->is_training) ||
+                            (walk_need(node, goal, FILL_FULL) == NEED_URGENT &&
+                             walk_need(node, goal, compression_fill(node)) == NEED_URGENT);
+    return is_at_work && compression_is_on(node) && !LOAD(node->compression->is_forced);
 }
 
 /* ---- ticks ---- */

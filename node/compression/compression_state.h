@@ -40,6 +40,7 @@ struct walk {
     /* any thread */
     _Atomic int next, present;    /* enum walk_need: of the next round, and of this one */
     _Atomic int64_t missed_bytes; /* written while there was room, since the round began */
+    _Atomic int64_t yield;        /* bytes that a step has freed lately, on average */
 
     /* the thread that has set is_walking */
     struct walk_place place;

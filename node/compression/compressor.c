@@ -320,5 +320,8 @@ void compressor_take_notes(struct compressor *compressor, struct slot *locked, i
             buf_append(&compressor->late_notes, note, sizeof(*note));
         }
     }
+    if (buf_size(notes) > 0) {
+        compressor->notes_are_fruitless = freed[WALK_COPIED] <= 0 && freed[WALK_LED] <= 0;
+    }
     buf_reset(notes, WORKER_BUFFER_KEPT);
 }

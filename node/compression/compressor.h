@@ -25,8 +25,9 @@ struct compressor {
     int fill;
     uint64_t began_ns;
 
-    struct buf late_notes; /* struct value_note; tried again at the next tick */
-    struct buf found;      /* the objects of one step of a walk */
+    bool notes_are_fruitless; /* the last ones have freed nothing */
+    struct buf late_notes;    /* struct value_note; tried again at the next tick */
+    struct buf found;         /* the objects of one step of a walk */
     /* By the hash of a key: more bits of the hash, and how often the key was noted lately. */
     uint16_t recent[RECENT_KEYS];
 };

@@ -4,6 +4,8 @@
 #include "node/store/keys/databases.h"
 
 #define STEP_BYTES (4u * 1024) /* of plain values: about 30 microseconds to compress */
+#define YIELD_STEPS 64         /* over which the yield is averaged */
+#define YIELD_MIN (STEP_BYTES / 16)
 /* Shares of --memory */
 #define HOT_SHARE 32     /* hot values may stay plain */
 #define SKIPPED_SHARE 64 /* busy slots are worth another round */
@@ -146,6 +148,12 @@ enum walk_need walk_need(const struct node *node, enum walk_goal goal, int fill)
                : NEED_NONE;
 }
 
+bool walk_is_promising(const struct node *node, enum walk_goal goal, int fill)
+{
+    return walk_need(node, goal, fill) == NEED_URGENT ||
+           LOAD(node->compression->walks[goal].yield) >= YIELD_MIN;
+}
+
 /* False: no round is due. `present` is set first, so that walk_need never sees a gap. */
 static bool begin_round(struct walk *walk)
 {
@@ -186,7 +194,11 @@ int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned s
     for (; steps > 0 && freed < wanted && (LOAD(walk->present) != NEED_NONE || begin_round(walk));
          steps--) {
         if (walk_find_slot(node, &walk->place)) {
-            freed += step(compressor, walk, goal);
+            const int64_t more = step(compressor, walk, goal);
+            const int64_t yield = LOAD(walk->yield);
+            atomic_store_explicit(&walk->yield, yield + (more - yield) / YIELD_STEPS,
+                                  memory_order_relaxed);
+            freed += more;
         } else {
             end_round(node, walk);
         }

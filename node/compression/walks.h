@@ -13,6 +13,9 @@
 
 /* How much the walk is needed at this fill. Any thread. */
 enum walk_need walk_need(const struct node *node, enum walk_goal goal, int fill);
+/* False if steps would most likely find nothing. Those are left to the ticks, so that writes do not
+ * pay for them. */
+bool walk_is_promising(const struct node *node, enum walk_goal goal, int fill);
 /* Takes at most so many steps, until the slots have shrunk by `wanted` bytes. Returns by how many
  * they have. */
 int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned steps,

@@ -6,10 +6,12 @@
 #define PREFIX_SIZE_MAX 32 /* of a key, up to its first colon or digit */
 #define OPENING_SIZE 8     /* of a value */
 
-/* Of so many bytes from all over a value, random ones have 30 different bytes, and 16 high ones. */
+/* Of so many bytes from all over a value, random ones have 16 high ones, and 25 that differ in
+ * their six low bits. */
 #define PROBES 32u
-#define NOISE_DIFFERENT_MIN 26u
+#define NOISE_DIFFERENT_MIN 20u
 #define NOISE_HIGH_MIN 8u
+#define EACH_BYTE UINT64_C(0x0101010101010101)
 
 /* A kind is judged after so many bytes, so that a dictionary saves more than it takes. The number
  * doubles with each failure, up to 32 MiB. */
@@ -30,25 +32,29 @@ static bool is_never_in_text(unsigned char byte)
 
 static bool is_noise(struct bytes value)
 {
-    const unsigned char *data = (const unsigned char *)value.data;
-    const size_t stride = value.size / PROBES;
-    unsigned high = 0;
-    for (size_t i = 0; i < PROBES; i++) {
-        high += data[i * stride] >> 7;
-    }
-    if (high < NOISE_HIGH_MIN) {
+    uint64_t words[PROBES / sizeof(uint64_t)];
+    const size_t count = sizeof(words) / sizeof(words[0]);
+    if (value.size < PROBES) {
         return false;
     }
-    bool seen[256] = {0};
-    unsigned different = 0;
-    bool is_binary = false;
-    for (size_t i = 0; i < PROBES; i++) {
-        const unsigned char byte = data[i * stride];
-        different += !seen[byte];
-        seen[byte] = true;
-        is_binary = is_binary || is_never_in_text(byte);
+    uint64_t high = 0; /* a counter in each byte */
+    for (size_t i = 0; i < count; i++) {
+        memcpy(&words[i], value.data + value.size / count * i, sizeof(words[i]));
+        high += words[i] >> 7 & EACH_BYTE;
     }
-    return is_binary && different >= NOISE_DIFFERENT_MIN;
+    if (high * EACH_BYTE >> 56 < NOISE_HIGH_MIN) {
+        return false;
+    }
+    const unsigned char *probes = (const unsigned char *)words;
+    uint64_t seen = 0;
+    for (size_t i = 0; i < PROBES; i++) {
+        seen |= UINT64_C(1) << probes[i] % 64;
+    }
+    size_t text_size = 0;
+    while (text_size < PROBES && !is_never_in_text(probes[text_size])) {
+        text_size++;
+    }
+    return text_size < PROBES && (unsigned)__builtin_popcountll(seen) >= NOISE_DIFFERENT_MIN;
 }
 
 /* FNV-1a */
