@@ -142,7 +142,7 @@ def latencies_at_the_switch(options: harness.Options, limit: int) -> tuple[float
 def measure_latency(options: harness.Options, report: Report, limit: int) -> None:
     label, columns = "p99 of `GET`", ("before", "while it compresses")
     if report.wants(label):
-        report.table("a full node is switched to `auto`", columns)
+        report.table("a full node is switched to auto", columns)
         before, during = zip(*(latencies_at_the_switch(options, limit) for _ in range(options.rounds)))
         report.ratios(label, dict(zip(columns, (before, during))), "µs")
 
@@ -152,8 +152,8 @@ def times_ready(node: torc_cluster.Node) -> int:
 
 
 def measure_faults(options: harness.Options, report: Report, limit: int) -> None:
-    columns = ("keys kept", "peak of `--memory`")
-    report.table("full nodes with `auto`", columns)
+    columns = ("keys kept", "peak, of the limit")
+    report.table("full nodes with auto", columns)
     corpus = options.path(options.corpora[-1])
     arguments = [*servers.cluster_options(), "--memory", limit, "--compress", "auto"]
     rows: list[tuple[str, int, servers.Words]] = [
