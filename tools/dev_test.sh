@@ -168,6 +168,7 @@ run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
     # A sanitizer replaces jemalloc, so no node knows its resident size. Two tests depend on that.
     local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
+        tests/cluster/test_{differential_compressed,differential_memcached,json_model}.py
         -k 'not a_loop_of_commands_ends_when_memory_is_full and not past_the_limit_an_error')
     run_steady nodes-asan debug "$ANY" "${tests[@]}"
     run_failover failover-asan debug "$ANY" "${tests[@]}"

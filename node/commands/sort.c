@@ -13,41 +13,49 @@
 #include <stdlib.h>
 
 #define ELEMENT_STEPS 3 /* to weigh and sort an element: see call_defer */
+#define TEXT_BLOCK_SIZE 4064
 
-/* The store keeps integers in binary. Their texts need a place that does not move. */
+/* The store keeps integers in binary, and some values compressed. Their texts need a place that
+ * does not move. */
 struct text_block {
     struct text_block *next;
-    size_t used;
-    char bytes[4080];
+    size_t used, size;
+    char bytes[];
 };
 
 struct slot_sort {
     struct call *call;
     struct sorting sorting;
     struct text_block *texts;
+    size_t text_bytes; /* of all blocks */
     bool no_memory;
 };
 
-/* Copies a text that is short enough to be an integer. Longer ones lie in the store. */
-static struct bytes keep(struct slot_sort *sort, struct bytes text)
+static struct bytes copy_text(struct slot_sort *sort, struct bytes text)
 {
     struct text_block *block = sort->texts;
-    if (text.size > OBJECT_SCRATCH_SIZE) {
-        return text;
-    }
-    if (block == NULL || block->used + text.size > sizeof(block->bytes)) {
-        block = malloc(sizeof(*block));
+    if (block == NULL || block->used + text.size > block->size) {
+        const size_t size = text.size > TEXT_BLOCK_SIZE ? text.size : TEXT_BLOCK_SIZE;
+        sort->text_bytes += size;
+        block = sort->text_bytes > keyspace_allocation_max(sort->call->keys)
+                    ? NULL
+                    : malloc(sizeof(*block) + size);
         if (block == NULL) {
             sort->no_memory = true;
             return BYTES_LITERAL("");
         }
-        block->next = sort->texts;
-        block->used = 0;
+        *block = (struct text_block){.next = sort->texts, .size = size};
         sort->texts = block;
     }
     text.data = memcpy(block->bytes + block->used, text.data, text.size);
     block->used += text.size;
     return text;
+}
+
+/* Copies a text that is short enough to be an integer. Longer ones lie in the store. */
+static struct bytes keep(struct slot_sort *sort, struct bytes text)
+{
+    return text.size > OBJECT_SCRATCH_SIZE ? text : copy_text(sort, text);
 }
 
 /* Expired keys are left to the sweep: effects may only name keys that are arguments. */
@@ -78,9 +86,10 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     struct hash_field found;
     struct bytes value = none;
     if (field.size == 0) {
-        value = keep(sort, object_string(object, scratch));
+        value = object_string(object, scratch);
+        value = object_is_compressed(object) ? copy_text(sort, value) : keep(sort, value);
     } else if (find_live_field(call, object, field, &found)) {
-        value = object_is_compressed(object) ? keep(sort, found.value) : found.value;
+        value = object_is_compressed(object) ? copy_text(sort, found.value) : found.value;
     }
     object_end_read(mark);
     return value;

@@ -179,6 +179,19 @@ def test_nobody_hears_of_it(new_cluster):
     well(cluster, "check")  # only one node has compressed its copies
 
 
+def test_sort_gets_many_long_values(new_cluster):
+    """SORT once kept pointers into scratch memory, which the next value had overwritten."""
+    cluster = new_cluster(1)
+    node, numbers = cluster[0], range(20)
+    cluster.compress_all()
+    write(node, numbers, prefix="{t}string:")
+    send_well(node, (("HSET", f"{{t}}hash:{number}", "f", record(number)[:60]) for number in numbers))
+    node.ask("RPUSH", "{t}list", *numbers)
+    wait_until(lambda: figure(node, "compressed_keys") == 40)
+    assert node.ask("SORT", "{t}list", "GET", "{t}string:*", "GET", "{t}hash:*->f") == [
+        text for number in numbers for text in (record(number), record(number)[:60])]
+
+
 def test_a_group_and_an_export_take_compressed_keys(new_cluster, tmp_path):
     cluster, other = new_cluster(3, AUTO), new_cluster(1)
     count = 2 * PLAIN_KEYS
