@@ -10,11 +10,11 @@ import re
 import sys
 from pathlib import Path
 
-NODE = ("node/os node/resp node/store node/config node/security node/watcher "
+NODE = ("node/os node/resp node/store node/index node/config node/security node/watcher "
         "node/commands node/memcached node/core node/bus node/replicas "
         "node/compression node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
-        "+node/observe+node/groups node/export node/persistence node/control node/rescue "
+        "+node/observe+node/groups+node/search node/export node/persistence node/control node/rescue "
         "node/sentinel node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
@@ -39,6 +39,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 ROOMS = {
     "replication": ". disk",
     "node/store": ". algorithms compression table keys eviction+rdb types " + VALUE_TYPES,
+    "node/index": ". vectors schema query entries results aggregate",
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",

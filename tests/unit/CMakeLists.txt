@@ -19,7 +19,7 @@ endforeach()
 target_sources(unit_commands_support PRIVATE $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(unit_commands_support PUBLIC torc_requests)
 
-foreach(library base ring replication os resp store rdb config security commands memcached core bus replicas memory requests
+foreach(library base ring replication os resp store index rdb config security commands memcached core bus replicas memory requests
         hotkeys access tracking pubsub observe transactions scripts control sentinel node client bench)
   file(GLOB sources CONFIGURE_DEPENDS ${library}/test_*.c ${library}/*/test_*.c)
   foreach(source ${sources})

@@ -28,7 +28,8 @@ set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or
 # All that the node links but libev, which event_loop.c replaces.
 pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd libpcre2-8)
 target_link_libraries(torc_sim_node PUBLIC torc_base torc_pem PkgConfig::NODE_LIBRARIES Lua
-                      PkgConfig::HIREDIS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZSTD PkgConfig::XXHASH m)
+                      PkgConfig::HIREDIS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZSTD
+                      PkgConfig::UTF8PROC ${LIBSTEMMER} PkgConfig::XXHASH m)
 
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_executable(sim_real ${sources})
