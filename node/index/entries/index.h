@@ -1,0 +1,139 @@
+/*
+ * The index of one definition at one node: it finds the keys that match a query. It has an *entry*
+ * for each key of all the node's copies, leaders and replicas alike. A search names the slots whose
+ * entries count.
+ *
+ * Pure. The caller guards an index with a lock: one thread changes it, or any number of threads
+ * call the functions that take it as const. A change takes logarithmic time for each value of the
+ * key, and never rebuilds or copies a large structure.
+ */
+#ifndef TORC_NODE_INDEX_ENTRIES_INDEX_H
+#define TORC_NODE_INDEX_ENTRIES_INDEX_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/bytes.h"
+#include "node/index/entries/hits.h"
+#include "node/index/entries/statistics.h"
+#include "node/index/work.h"
+#include "ring/slot_set.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct document;
+struct index;
+struct query;
+struct schema;
+
+/* Borrows the schema until the index is destroyed. `seed` is for graphs of vectors. NULL if there
+ * is no memory. */
+struct index *index_create(const struct schema *schema, uint64_t seed);
+void index_destroy(struct index *index); /* NULL is allowed */
+/* Removes at most `most` entries, so that a large index can be freed in steps. False if no entry is
+ * left. */
+bool index_clear_some(struct index *index, size_t most);
+
+/* Bytes allocated, without the schema. Takes a few steps for each field. */
+size_t index_memory(const struct index *index);
+/* Entries of all slots, also expired entries and those of keys that could not be indexed. */
+size_t index_count(const struct index *index);
+
+/* ---- changing ---- */
+
+struct index_key {
+    unsigned slot;
+    struct bytes name;
+    uint64_t expire_at_ms; /* when the key expires; 0 = never */
+    uint64_t stale_at_ms;  /* when the first of its indexed hash fields expires; 0 = never */
+};
+
+/* Adds the key's entry, or replaces it. The document has been analyzed, and is borrowed until
+ * return. If the analysis has failed, the entry only records the reason and is never a hit. Values
+ * that have not changed cost little, and an unchanged vector stays in its graph.
+ * 0, or TORC_ENOMEM: the key then has no entry. */
+int index_put(struct index *index, const struct index_key *key,
+              const struct document *document) TORC_MUST_USE;
+/* Frees the key's entry. False if the key has none. */
+bool index_remove(struct index *index, unsigned slot, struct bytes name);
+/* Removes at most `most` entries of a slot. False if the slot has no entry left. */
+bool index_clear_slot_some(struct index *index, unsigned slot, size_t most);
+bool index_has_slot(const struct index *index, unsigned slot); /* in constant time */
+
+/* Must not change the index. The name is borrowed until return. */
+typedef void index_visitor(void *context, unsigned slot, struct bytes name);
+
+/* Visits at most `most` (> 0) entries of a slot: from cursor 0 until the result is 0. The index may
+ * change between the calls. An entry that exists all the time is visited once. */
+uint64_t index_scan_slot(const struct index *index, unsigned slot, uint64_t cursor, size_t most,
+                         index_visitor *visit, void *context);
+/* Visits at most `most` entries whose stale_at_ms has come, the oldest first, and returns how many.
+ * Those keys must be put again before a search. */
+size_t index_scan_stale(const struct index *index, uint64_t now_ms, size_t most,
+                        index_visitor *visit, void *context);
+
+/* ---- searching: each function returns 0, TORC_ENOMEM, or TORC_ETOOBIG if `work` stops it ---- */
+
+/* The entries that count: those of these slots that have not expired by that time. */
+struct index_scope {
+    const struct slot_set *slots;
+    uint64_t now_ms;
+};
+
+#define INDEX_ALL_HITS SIZE_MAX
+
+struct index_search {
+    const struct query *query; /* parsed with the index's schema */
+    struct index_scope scope;
+    struct hit_order order;
+    size_t limit; /* the first so many hits in that order; 0 = only count; or INDEX_ALL_HITS */
+    /* The sum over all nodes. NULL: words add nothing, and a hit has its document's own score. */
+    const struct word_statistics *statistics;
+    struct work *work;
+};
+
+/* Fills `out`, which the caller frees with hits_deinit, also after a failure.
+ *
+ * A query with a KNN clause gives its k nearest matches, by distance and then by key, whatever
+ * `limit` and `order` are. The caller takes the k nearest of all nodes, and then sorts them:
+ * `order` only chooses the hits' sort values. */
+int index_search(const struct index *index, const struct index_search *search,
+                 struct hits *out) TORC_MUST_USE;
+
+/* True if words add to the query's scores. Only then are statistics of use. */
+bool index_ranks_words(const struct query *query);
+/* Counts this node's share of the statistics. The caller frees `out` with word_statistics_deinit,
+ * also after a failure. */
+int index_count_words(const struct index *index, const struct query *query,
+                      struct index_scope scope, struct work *work,
+                      struct word_statistics *out) TORC_MUST_USE;
+
+/* Appends each distinct value of a TAG field with write_bytes32, in bytewise order. `field` is a
+ * position in the schema. */
+int index_tag_values(const struct index *index, size_t field, struct index_scope scope,
+                     struct work *work, struct buf *out) TORC_MUST_USE;
+
+/* The figures of a scope. They can be added up over nodes. */
+struct index_counts {
+    uint64_t documents; /* keys that a search can find */
+    uint64_t records;   /* their tags, numbers, points, vectors and distinct words */
+    uint64_t failures;  /* keys that could not be indexed */
+    /* Of the failures, the bytewise first key and its reason. Borrowed until the index changes. */
+    struct bytes failed_key, failure;
+};
+
+int index_count_scope(const struct index *index, struct index_scope scope, struct work *work,
+                      struct index_counts *out) TORC_MUST_USE;
+
+/* The figures of this node's index, over all slots. */
+struct index_sizes {
+    size_t words;         /* distinct */
+    size_t entry_memory;  /* keys, their values, and the tables that find them */
+    size_t value_memory;  /* from tags, words, numbers and points to entries */
+    size_t vector_memory; /* these three add up to index_memory */
+};
+
+struct index_sizes index_sizes(const struct index *index);
+
+#endif
