@@ -1,0 +1,72 @@
+/*
+ * What a VECTOR field of a schema says about its vectors, and which bytes are such a vector. Pure.
+ */
+#ifndef TORC_NODE_INDEX_VECTORS_VECTOR_OPTIONS_H
+#define TORC_NODE_INDEX_VECTORS_VECTOR_OPTIONS_H
+
+#include "base/bytes.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Adding or removing a vector cannot be interrupted. These limits bound how long either takes. */
+#define VECTOR_DIMENSIONS_MAX 32768
+#define VECTOR_M_MIN 2
+#define VECTOR_M_MAX 256
+#define VECTOR_EF_CONSTRUCTION_MAX 4096
+/* A search that keeps more candidates gains nothing over an exact search. */
+#define VECTOR_EF_RUNTIME_MAX 1000000
+
+/* The defaults of Redis. */
+#define VECTOR_M_DEFAULT 16
+#define VECTOR_EF_CONSTRUCTION_DEFAULT 200
+#define VECTOR_EF_RUNTIME_DEFAULT 10
+#define VECTOR_EPSILON_DEFAULT 0.01
+
+enum vector_algorithm { VECTOR_FLAT, VECTOR_HNSW };
+enum vector_type { VECTOR_FLOAT32, VECTOR_FLOAT64 };
+
+/* A distance is never NaN. If the vectors' type cannot hold a distance, it is +infinity. */
+enum vector_metric {
+    VECTOR_L2,     /* the square of the Euclidean distance */
+    VECTOR_IP,     /* 1 - the inner product */
+    VECTOR_COSINE, /* 1 - the cosine, from 0 to 2. A zero vector is at 1 from every vector */
+};
+
+struct vector_options {
+    enum vector_algorithm algorithm;
+    enum vector_type type;
+    enum vector_metric metric;
+    uint32_t dimensions; /* at least 1 */
+
+    /* For HNSW only. Zero means the default. */
+    uint32_t m;               /* links of a vector in each layer; twice as many in the lowest */
+    uint32_t ef_construction; /* candidates that are kept while a vector is added */
+    uint32_t ef_runtime;      /* candidates that a search keeps, unless the query has a number */
+    double epsilon;           /* only shown to clients: a search within a radius is exact */
+};
+
+/* The bytes of one vector: its components in IEEE 754, little-endian, at any alignment. */
+static inline size_t vector_size(const struct vector_options *options)
+{
+    return options->dimensions * (options->type == VECTOR_FLOAT32 ? sizeof(float) : sizeof(double));
+}
+
+/* `index` counts components, and lies within `vector`. */
+static inline double vector_component(enum vector_type type, const void *vector, size_t index)
+{
+    if (type == VECTOR_FLOAT32) {
+        float single;
+        memcpy(&single, (const char *)vector + index * sizeof single, sizeof single);
+        return single;
+    }
+    double value;
+    memcpy(&value, (const char *)vector + index * sizeof value, sizeof value);
+    return value;
+}
+
+/* True if `vector` has the right size, and no component is NaN or infinite. */
+bool vector_is_valid(const struct vector_options *options, struct bytes vector);
+
+#endif
