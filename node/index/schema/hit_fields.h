@@ -1,0 +1,57 @@
+/*
+ * Reads the fields of a key that a search has found, as text for the reply: RETURN of FT.SEARCH and
+ * LOAD of FT.AGGREGATE. The caller holds the slot's lock. The object may be compressed. Pure.
+ *
+ * Up to dialect 2, a JSON path gives its first match: a string without quotes, another value as
+ * JSON text, and nothing for null. From dialect 3 on, it gives all matches as one JSON array.
+ */
+#ifndef TORC_NODE_INDEX_SCHEMA_HIT_FIELDS_H
+#define TORC_NODE_INDEX_SCHEMA_HIT_FIELDS_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "node/index/schema/schema.h"
+#include "node/index/work.h"
+#include "node/store/store.h"
+
+/* Bytes of one field. A short path can ask for many times the size of its document. */
+#define HIT_FIELD_SIZE_MAX (512u * 1024 * 1024)
+
+/* What one name after RETURN or LOAD means. Resolve it once for all hits. May be moved. */
+struct hit_field {
+    const struct schema_field *declared; /* NULL unless the schema has a field of that name */
+    /* private */
+    struct bytes identifier;
+    bool has_path;
+    struct json_path path;
+};
+
+/*
+ * `name` is a field of the schema, without "@"; or else a field of the hash, or a JSON path that
+ * begins with "$". Any other name is absent in every key. The schema and the name are borrowed
+ * until the deinit. 0; TORC_EINVAL: a bad path, and *error says why; TORC_ENOMEM. After a failure
+ * the field needs no deinit.
+ */
+int hit_field_init(struct hit_field *field, const struct schema *schema, struct bytes name,
+                   struct schema_error *error) TORC_MUST_USE;
+void hit_field_deinit(struct hit_field *field);
+
+struct hit_source {
+    const struct schema *schema;
+    const struct object *object; /* if it has another type than the schema's, it has no fields */
+    uint64_t now_ms;             /* fields of a hash that have expired are absent */
+    unsigned dialect;
+    struct work *work;
+};
+
+/* Appends the field's text to `out`. 0; TORC_ENOTFOUND: the key has no such field; TORC_ETOOBIG:
+ * `work` has refused, or a limit is exceeded; TORC_ENOMEM. A failure appends nothing. */
+int hit_field_read(const struct hit_field *field, const struct hit_source *source,
+                   struct buf *out) TORC_MUST_USE;
+
+/* Visits all fields of a hash, or the one field "$" of a JSON document. Name and value are borrowed
+ * until the visitor returns. 0, TORC_ETOOBIG, TORC_ENOMEM. */
+int hit_fields_visit(const struct hit_source *source, member_visitor *visit,
+                     void *context) TORC_MUST_USE;
+
+#endif
