@@ -21,10 +21,11 @@ struct helpers {
     pthread_cond_t returned;    /* a shared task has run */
     struct task *first, **last; /* lock; waiting to be run */
     uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
-    bool waiting[2];            /* lock; a task with `waits` is running; by task->in_transaction */
-    unsigned endless;           /* lock; running tasks with `endless` */
-    unsigned idle;              /* lock; how many wait for a task */
-    bool stopping;              /* lock */
+    /* lock; the helper that runs a task with `waits`, or NULL; by task->in_transaction */
+    const struct worker *waiting[2];
+    unsigned endless; /* lock; running tasks with `endless` */
+    unsigned idle;    /* lock; how many wait for a task */
+    bool stopping;    /* lock */
 };
 
 void task_free(struct task *task)
@@ -88,7 +89,7 @@ static bool is_busy(const struct helpers *helpers, uint16_t slot)
 static bool can_run(const struct helpers *helpers, const struct task *task)
 {
     return !is_busy(helpers, task->slot) &&
-           !(task->waits && helpers->waiting[task->in_transaction]) &&
+           !(task->waits && helpers->waiting[task->in_transaction] != NULL) &&
            !(task->endless && helpers->endless == HELPERS - 1);
 }
 
@@ -109,6 +110,26 @@ static struct task *take(struct helpers *helpers)
         at = &(*at)->next;
     }
     return *at == NULL ? NULL : take_out(helpers, at);
+}
+
+/* Lock held. */
+static void end_waits(struct helpers *helpers, const struct worker *helper)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        helpers->waiting[i] = helpers->waiting[i] == helper ? NULL : helpers->waiting[i];
+    }
+}
+
+void helpers_end_waits(const struct worker *helper)
+{
+    struct helpers *helpers = helper->node->helpers;
+    assert(helper->is_helper);
+    pthread_mutex_lock(&helpers->lock);
+    end_waits(helpers, helper);
+    if (helpers->first != NULL) {
+        pthread_cond_signal(&helpers->posted);
+    }
+    pthread_mutex_unlock(&helpers->lock);
 }
 
 static void *help(void *context)
@@ -133,11 +154,11 @@ static void *help(void *context)
             continue;
         }
         bool stopping = helpers->stopping;
-        bool waits = task->waits;
         bool endless = task->endless;
-        bool *waiting = &helpers->waiting[task->in_transaction];
         helpers->busy[index] = task->slot;
-        *waiting = *waiting || waits;
+        if (task->waits) {
+            helpers->waiting[task->in_transaction] = self;
+        }
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
         /* Lower the priority only after loading, which must not be slowed: it cannot be raised
@@ -166,7 +187,7 @@ static void *help(void *context)
             pthread_cond_broadcast(&helpers->returned);
         }
         helpers->busy[index] = SLOT_COUNT;
-        *waiting = *waiting && !waits;
+        end_waits(helpers, self);
         helpers->endless -= endless;
         pthread_cond_broadcast(&helpers->posted); /* others may wait for the slot */
     }

@@ -62,6 +62,9 @@ void helpers_post(struct worker *worker, struct task *task);
 void helpers_share(const struct worker *helper, struct task *task);
 /* Ends helpers_share: cancels the task if it has not begun, or waits until it has run. */
 void helpers_take_back(const struct worker *helper, struct task *task);
+/* For a helper whose task has `waits`: the task will wait for no transaction any more, so the next
+ * task with `waits` may begin. */
+void helpers_end_waits(const struct worker *helper);
 /* Has the worker call task->done in the next round of its loop, without a helper, so that other
  * clients are served first. A caller on another thread must wake the worker. */
 void helpers_yield(struct worker *worker, struct task *task);
