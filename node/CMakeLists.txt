@@ -46,12 +46,13 @@ add_room(transactions torc_access)
 add_room(scripts torc_access Lua PkgConfig::XXHASH m)
 add_room(observe torc_requests)
 add_room(groups torc_requests)
+add_room(search torc_access torc_index)
 add_room(export torc_scripts)
 add_room(persistence torc_requests PkgConfig::XXHASH)
 add_room(control torc_tracking torc_persistence torc_watcher PkgConfig::JANSSON)
 add_room(rescue torc_control torc_scripts)
 add_room(sentinel torc_control PkgConfig::XXHASH)
-add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+add_room(admin torc_sentinel torc_pubsub torc_scripts torc_search PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # GET and SET pass through these files.
 set(hot_sources

@@ -32,6 +32,7 @@
 #include "node/rescue/export_data.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/script_flags.h"
+#include "node/search/search.h"
 #include "node/security/credentials.h"
 #include "node/sentinel/sentinel.h"
 #include "node/table/command_table.h"
@@ -68,7 +69,7 @@ static int create_parts(struct node *node)
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
         sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK ||
-        compression_create(node) != TORC_OK) {
+        compression_create(node) != TORC_OK || search_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -138,6 +139,7 @@ static void destroy_parts(struct node *node)
         script_run_deinit(&node->script_runs[i]);
     }
     watched_keys_destroy(atomic_load(&node->watched));
+    search_destroy(node);
     store_destroy(node->incoming_store);
     store_destroy(node->store);
     compression_destroy(node);

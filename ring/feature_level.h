@@ -105,6 +105,7 @@ enum feature {
     FEATURE_STREAM_CLAIM,  /* XREADGROUP CLAIM, and waits for it */
     FEATURE_EXTENDED_STREAMS, /* released entries (XNACK), idempotent producers (XADD IDMP) */
     FEATURE_POLYGONS,         /* GEOSEARCH BYPOLYGON */
+    FEATURE_SEARCH,           /* search indexes: their definitions are settings of the cluster */
 
     FEATURE_COUNT
 };
@@ -193,6 +194,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_STREAM_CLAIM] = 3,
     [FEATURE_EXTENDED_STREAMS] = 3,
     [FEATURE_POLYGONS] = 3,
+    [FEATURE_SEARCH] = 3,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

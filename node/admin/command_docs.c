@@ -58,6 +58,7 @@ static const char *group_name(enum command_group group)
     case GROUP_GEO: return "geo";
     case GROUP_JSON: return "json";
     case GROUP_BLOOM: return "bf";
+    case GROUP_SEARCH: return "search";
     case GROUP_GENERIC: return "generic";
     case GROUP_CONNECTION: return "connection";
     case GROUP_PUBSUB: return "pubsub";

@@ -28,12 +28,14 @@ enum category {
     SCRIPTING = 1 << 20,
     JSON = 1 << 21,
     BLOOM = 1 << 22,
+    SEARCH = 1 << 23,
 };
 
 static const char *const names[CATEGORY_COUNT] = {
-    "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash", "string",
-    "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast", "slow",
-    "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom"};
+    "keyspace",   "read",        "write",     "set",         "sortedset", "list",
+    "hash",       "string",      "bitmap",    "hyperloglog", "geo",       "stream",
+    "pubsub",     "admin",       "fast",      "slow",        "blocking",  "dangerous",
+    "connection", "transaction", "scripting", "json",        "bloom",     "search"};
 
 static const unsigned of_group[] = {
     [GROUP_STRING] = STRING,
@@ -47,6 +49,7 @@ static const unsigned of_group[] = {
     [GROUP_GEO] = GEO,
     [GROUP_JSON] = JSON,
     [GROUP_BLOOM] = BLOOM,
+    [GROUP_SEARCH] = SEARCH,
     [GROUP_GENERIC] = KEYSPACE,
     [GROUP_CONNECTION] = CONNECTION,
     [GROUP_PUBSUB] = PUBSUB,

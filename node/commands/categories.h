@@ -9,7 +9,7 @@
 
 struct command;
 
-#define CATEGORY_COUNT 23
+#define CATEGORY_COUNT 24
 
 /* Without the "@". */
 const char *category_name(unsigned index);

@@ -78,6 +78,7 @@ enum command_group {
     GROUP_GEO,
     GROUP_JSON,
     GROUP_BLOOM,
+    GROUP_SEARCH,
     GROUP_GENERIC,
     GROUP_CONNECTION,
     GROUP_PUBSUB,

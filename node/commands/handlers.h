@@ -369,6 +369,19 @@
     X(evalsha_ro)                                                                                  \
     X(fcall)                                                                                       \
     X(fcall_ro)                                                                                    \
+    X(ft_aggregate)                                                                                \
+    X(ft_aliasadd)                                                                                 \
+    X(ft_aliasdel)                                                                                 \
+    X(ft_aliasupdate)                                                                              \
+    X(ft_alter)                                                                                    \
+    X(ft_create)                                                                                   \
+    X(ft_dropindex)                                                                                \
+    X(ft_info)                                                                                     \
+    X(ft_list)                                                                                     \
+    X(ft_search)                                                                                   \
+    X(ft_tagvals)                                                                                  \
+    X(torc_ft_delete)                                                                              \
+    X(torc_ft_part)                                                                                \
     X(function_delete)                                                                             \
     X(function_dump)                                                                               \
     X(function_flush)                                                                              \

@@ -8,7 +8,7 @@
 static const struct {
     const char *name;
     enum command_group group;
-} modules[] = {{"ReJSON", GROUP_JSON}, {"bf", GROUP_BLOOM}};
+} modules[] = {{"ReJSON", GROUP_JSON}, {"bf", GROUP_BLOOM}, {"search", GROUP_SEARCH}};
 #define MODULE_COUNT (sizeof(modules) / sizeof(*modules))
 
 static size_t count_shown(uint16_t level)

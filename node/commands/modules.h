@@ -1,6 +1,6 @@
 /*
- * In Redis, JSON documents and Bloom filters come from modules, and clients look for those modules
- * before they use the types. Torc has both types built in, and shows them under the names of
+ * In Redis, JSON documents, Bloom filters and search come from modules, and clients look for those
+ * modules before they use them. Torc has all three built in, and shows them under the names of
  * Redis's modules. Constant; any thread.
  */
 #ifndef TORC_NODE_COMMANDS_MODULES_H

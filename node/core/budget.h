@@ -57,6 +57,7 @@ enum account {
     ACCOUNT_LOG,      /* the queue of the write-ahead log: see core/disk.h */
     ACCOUNT_BACKLOG,  /* operations that replicas have not acknowledged: see core/streams.h */
     ACCOUNT_LOADING,  /* the index and buffers for data files: see persistence/files/load.h */
+    ACCOUNT_INDEXING, /* names of keys that wait to be indexed: see search/marks.h */
     ACCOUNTS
 };
 #define BUDGET_QUEUES (ACCOUNT_BURSTS + 1)

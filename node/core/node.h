@@ -48,6 +48,7 @@ struct peers;
 struct persistence_driver;
 struct pubsub;
 struct script_cache;
+struct search;
 struct session_filter;
 struct sentinel;
 struct snapshot;
@@ -132,6 +133,9 @@ struct node {
     /* Sends monitors the lines of scripts. Called only if sessions.monitored is set, or was
      * lately. */
     void (*feed_monitors)(struct node *node, const struct buf *lines);
+    /* True if a write must wait, because an index of its key is too far behind. Called only while
+     * `crowded_indexes` is not 0. See search/marks.h. */
+    bool (*index_holds_write)(struct node *node, const struct call *call);
     uint64_t started_ms; /* wall clock */
 
     /* these have their own locks */
@@ -148,6 +152,7 @@ struct node {
     struct compression *compression;
     struct key_stats *key_stats;
     struct observe *observe;
+    struct search *search;     /* see search/search.h */
     struct sentinel *sentinel; /* NULL without --sentinel-port */
     struct snapshot *snapshot; /* see replicas/snapshot.h */
     struct tracking *tracking;
@@ -206,6 +211,9 @@ struct node {
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* how often it learned late of new users or limits */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/execute/fingerprint.h */
+    _Atomic uint32_t crowded_indexes; /* search indexes that are too far behind */
+    _Atomic uint32_t crowded_queues;  /* those, and the log's queue: see execute/backlog.h */
+    _Atomic bool indexing_is_due;     /* see search_step */
     _Atomic bool stopping;
     _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */
     _Atomic unsigned quiet_seconds; /* see rest.h */

@@ -18,6 +18,7 @@
     X(bloom)                                                                                       \
     X(geo)                                                                                         \
     X(json)                                                                                        \
+    X(search)                                                                                      \
     X(key)                                                                                         \
     X(transaction)                                                                                 \
     X(script)                                                                                      \

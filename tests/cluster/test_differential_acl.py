@@ -83,7 +83,7 @@ def dry_runs(commands, choose):
 def test_every_command_has_the_categories_of_redis(both):
     commands = both.commands()
     ours, theirs = both.ask("ACL", "CAT")
-    assert ours == [*theirs, b"json", b"bloom"]  # Redis 8 has these two from its modules
+    assert ours == [*theirs, b"json", b"bloom", b"search"]  # Redis 8 has these from its modules
     assert {name: (ours[CATEGORIES], theirs[CATEGORIES]) for name, (ours, theirs) in commands.items()
             if ours[CATEGORIES] != theirs[CATEGORIES]} == {}
     for category in both.theirs.command("ACL", "CAT"):

@@ -323,7 +323,7 @@ def test_questions_get_true_answers(cluster):
     info = node.client().info()
     assert node.ask("LASTSAVE") == info["rdb_last_save_time"]
     assert node.ask("ROLE") == [b"master", info["master_repl_offset"], []]
-    assert [module[1] for module in node.ask("MODULE", "LIST")] == [b"ReJSON", b"bf"]
+    assert [module[1] for module in node.ask("MODULE", "LIST")] == [b"ReJSON", b"bf", b"search"]
     assert node.ask("WAITAOF", 0, 0, 0) == [0, 0]
     assert node.ask("REPLICAOF", "NO", "ONE") == node.ask("SCRIPT", "DEBUG", "NO") == b"OK"
     assert node.ask("LOLWUT").decode().endswith(f"Redis ver. {info['redis_version']}\n")

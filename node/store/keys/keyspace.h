@@ -14,7 +14,7 @@
 #include <stdalign.h>
 
 #define FILLED_WORDS ((SLOT_COUNT + 63) / 64)
-#define TIMED_HASHES_MAX 0x1fffffff /* of a keyspace: 29 bits */
+#define TIMED_HASHES_MAX 0x0fffffff /* of a keyspace: 28 bits */
 
 /* One cache line, so that no two slots share one, and a lookup reads only one. */
 struct keyspace {
@@ -24,11 +24,13 @@ struct keyspace {
     uint16_t slot;
     bool journaled : 1;         /* see journal.h */
     bool has_snapshot : 1;      /* see snapshot.h */
+    bool is_observed : 1;       /* see observer.h */
     bool had_stream : 1;        /* since it was last cleared; for rdb_survey */
-    unsigned timed_hashes : 29; /* keys whose object_next_field_expiry_ms is not 0 */
+    unsigned timed_hashes : 28; /* keys whose object_next_field_expiry_ms is not 0 */
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
+struct key_observer;
 struct keyspace_journal;
 struct keyspace_snapshot;
 
@@ -59,7 +61,8 @@ struct store {
     _Atomic uint32_t producer_duration_s, producer_count_max; /* see store_set_producer_limits */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
-    struct eviction *eviction; /* constant; `own_eviction`, or that of another store */
+    struct key_observer *observer; /* constant once threads run; or NULL */
+    struct eviction *eviction;     /* constant; `own_eviction`, or that of another store */
     alignas(CACHE_LINE) struct eviction own_eviction;
     struct database first; /* database 0 */
 };
@@ -92,24 +95,27 @@ static inline struct object *keyspace_plain_at(struct keyspace *keys, struct pla
                : object;
 }
 
-/* Defined in snapshot.c. Call them only through the two functions below. */
+/* Defined in snapshot.c and observer.c. Call them only through the two functions below. */
 void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
 void snapshot_save_all(struct keyspace *keys);
+void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash);
+void keyspace_announce_all(struct keyspace *keys);
 
 /* Call this before a key is changed, created or deleted, and before the journal is told: a running
- * snapshot may still need the old value. Any `struct place` stays valid. */
+ * snapshot may still need the old value, and a search index must learn of the change. Any `struct
+ * place` stays valid. */
 static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
-    if (TORC_UNLIKELY(keys->has_snapshot)) {
-        snapshot_save_key(keys, key, hash);
+    if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
+        keyspace_announce_key(keys, key, hash);
     }
 }
 
 /* As keyspace_will_change, before all keys are deleted. */
 static inline void keyspace_will_change_all(struct keyspace *keys)
 {
-    if (TORC_UNLIKELY(keys->has_snapshot)) {
-        snapshot_save_all(keys);
+    if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
+        keyspace_announce_all(keys);
     }
 }
 

@@ -31,6 +31,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
         keys->slot = (uint16_t)slot;
         keys->journaled = false;
         keys->has_snapshot = false;
+        keys->is_observed = false;
         keys->had_stream = false;
         keys->timed_hashes = 0;
     }
@@ -50,6 +51,7 @@ struct store *store_create(void)
     }
     eviction_init(&store->own_eviction);
     store->eviction = &store->own_eviction;
+    store->observer = NULL;
     atomic_init(&store->freeing, 0);
     atomic_init(&store->left, 0);
     atomic_init(&store->freed, 0);

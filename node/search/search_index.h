@@ -1,0 +1,78 @@
+/*
+ * One search index at this node: the definition, the entries, and the changes that the entries
+ * lack. catalog.h creates and finds indexes, and catch_up.h locks them for a query.
+ *
+ *      marks ──► feed ──► entries ◄── queries
+ *   search.lock  `lock`              `readers`
+ */
+#ifndef TORC_NODE_SEARCH_SEARCH_INDEX_H
+#define TORC_NODE_SEARCH_SEARCH_INDEX_H
+
+#include "base/buf.h"
+#include "base/chains.h"
+#include "node/index/schema/schema.h"
+#include "node/os/spinlock.h"
+#include "ring/slot_set.h"
+
+struct index;
+struct mark;
+struct search;
+
+/* A query need not wait for the keys of slots that this node only has as a replica. */
+enum mark_queue { MARKS_LED, MARKS_COPIED, MARK_QUEUES };
+
+/* The keys and slots that must be indexed again: see marks.h. */
+struct marks {
+    struct mark *queues[MARK_QUEUES]; /* each by number, so the oldest mark first */
+    size_t counts[MARK_QUEUES];
+    struct chains by_key;
+    size_t bytes;
+    uint64_t next_number;
+    struct slot_set copied_slots; /* with a mark in MARKS_COPIED, since that queue was empty */
+    struct slot_set slots;        /* marked as a whole */
+    unsigned slot_count;
+    size_t count_max; /* with more in MARKS_LED, the index is crowded */
+    bool is_crowded;
+};
+
+enum rebuild_stage {
+    REBUILD_NONE,
+    REBUILD_CLEARING, /* the slot's old entries are being removed */
+    REBUILD_SCANNING, /* the slot's keys are being collected, and indexed */
+    REBUILD_ENDING,   /* the last collected keys are being indexed */
+};
+
+/* The slot whose entries are being replaced. */
+struct rebuild {
+    enum rebuild_stage stage;
+    uint16_t slot;
+    uint64_t cursor;  /* of keyspace_scan */
+    struct buf found; /* keys that the scan has collected; bytes32 each */
+};
+
+struct search_index {
+    /* constant */
+    struct search *search;
+    const struct schema *schema;
+    uint64_t version;      /* a hash of the definition, and so equal at all nodes */
+    struct buf setting;    /* the name of the definition's setting */
+    bool has_graph;        /* a field has HNSW, so only helpers change the entries */
+    struct index *entries; /* read them only after search_index_enter */
+
+    /* The feed changes `entries` and `rebuild` while it holds the lock and there are no readers. A
+     * query holds the lock only to check the marks, and to count itself among the readers. */
+    struct spinlock lock;
+    struct rebuild rebuild;
+    _Atomic unsigned readers;
+    _Atomic unsigned waiting;           /* queries that wait on helpers */
+    _Atomic size_t memory, entry_count; /* of `entries`; any thread may read them */
+
+    /* search.lock */
+    struct marks marks;
+    unsigned references;
+    bool is_due;
+    struct search_index *next, *previous;         /* in search.observed or search.unused */
+    struct search_index *next_due, *previous_due; /* in search.due */
+};
+
+#endif

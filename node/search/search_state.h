@@ -1,0 +1,53 @@
+/* What the files of node/search share: the state of a node, and of each of its threads. */
+#ifndef TORC_NODE_SEARCH_SEARCH_STATE_H
+#define TORC_NODE_SEARCH_SEARCH_STATE_H
+
+#include "base/buf.h"
+#include "node/core/helpers.h"
+#include "node/index/schema/document.h"
+#include "node/os/spinlock.h"
+#include "node/store/keys/observer.h"
+
+#include <pthread.h>
+
+struct search_index;
+struct settings;
+
+/* Of one worker or helper. */
+struct search_thread {
+    struct analyzer *analyzer; /* NULL until it is needed */
+    struct document document;  /* the key that the thread is indexing */
+    struct buf key;
+};
+
+/* See catalog.h. */
+struct catalog_state {
+    pthread_mutex_t lock;            /* taken before search.lock, and never under a slot's lock */
+    const struct settings *settings; /* retained; NULL = none yet */
+    _Atomic uint64_t
+        settings_count;            /* node->settings_count of `settings`; any thread may read it */
+    struct search_index **indexes; /* those that `settings` defines, in its order; retained */
+    size_t count;
+};
+
+struct search {
+    struct key_observer observer; /* the first member: see marks.c */
+    struct node *node;            /* constant */
+    struct catalog_state catalog;
+
+    /* The lock also guards each index's marks and references. It may be taken under any other lock,
+     * and nothing is taken under it. */
+    struct spinlock lock;
+    struct search_index *observed; /* all indexes that have a reference */
+    struct search_index *due;      /* those with work for the feed, the longest waiting first */
+    struct search_index *unused;   /* without a reference; a helper frees them */
+
+    /* any thread */
+    _Atomic bool has_work; /* `due` or `unused` is not empty */
+    _Atomic bool helper_is_feeding;
+    _Atomic uint64_t indexed_keys; /* how often a key was indexed or removed */
+
+    struct search_thread threads[WORKERS_MAX + HELPERS]; /* by worker->index */
+};
+
+#endif

@@ -1,0 +1,53 @@
+/*
+ * Tells an observer which keys are about to change, so that data that is derived from keys, such as
+ * a search index, can follow. The observer hears of every change: by commands, by a replica's
+ * effects, by an undo, by expiry and eviction, and by loading. The change may still fail, or be
+ * undone. Pure.
+ *
+ * A keyspace that is not observed costs one test. In an observed keyspace, a filter keeps most keys
+ * with other prefixes from the observer, without a lock.
+ */
+#ifndef TORC_NODE_STORE_KEYS_OBSERVER_H
+#define TORC_NODE_STORE_KEYS_OBSERVER_H
+
+#include "node/store/store.h"
+
+#include <stdatomic.h>
+
+#define PREFIX_FILTER_DEPTH 16 /* bytes of a key that the filter looks at */
+
+/* Prefixes are hashed into eight groups. Bit g of bytes[i][b] is set if a prefix of group g has
+ * byte b at position i. Zeroed = no prefixes. */
+struct prefix_filter {
+    uint8_t bytes[PREFIX_FILTER_DEPTH][256];
+    uint8_t ended[PREFIX_FILTER_DEPTH]; /* groups with a prefix that ends before this position */
+};
+
+void prefix_filter_add(struct prefix_filter *filter, struct bytes prefix);
+
+/* The callbacks run under the slot's lock, on any thread. They must not wait, nor change keys. */
+struct key_observer {
+    /* The key may have one of the prefixes. */
+    void (*key_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot,
+                            struct bytes key, uint64_t hash);
+    /* Any keys may go or come, without a call for each. */
+    void (*all_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot);
+
+    /* private; any thread */
+    _Atomic bool has_prefixes;
+    _Atomic uint8_t groups[PREFIX_FILTER_DEPTH][256];
+};
+
+/* Borrows the observer, which may be NULL. Only while no other thread uses the store. */
+void store_set_observer(struct store *store, struct key_observer *observer);
+/* Replaces the prefixes, on one thread at a time. Prefixes that stay are observed without a gap. A
+ * new prefix is certain to be observed in a keyspace only after the next keyspace_observe. */
+void observer_set_prefixes(struct key_observer *observer, const struct prefix_filter *filter);
+/* Reports the keyspace's changes from now on, until the observer has no prefix left. */
+void keyspace_observe(struct keyspace *keys);
+
+/* Adds to store_memory the bytes of derived data, which is freed along with its keys. Negative:
+ * they were freed. Any thread. */
+void store_account_derived(struct store *store, int64_t bytes);
+
+#endif
