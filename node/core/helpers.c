@@ -16,6 +16,7 @@
 struct helpers {
     struct worker **workers; /* constant */
     unsigned started;
+    uint64_t posted_ms[HELPERS]; /* each helper its own; of the task that it runs */
     pthread_mutex_t lock;
     pthread_cond_t posted;
     pthread_cond_t returned;    /* a shared task has run */
@@ -40,6 +41,11 @@ static unsigned index_of(const struct worker *helper)
         index++;
     }
     return index;
+}
+
+uint64_t helpers_posted_ms(const struct worker *helper)
+{
+    return helper->node->helpers->posted_ms[index_of(helper)];
 }
 
 void helpers_sleep(struct worker *helper, long duration_ns)
@@ -156,6 +162,7 @@ static void *help(void *context)
         bool stopping = helpers->stopping;
         bool endless = task->endless;
         helpers->busy[index] = task->slot;
+        helpers->posted_ms[index] = task->posted_ms;
         if (task->waits) {
             helpers->waiting[task->in_transaction] = self;
         }

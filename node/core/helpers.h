@@ -65,6 +65,8 @@ void helpers_take_back(const struct worker *helper, struct task *task);
 /* For a helper whose task has `waits`: the task will wait for no transaction any more, so the next
  * task with `waits` may begin. */
 void helpers_end_waits(const struct worker *helper);
+/* For a helper: when its task was posted; monotonic clock. */
+uint64_t helpers_posted_ms(const struct worker *helper);
 /* Has the worker call task->done in the next round of its loop, without a helper, so that other
  * clients are served first. A caller on another thread must wake the worker. */
 void helpers_yield(struct worker *worker, struct task *task);
