@@ -16,6 +16,7 @@
 
 /* Bytes of one field. A short path can ask for many times the size of its document. */
 #define HIT_FIELD_SIZE_MAX (512u * 1024 * 1024)
+#define HIT_PATH_STEPS_MAX (4u * 1024 * 1024) /* of one path in one key: see json_path.h */
 
 /* What one name after RETURN or LOAD means. Resolve it once for all hits. May be moved. */
 struct hit_field {
