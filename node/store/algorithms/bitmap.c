@@ -87,6 +87,7 @@ static uint64_t count_bytes(enum vector_path path, const char *at, size_t size)
 {
     switch (path) {
 #ifdef TARGET_AVX2
+    case VECTOR_AVX512:
     case VECTOR_AVX2: return count_avx2(at, size);
 #endif
     default: return count_portable(at, size);
@@ -174,6 +175,7 @@ static void apply(enum vector_path path, enum bit_operation operation, const cha
 {
     switch (path) {
 #ifdef TARGET_AVX2
+    case VECTOR_AVX512:
     case VECTOR_AVX2: apply_avx2(operation, a, b, out, size); break;
 #endif
     default: apply_portable(operation, a, b, out, size); break;

@@ -115,6 +115,7 @@ void hll_merge_packed(enum vector_path path, struct hll_registers *registers, co
 {
     switch (path) {
 #ifdef TARGET_AVX2
+    case VECTOR_AVX512:
     case VECTOR_AVX2: merge_portable(registers, packed, merge_avx2(registers, packed)); break;
 #endif
     default: merge_portable(registers, packed, 0); break;
@@ -193,6 +194,7 @@ int64_t hll_estimate(enum vector_path path, const struct hll_registers *register
     unsigned counts[HLL_VALUES] = {0};
     switch (path) {
 #ifdef TARGET_AVX2
+    case VECTOR_AVX512:
     case VECTOR_AVX2: histogram_avx2(registers->values, counts); break;
 #endif
     default: histogram_portable(registers->values, counts); break;

@@ -1,0 +1,91 @@
+#include "node/index/vectors/vector_index.h"
+
+#include "base/error.h"
+#include "node/index/vectors/counted.h"
+#include "node/index/vectors/vector_index_state.h"
+
+#include <assert.h>
+
+static bool has_graph(const struct vector_index *index)
+{
+    return index->space.options.algorithm == VECTOR_HNSW;
+}
+
+struct vector_index *vector_index_create(const struct vector_options *options, uint64_t seed)
+{
+    size_t memory = 0;
+    struct vector_index *index = counted_allocate(&memory, sizeof *index);
+    if (index == NULL) {
+        return NULL;
+    }
+    index->memory = memory;
+    vector_space_init(&index->space, options);
+    if (has_graph(index)) {
+        graph_init(&index->graph, &index->space, seed);
+    }
+    return index;
+}
+
+void vector_index_destroy(struct vector_index *index)
+{
+    if (index == NULL) {
+        return;
+    }
+    graph_deinit(&index->graph);
+    for (uint32_t entry = 0; index->table.entry_count > 0; entry++) {
+        struct stored_vector *vector;
+        while ((vector = entry_table_pop(&index->table, entry, &index->memory)) != NULL) {
+            stored_vector_destroy(vector, &index->memory);
+        }
+    }
+    assert(index->memory == store_allocated_size(index));
+    store_release(index);
+}
+
+size_t vector_index_memory(const struct vector_index *index)
+{
+    return index->memory + index->graph.memory;
+}
+
+size_t vector_index_count(const struct vector_index *index)
+{
+    return index->vector_count;
+}
+
+int vector_index_add(struct vector_index *index, uint32_t entry, struct bytes vector)
+{
+    if (!vector_is_valid(&index->space.options, vector)) {
+        return TORC_EINVAL;
+    }
+    struct stored_vector *stored = stored_vector_create(&index->space, vector, &index->memory);
+    if (stored == NULL) {
+        return TORC_ENOMEM;
+    }
+    stored->entry = entry;
+    if (entry_table_push(&index->table, stored, &index->memory) != 0) {
+        goto err_after_create;
+    }
+    if (has_graph(index) && graph_add(&index->graph, stored) != 0) {
+        goto err_after_push;
+    }
+    index->vector_count++;
+    return 0;
+
+err_after_push:
+    entry_table_pop(&index->table, entry, &index->memory);
+err_after_create:
+    stored_vector_destroy(stored, &index->memory);
+    return TORC_ENOMEM;
+}
+
+void vector_index_remove(struct vector_index *index, uint32_t entry)
+{
+    struct stored_vector *vector;
+    while ((vector = entry_table_pop(&index->table, entry, &index->memory)) != NULL) {
+        if (has_graph(index)) {
+            graph_remove(&index->graph, vector);
+        }
+        stored_vector_destroy(vector, &index->memory);
+        index->vector_count--;
+    }
+}
