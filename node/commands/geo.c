@@ -23,15 +23,9 @@ bool geo_point_parse(struct call *call, size_t index, struct geo_point *out)
 
 bool geo_unit_parse(struct call *call, size_t index, double *unit_m)
 {
-    static const struct {
-        const char *name;
-        double metres;
-    } units[] = {{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}};
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (call_argument_is(call, index, units[i].name)) {
-            *unit_m = units[i].metres;
-            return true;
-        }
+    *unit_m = geo_unit_m(call->argv[index]);
+    if (*unit_m > 0) {
+        return true;
     }
     reply_error(call->reply, "ERR unsupported unit provided. please use M, KM, FT, MI");
     return false;

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Of the text of an infix, wildcard or fuzzy pattern: a match costs this much for each byte. */
+/* Bytes of a wildcard or fuzzy pattern. A match compares each of them with each byte of a term. */
 #define PATTERN_SIZE_MAX 128u
 #define PATTERN_EDITS_MAX 3u
 

@@ -34,6 +34,8 @@ struct schema;
 #define QUERY_TERMS_MAX 10000u
 /* A worker parses the text between the commands of other clients. */
 #define QUERY_TEXT_SIZE_MAX (1u << 20)
+/* Bytes of the tree. A short text can name a large parameter many times. */
+#define QUERY_MEMORY_MAX (8u << 20)
 /* Each node keeps this many neighbours, and sends them to the node that merges. */
 #define QUERY_NEIGHBOURS_MAX 10000u
 /* Every hit has room for each named distance. */
@@ -46,7 +48,7 @@ struct schema;
 
 enum query_kind {
     QUERY_ALL,      /* every key */
-    QUERY_NONE,     /* no key: only as the root, if the text had nothing but stop words */
+    QUERY_NONE,     /* no key: only as the root */
     QUERY_AND,      /* two or more children */
     QUERY_OR,       /* two or more children */
     QUERY_NOT,      /* one child; adds nothing to the score */
@@ -143,8 +145,8 @@ struct query {
 
 /*
  * Parses `text` into *query, which the caller ends with query_deinit. Everything else is borrowed
- * until return. Returns 0; TORC_ENOMEM; or TORC_EINVAL, and appends one line for the client to
- * *error, without an error code. After a failure *query is zeroed.
+ * until return. Returns 0; TORC_ENOMEM; or TORC_EINVAL, and appends the whole text of an error
+ * reply to *error. After a failure *query is zeroed.
  */
 int query_parse(struct query *query, const struct schema *schema, struct analyzer *analyzer,
                 struct bytes text, const struct query_options *options,

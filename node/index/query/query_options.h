@@ -18,6 +18,8 @@
 /* FILTER and GEOFILTER, which are older ways to write a range. */
 #define QUERY_FILTERS_MAX 16u
 
+struct language;
+
 struct query_filter {
     bool is_geo;
     size_t position;           /* of the field's name among the command's arguments */
@@ -29,12 +31,12 @@ struct query_options {
     uint32_t dialect; /* 1 to 4, and 4 is read as 3; 0 means 1 */
     bool verbatim;
     bool keeps_stop_words;
-    struct bytes language; /* empty: the index's */
+    const struct language *language; /* NULL: the index's */
     bool has_timeout;
     uint64_t timeout_ms;            /* 0: the client sets no limit */
     const struct bytes *parameters; /* name, value, name, value ... */
     uint32_t parameter_count;       /* of pairs */
-    struct bytes scorer;            /* empty, or a name that has been checked */
+    struct bytes scorer;            /* empty: the default */
 
     /* Only FT.SEARCH has the rest. query_parse() makes them part of the tree. */
     bool has_slop;
@@ -51,10 +53,16 @@ struct query_options {
 /*
  * Takes the option at argv[*position] if both commands have it: PARAMS, DIALECT, TIMEOUT, VERBATIM,
  * NOSTOPWORDS, LANGUAGE, SCORER. `argv` is the whole command. Returns 0, with *position after the
- * option; TORC_ENOTFOUND for any other word; or TORC_EINVAL, and appends the reason to *error.
+ * option; TORC_ENOTFOUND for any other word; or TORC_EINVAL, and appends an error reply's text to
+ * *error.
  */
 int query_options_take(struct query_options *options, const struct bytes *argv, size_t argc,
                        size_t *position, struct buf *error) TORC_MUST_USE;
+
+/* Call this if the reply depends on scores. Returns 0; or TORC_EINVAL for a SCORER that Torc lacks,
+ * and appends an error reply's text to *error. */
+int query_options_check_scorer(const struct query_options *options,
+                               struct buf *error) TORC_MUST_USE;
 
 /* Finds a parameter by its name without the `$`. */
 bool query_options_find_parameter(const struct query_options *options, struct bytes name,

@@ -56,8 +56,8 @@ struct search_options {
 /*
  * Parses a whole command, `FT.SEARCH index query ...`, with argc >= 3. The caller ends *options
  * with search_options_deinit. The arguments are borrowed until then, the rest until return. Returns
- * 0; TORC_ENOMEM; or TORC_EINVAL, and appends one line for the client to *error, without an error
- * code. After a failure *options is zeroed.
+ * 0; TORC_ENOMEM; or TORC_EINVAL, and appends the whole text of an error reply to *error.
+ * After a failure *options is zeroed.
  */
 int search_options_parse(struct search_options *options, const struct schema *schema,
                          struct analyzer *analyzer, const struct bytes *argv, size_t argc,

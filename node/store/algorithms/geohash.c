@@ -82,3 +82,17 @@ double geo_distance_m(struct geo_point a, struct geo_point b)
     const double haversine = north * north + cos(from) * cos(to) * east * east;
     return 2 * GEO_EARTH_RADIUS_M * asin(sqrt(haversine < 1 ? haversine : 1));
 }
+
+double geo_unit_m(struct bytes name)
+{
+    static const struct {
+        const char *name;
+        double metres;
+    } units[] = {{"m", 1}, {"km", 1000}, {"ft", 0.3048}, {"mi", 1609.34}};
+    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+        if (bytes_equal_nocase(name, units[i].name)) {
+            return units[i].metres;
+        }
+    }
+    return 0;
+}

@@ -6,6 +6,8 @@
 #ifndef TORC_NODE_STORE_ALGORITHMS_GEOHASH_H
 #define TORC_NODE_STORE_ALGORITHMS_GEOHASH_H
 
+#include "base/bytes.h"
+
 #include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -43,5 +45,7 @@ void geohash_text(struct geo_point point, char out[GEOHASH_TEXT_SIZE]);
 
 /* The great-circle distance on a sphere, by the haversine formula. */
 double geo_distance_m(struct geo_point a, struct geo_point b);
+/* The metres in "m", "km", "ft" or "mi", in any case; 0 for any other name. */
+double geo_unit_m(struct bytes name);
 
 #endif
