@@ -192,6 +192,43 @@ bool permit_all_reads(const struct user *user)
     return permitted;
 }
 
+/* True if a pattern that matches a text also matches any longer text with that beginning. A last
+ * "*" may be escaped, or lie in an unclosed class. */
+static bool is_open_ended(struct bytes pattern)
+{
+    return pattern.size > 0 && pattern.data[pattern.size - 1] == '*' &&
+           (pattern.size == 1 || pattern.data[pattern.size - 2] != '\\') &&
+           memchr(pattern.data, '[', pattern.size) == NULL;
+}
+
+static bool has_prefix(const struct selector *selector, struct bytes prefix, unsigned needed)
+{
+    for (size_t i = 0; i < selector->keys.count; i++) {
+        const struct word *pattern = &selector->keys.items[i];
+        if ((pattern->tag & needed) == needed && is_open_ended(pattern->text) &&
+            glob_match(pattern->text, prefix, false)) {
+            return true;
+        }
+    }
+    return selector->all_keys;
+}
+
+bool permit_prefixes(const struct user *user, const struct catalog *catalog,
+                     const struct invocation *request, const struct bytes *prefixes, size_t count,
+                     unsigned needed)
+{
+    const struct catalog_entry *entry = &catalog->entries[request->command->number];
+    bool permitted = false;
+    for (size_t i = 0; i < user->selector_count && !permitted; i++) {
+        const struct selector *selector = &user->selectors[i];
+        permitted = check_selector(selector, entry, request).denial == DENIED_NOTHING;
+        for (size_t j = 0; j < count && permitted; j++) {
+            permitted = has_prefix(selector, prefixes[j], needed);
+        }
+    }
+    return permitted;
+}
+
 bool permit_everything(const struct user *user)
 {
     const struct selector *root = &user->selectors[0];

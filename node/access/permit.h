@@ -44,6 +44,11 @@ bool permit_lacks_command(const struct user *user, const struct command *command
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern);
 /* True if the user may read every key of every database. */
 bool permit_all_reads(const struct user *user);
+/* True if one selector permits the request, and also every key that begins with one of the
+ * prefixes. `needed`: of enum key_permission. */
+bool permit_prefixes(const struct user *user, const struct catalog *catalog,
+                     const struct invocation *request, const struct bytes *prefixes, size_t count,
+                     unsigned needed);
 /* True if no request of the user needs a check. */
 bool permit_everything(const struct user *user);
 

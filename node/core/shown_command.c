@@ -137,6 +137,13 @@ bool shown_command_init(struct shown_command *shown, const struct command *comma
     if (is_of_family(command, "torc.batch")) {
         return show_keys(shown, "EXEC", argv, argc);
     }
+    if (is_of_family(command, "torc.ft.part") &&
+        argc > 2) { /* the client's command follows a head */
+        shown->head[0] = argv[2];
+        shown->rest = argv + 3;
+        shown->rest_count = argc - 3;
+        return true;
+    }
     return is_of_family(command, "torc.scan") && show_keys(shown, "SCAN", argv, argc);
 }
 

@@ -30,6 +30,7 @@ struct query_options;
 struct query_part;
 struct schema;
 
+#define QUERY_ARGUMENTS_SIZE_MAX (8u * 1024 * 1024) /* a worker copies them for each node */
 #define QUERY_TIMEOUT_MS_DEFAULT 30000u
 #define QUERY_TIMEOUT_MS_MAX 600000u /* also for TIMEOUT 0: a query must not keep a helper */
 

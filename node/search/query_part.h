@@ -18,20 +18,24 @@ struct call;
 struct object;
 struct search_index;
 
+/* The index has not caught up in the time that the coordinator has allowed. */
+#define INDEX_BEHIND_ERROR "TRYAGAIN the index is still being built"
+
 /* All is borrowed until write_part returns. */
 struct query_part {
     const struct schema *schema;
-    const struct index *index;
-    struct index_scope scope; /* the slots that this node answers for, and the time */
+    const struct index *index; /* NULL if is_behind */
+    struct index_scope scope;  /* the slots that this node answers for, and the time */
     struct work *work;
-    bool is_behind; /* see catch_up_ms in cluster_query.h */
+    bool is_behind;              /* see catch_up_ms in cluster_query.h */
+    struct search_index *source; /* the owner of `index`; also if is_behind */
 
     /* for query_hits.c */
     struct call *call;
-    struct search_index *source;
     const struct word_statistics *statistics; /* of the cluster; NULL if scores do not matter */
     const struct buf *out;                    /* of write_part; its growth counts for --memory */
     size_t reserved;                          /* bytes of `out` for which room was made */
+    bool no_touch;                            /* CLIENT NO-TOUCH */
     bool may_wait;                            /* for a transaction that holds a slot */
 };
 
@@ -56,5 +60,9 @@ struct hit_visit {
  */
 int query_part_visit_hits(struct query_part *part, const struct hit_visit *visit,
                           uint64_t *total) TORC_MUST_USE;
+
+/* For a visitor that may write far more than its key holds: false if `size` bytes could never fit
+ * into --memory. The visitor then returns TORC_ENOMEM. Does not wait. */
+bool query_part_could_hold(const struct query_part *part, size_t size) TORC_MUST_USE;
 
 #endif

@@ -6,6 +6,7 @@
 #include "node/core/helpers.h"
 #include "node/index/schema/document.h"
 #include "node/os/spinlock.h"
+#include "node/search/served_slots.h"
 #include "node/store/keys/observer.h"
 
 #include <pthread.h>
@@ -18,6 +19,7 @@ struct search_thread {
     struct analyzer *analyzer; /* NULL until it is needed */
     struct document document;  /* the key that the thread is indexing */
     struct buf key;
+    struct served_slots served;
 };
 
 /* See catalog.h. */
@@ -45,6 +47,7 @@ struct search {
     /* any thread */
     _Atomic bool has_work; /* `due` or `unused` is not empty */
     _Atomic bool helper_is_feeding;
+    struct unacknowledged_slots unacknowledged;
     _Atomic uint64_t indexed_keys; /* how often a key was indexed or removed */
 
     struct search_thread threads[WORKERS_MAX + HELPERS]; /* by worker->index */

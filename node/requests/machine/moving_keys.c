@@ -60,7 +60,8 @@ static bool declares_moving_key(const struct key_groups *groups, const struct pr
 static bool is_on_all_keys(const struct command *command)
 {
     return command_is_node_wide(command) || command->handler == swapdb_command ||
-           command->handler == clusterscan_command || command->handler == item_flush_command;
+           command->handler == clusterscan_command || command->handler == item_flush_command ||
+           (command->group == GROUP_SEARCH && (command->flags & COMMAND_READONLY) != 0);
 }
 
 /* A retried write does not wait, or its slot might forget the outcome of the first attempt. A
