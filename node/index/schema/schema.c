@@ -20,7 +20,7 @@
     {                                                                                              \
         (text), sizeof(text) - 1                                                                   \
     }
-/* Those of Redis, sorted. */
+/* The default stop words of Redis, sorted. */
 static const struct bytes default_stop_words[] = {
     WORD("a"),    WORD("an"),    WORD("and"),   WORD("are"),  WORD("as"),   WORD("at"),
     WORD("be"),   WORD("but"),   WORD("by"),    WORD("for"),  WORD("if"),   WORD("in"),

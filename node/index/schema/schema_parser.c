@@ -447,7 +447,7 @@ static bool read_path(struct schema_parser *parser, struct schema_field *field)
     return status == 0 || out_of_memory(parser);
 }
 
-/* Reads all that follows the identifier. */
+/* Reads the name, the type and the options of a field. */
 static bool read_declaration(struct schema_parser *parser, struct schema_field *field)
 {
     struct schema *schema = parser->schema;

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "ring/view.h"
 #include "tests/unit/client/support/made.h"
+#include "tests/unit/failing_malloc.h"
 #include "torc/torc.h"
 
 #include <check.h>
@@ -19,53 +20,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define CAN_FAIL 0
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define CAN_FAIL 0
-#else
-#define CAN_FAIL 1
-#endif
-#else
-#define CAN_FAIL 1
-#endif
-
-static _Thread_local size_t allocations_left = SIZE_MAX;
-static _Thread_local bool has_failed;
-
-#if CAN_FAIL
-/* glibc's allocator, under the names that a program may not take. */
-void *__libc_malloc(size_t size);
-void *__libc_calloc(size_t count, size_t size);
-void *__libc_realloc(void *block, size_t size);
-
-static bool spend(void)
-{
-    if (allocations_left == 0) {
-        has_failed = true;
-        return false;
-    }
-    allocations_left -= allocations_left == SIZE_MAX ? 0 : 1;
-    return true;
-}
-
-void *malloc(size_t size)
-{
-    return spend() ? __libc_malloc(size) : NULL;
-}
-
-void *calloc(size_t count, size_t size)
-{
-    return spend() ? __libc_calloc(count, size) : NULL;
-}
-
-void *realloc(void *block, size_t size)
-{
-    return spend() ? __libc_realloc(block, size) : NULL;
-}
-#endif
 
 /* One node, alone in its cluster, that knows GET, SET, MGET and MSET. */
 struct peer {
