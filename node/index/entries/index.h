@@ -64,7 +64,7 @@ bool index_has_slot(const struct index *index, unsigned slot); /* in constant ti
 /* Must not change the index. The name is borrowed until return. */
 typedef void index_visitor(void *context, unsigned slot, struct bytes name);
 
-/* Visits at most `most` (> 0) entries of a slot: from cursor 0 until the result is 0. The index may
+/* Visits about `most` (> 0) entries of a slot: from cursor 0 until the result is 0. The index may
  * change between the calls. An entry that exists all the time is visited once. */
 uint64_t index_scan_slot(const struct index *index, unsigned slot, uint64_t cursor, size_t most,
                          index_visitor *visit, void *context);
@@ -94,6 +94,7 @@ struct index_search {
 };
 
 /* Fills `out`, which the caller frees with hits_deinit, also after a failure.
+ * TORC_ECORRUPT if the statistics are those of another query.
  *
  * A query with a KNN clause gives its k nearest matches, by distance and then by key, whatever
  * `limit` and `order` are. The caller takes the k nearest of all nodes, and then sorts them:
@@ -101,10 +102,8 @@ struct index_search {
 int index_search(const struct index *index, const struct index_search *search,
                  struct hits *out) TORC_MUST_USE;
 
-/* True if words add to the query's scores. Only then are statistics of use. */
-bool index_ranks_words(const struct query *query);
-/* Counts this node's share of the statistics. The caller frees `out` with word_statistics_deinit,
- * also after a failure. */
+/* Counts this node's share of the statistics, which are of use if the query ranks_by_text. The
+ * caller frees `out` with word_statistics_deinit, also after a failure. */
 int index_count_words(const struct index *index, const struct query *query,
                       struct index_scope scope, struct work *work,
                       struct word_statistics *out) TORC_MUST_USE;

@@ -115,6 +115,13 @@ static struct geo_cell set_bounds(struct search *search)
     return geo_cell_of(centre);
 }
 
+struct geo_bounds geo_area_bounds(const struct geo_area *area)
+{
+    struct search search = {.area = area};
+    (void)set_bounds(&search);
+    return (struct geo_bounds){search.low, search.high};
+}
+
 enum overlap { OVERLAP_NONE, OVERLAP_PART, OVERLAP_ALL };
 
 /* How much of the tile with that south-western corner lies in the bounding box. */

@@ -28,6 +28,14 @@ struct geo_point geo_polygon_centre(const struct geo_point *vertices, size_t cou
 /* If true, *distance_m is the point's distance from the centre. */
 bool geo_area_contains(const struct geo_area *area, struct geo_point point, double *distance_m);
 
+/* A box of cells, inclusive. Columns may lie beyond the map, and then wrap around it. */
+struct geo_bounds {
+    struct geo_cell low, high;
+};
+
+/* The box contains each cell whose centre lies in the area. */
+struct geo_bounds geo_area_bounds(const struct geo_area *area);
+
 struct geo_match {
     struct zset_entry entry; /* borrowed from the set */
     double distance_m;

@@ -1,0 +1,219 @@
+#include "node/index/entries/entry.h"
+
+#include "node/index/entries/index_state.h"
+#include "node/index/schema/document.h"
+#include "node/store/algorithms/geohash.h"
+#include "node/store/allocate.h"
+
+#include <stdalign.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+static_assert(sizeof(struct entry) + SCHEMA_FIELDS_MAX * sizeof(uint32_t) <= UINT16_MAX,
+              "name_offset");
+
+uint64_t code_of_number(double number)
+{
+    const uint64_t sign = UINT64_C(1) << 63;
+    uint64_t bits;
+    memcpy(&bits, &number, sizeof(bits));
+    return number < 0 ? ~bits : bits | sign; /* so -0 and 0 are the same */
+}
+
+/* A point on the map's eastern or northern edge belongs to the last cell. */
+static uint64_t code_of_point(struct geo_point point)
+{
+    struct geo_cell cell = geo_cell_of(point);
+    cell.column -= cell.column == GEO_GRID_SIZE;
+    cell.row -= cell.row == GEO_GRID_SIZE;
+    return geohash_encode(cell);
+}
+
+static int compare_codes(const void *a, const void *b)
+{
+    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+void codes_sort(uint64_t *codes, size_t count)
+{
+    if (count > 1) {
+        qsort(codes, count, sizeof(*codes), compare_codes);
+    }
+}
+
+static size_t aligned(size_t size)
+{
+    return (size + alignof(struct section) - 1) & ~(alignof(struct section) - 1);
+}
+
+static size_t sort_text_size(const struct schema_field *field, const struct document_field *values)
+{
+    return values->has_sort_value && field->type != FIELD_NUMERIC ? values->sort_text.size : 0;
+}
+
+static size_t section_size(const struct schema_field *field, const struct document_field *values)
+{
+    const size_t codes = field->type == FIELD_VECTOR ? 0 : values->count;
+    return sizeof(struct section) + codes * sizeof(uint64_t) +
+           aligned(sort_text_size(field, values));
+}
+
+/* False if there is no memory. The section then has the codes whose terms were retained. */
+static bool write_terms(struct lexicon *lexicon, const struct schema_field *field,
+                        const struct document_field *values, struct section *section)
+{
+    for (uint32_t i = 0; i < values->count; i++) {
+        struct document_word word = field->type == FIELD_TEXT
+                                        ? values->words[i]
+                                        : (struct document_word){.word = values->tags[i]};
+        uint32_t term;
+        word.stem.size = field->no_stem ? 0 : word.stem.size;
+        if (lexicon_retain(lexicon, word.word, word.stem, &term) != 0) {
+            return false;
+        }
+        section->codes[section->count++] = (uint64_t)term << CODE_TERM_SHIFT | word.position;
+    }
+    return true;
+}
+
+static bool write_codes(struct index *index, const struct schema_field *field,
+                        const struct document_field *values, struct section *section)
+{
+    if (field_has_terms(field)) {
+        return write_terms(&index->fields[field->number].lexicon, field, values, section);
+    }
+    for (uint32_t i = 0; i < values->count; i++) {
+        if (field->type == FIELD_VECTOR) {
+            section->vector_digest =
+                XXH3_64bits_withSeed(values->vectors[i].data, values->vectors[i].size,
+                                     section->vector_digest ^ index->seed);
+        } else {
+            section->codes[section->count++] = field->type == FIELD_NUMERIC
+                                                   ? code_of_number(values->numbers[i])
+                                                   : code_of_point(values->points[i]);
+        }
+    }
+    return true;
+}
+
+static void write_sort_value(const struct schema_field *field, const struct document_field *values,
+                             struct section *section)
+{
+    const size_t size = sort_text_size(field, values);
+    section->sort_size = values->has_sort_value ? (uint32_t)size : SECTION_NO_SORT_VALUE;
+    if (field->type == FIELD_NUMERIC) {
+        section->sort_number = values->sort_number;
+    } else if (size > 0) {
+        memcpy(section->codes + section->count, values->sort_text.data, size);
+    }
+}
+
+static void count_values(struct entry *entry, const struct schema_field *field,
+                         const struct document_field *values, const struct section *section)
+{
+    const unsigned shift = code_shift(field);
+    entry->records += values->count;
+    for (uint32_t i = 1; i < section->count; i++) {
+        entry->records -= section->codes[i] >> shift == section->codes[i - 1] >> shift;
+    }
+    for (uint32_t i = 0; field->type == FIELD_TEXT && i < values->count; i++) {
+        entry->length += values->words[i].word.size > 0;
+    }
+}
+
+/* False if there is no memory. */
+static bool write_sections(struct index *index, const struct document *document,
+                           struct entry *entry, size_t offset)
+{
+    for (uint32_t i = 0; i < index->schema->field_count; i++) {
+        const struct schema_field *field = &index->schema->fields[i];
+        const struct document_field *values = &document->fields[i];
+        if (!values->is_present) {
+            continue;
+        }
+        struct section *section = (void *)((char *)entry + offset);
+        *section = (struct section){.vector_digest = 0};
+        entry->sections[i] = (uint32_t)offset;
+        if (!write_codes(index, field, values, section)) {
+            return false;
+        }
+        codes_sort(section->codes, section->count);
+        write_sort_value(field, values, section);
+        count_values(entry, field, values, section);
+        offset += section_size(field, values);
+    }
+    return true;
+}
+
+struct entry *entry_create(struct index *index, const struct index_key *key,
+                           const struct document *document)
+{
+    const struct schema *schema = index->schema;
+    const bool has_failed = document->error[0] != '\0';
+    const size_t name_offset =
+        offsetof(struct entry, sections) + schema->field_count * sizeof(uint32_t);
+    const size_t name_end = name_offset + key->name.size;
+    size_t size = has_failed ? name_end + strlen(document->error) + 1 : aligned(name_end);
+    for (uint32_t i = 0; !has_failed && i < schema->field_count; i++) {
+        if (document->fields[i].is_present) {
+            size += section_size(&schema->fields[i], &document->fields[i]);
+        }
+    }
+    assert(size <= UINT32_MAX);
+    struct entry *entry = store_allocate(size);
+    if (entry == NULL) {
+        return NULL;
+    }
+    index->entry_memory += store_allocated_size(entry);
+    *entry = (struct entry){
+        .expire_at_ms = key->expire_at_ms,
+        .stale_at_ms = key->stale_at_ms,
+        .name_size = (uint32_t)key->name.size,
+        .name_offset = (uint16_t)name_offset,
+        .slot = (uint16_t)key->slot,
+        .has_failed = has_failed,
+    };
+    memset(entry->sections, 0, schema->field_count * sizeof(uint32_t));
+    if (key->name.size > 0) {
+        memcpy((char *)entry + name_offset, key->name.data, key->name.size);
+    }
+    if (has_failed) {
+        memcpy((char *)entry + name_end, document->error, size - name_end);
+    } else if (!write_sections(index, document, entry, aligned(name_end))) {
+        entry_destroy(index, entry);
+        return NULL;
+    }
+    return entry;
+}
+
+void entry_destroy(struct index *index, struct entry *entry)
+{
+    for (uint32_t i = 0; i < index->schema->field_count; i++) {
+        const struct section *section = entry_section(entry, i);
+        if (section == NULL || !field_has_terms(&index->schema->fields[i])) {
+            continue;
+        }
+        for (uint32_t at = 0; at < section->count; at++) {
+            lexicon_release(&index->fields[i].lexicon,
+                            (uint32_t)(section->codes[at] >> CODE_TERM_SHIFT));
+        }
+    }
+    index->entry_memory -= store_allocated_size(entry);
+    store_release(entry);
+}
+
+struct sort_value entry_sort_value(const struct entry *entry, const struct schema_field *field)
+{
+    const struct section *section = entry_section(entry, field->number);
+    if (section == NULL || section->sort_size == SECTION_NO_SORT_VALUE) {
+        return (struct sort_value){.kind = SORT_VALUE_MISSING};
+    }
+    if (field->type == FIELD_NUMERIC) {
+        return (struct sort_value){.kind = SORT_VALUE_NUMBER, .number = section->sort_number};
+    }
+    return (struct sort_value){
+        .kind = SORT_VALUE_TEXT,
+        .text = {(const char *)(section->codes + section->count), section->sort_size},
+    };
+}

@@ -1,0 +1,63 @@
+/*
+ * The inside of an index. Each entry has a number, and trees of pairs lead to these numbers:
+ *
+ *      names       slot, hash of the key ─┐
+ *      expiries    time ──────────────────┤
+ *      a field     term, number or point ─┼─► entry number ──► entries ──► struct entry
+ *      a field's vectors ─────────────────┘
+ *
+ * Internal to node/index/entries.
+ */
+#ifndef TORC_NODE_INDEX_ENTRIES_INDEX_STATE_H
+#define TORC_NODE_INDEX_ENTRIES_INDEX_STATE_H
+
+#include "node/index/entries/entry.h"
+#include "node/index/entries/lexicon.h"
+#include "node/index/entries/numbering.h"
+#include "node/index/entries/pair_tree.h"
+#include "node/index/entries/tallies.h"
+
+#define NAME_HASH_BITS 48 /* in a key of `names`, below the slot */
+
+struct field_index {
+    struct pair_tree values;      /* see code_shift */
+    struct lexicon lexicon;       /* TAG, TEXT */
+    struct vector_index *vectors; /* VECTOR */
+};
+
+struct index {
+    const struct schema *schema;
+    uint64_t seed;
+    struct numbering entries;
+    size_t entry_memory; /* bytes of all struct entry */
+    struct pair_tree names;
+    struct pair_tree expiries; /* of the entries that have an expire_at_ms */
+    struct pair_tree stale;    /* the same for stale_at_ms */
+    struct pair_tree failures; /* the entries of keys that could not be indexed */
+    struct tallies tallies;
+    struct field_index fields[];
+};
+
+static inline const struct entry *index_entry(const struct index *index, uint32_t number)
+{
+    return *numbering_place(&index->entries, number);
+}
+
+/* The keys in `names` of the slots from `first` to `last`. */
+static inline struct key_range names_of_slots(unsigned first, unsigned last)
+{
+    return (struct key_range){(uint64_t)first << NAME_HASH_BITS,
+                              (((uint64_t)last + 1) << NAME_HASH_BITS) - 1};
+}
+
+/* The keys in `expiries` or `stale` whose time has come. */
+static inline struct key_range times_until(uint64_t now_ms)
+{
+    return (struct key_range){0, now_ms < PAIR_KEY_MAX ? now_ms : PAIR_KEY_MAX};
+}
+
+/* The counts of a scope's entries. 0 or TORC_ETOOBIG. */
+int index_tally(const struct index *index, struct index_scope scope, struct work *work,
+                struct tally *out) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,344 @@
+#include "node/index/entries/pair_tree.h"
+
+#include "base/error.h"
+#include "node/store/allocate.h"
+
+#include <assert.h>
+#include <string.h>
+
+/* Two neighbours with at most so many items together are joined. */
+#define JOINED_MAX (PAIR_NODE_MAX * 3 / 4)
+/* A new level takes some thirty times as many insertions as the level before it. */
+#define HEIGHT_MAX 12u
+
+/* A search ignores the first pair of a branch: whatever is less belongs to the first child too. */
+struct branch {
+    struct pair_node node;
+    uint32_t sizes[PAIR_NODE_MAX];
+    struct pair_node *children[PAIR_NODE_MAX];
+};
+
+/* One level of the way from the root to a leaf. */
+struct turn {
+    struct branch *branch;
+    uint32_t child;
+};
+
+static struct branch *as_branch(struct pair_node *node)
+{
+    return (struct branch *)node;
+}
+
+static struct pair pair_at(const struct pair_node *node, uint32_t at)
+{
+    return (struct pair){node->keys[at], node->numbers[at]};
+}
+
+static void set_pair(struct pair_node *node, uint32_t at, struct pair pair)
+{
+    node->keys[at] = pair.key;
+    node->numbers[at] = pair.number;
+}
+
+/* `level` is 0 for a leaf. */
+static struct pair_node *create_node(struct pair_tree *tree, unsigned level)
+{
+    struct pair_node *node =
+        store_allocate(level == 0 ? sizeof(struct pair_node) : sizeof(struct branch));
+    if (node != NULL) {
+        node->count = 0;
+        tree->memory += store_allocated_size(node);
+    }
+    return node;
+}
+
+static void destroy_node(struct pair_tree *tree, struct pair_node *node)
+{
+    tree->memory -= store_allocated_size(node);
+    store_release(node);
+}
+
+static void destroy_below(struct pair_tree *tree, struct pair_node *node, unsigned level)
+{
+    for (uint32_t i = 0; level > 0 && i < node->count; i++) {
+        destroy_below(tree, as_branch(node)->children[i], level - 1);
+    }
+    destroy_node(tree, node);
+}
+
+void pair_tree_deinit(struct pair_tree *tree)
+{
+    if (tree->root != NULL) {
+        destroy_below(tree, tree->root, tree->height);
+    }
+    assert(tree->memory == 0);
+    *tree = (struct pair_tree){0};
+}
+
+/* Copies the items of `source` from `from` on to `target` at `to`, where they then are the last.
+ * The two may be the same node. */
+static inline void move_tail(struct pair_node *target, uint32_t to, struct pair_node *source,
+                             uint32_t from, unsigned level)
+{
+    const size_t count = source->count - from;
+    memmove(target->keys + to, source->keys + from, count * sizeof(uint64_t));
+    memmove(target->numbers + to, source->numbers + from, count * sizeof(uint32_t));
+    if (level > 0) {
+        memmove(as_branch(target)->sizes + to, as_branch(source)->sizes + from,
+                count * sizeof(uint32_t));
+        memmove(as_branch(target)->children + to, as_branch(source)->children + from,
+                count * sizeof(struct pair_node *));
+    }
+    target->count = to + (uint32_t)count;
+}
+
+/* ---- finding ---- */
+
+/* The first position from `at` on whose pair is not less than (key, number). */
+static inline uint32_t first_not_less(const struct pair_node *node, size_t at, uint64_t key,
+                                      uint64_t number)
+{
+    for (size_t end = node->count; at < end;) {
+        const size_t middle = (at + end) / 2;
+        const uint64_t other = node->keys[middle];
+        if (other < key || (other == key && node->numbers[middle] < number)) {
+            at = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return (uint32_t)at;
+}
+
+static inline uint32_t child_for(const struct branch *branch, struct pair pair)
+{
+    return first_not_less(&branch->node, 1, pair.key, (uint64_t)pair.number + 1) - 1;
+}
+
+static size_t count_less(const struct pair_tree *tree, uint64_t key)
+{
+    struct pair_node *node = tree->root;
+    size_t count = 0;
+    for (unsigned level = tree->height; level > 0; level--) {
+        const struct branch *branch = as_branch(node);
+        const uint32_t child = child_for(branch, (struct pair){key, 0});
+        for (uint32_t i = 0; i < child; i++) {
+            count += branch->sizes[i];
+        }
+        node = branch->children[child];
+    }
+    return count + first_not_less(node, 0, key, 0);
+}
+
+size_t pair_tree_count(const struct pair_tree *tree, struct key_range range)
+{
+    assert(range.high <= PAIR_KEY_MAX);
+    if (tree->root == NULL || range.low > range.high) {
+        return 0;
+    }
+    return count_less(tree, range.high + 1) - count_less(tree, range.low);
+}
+
+static void seek(struct pair_cursor *cursor, struct pair pair)
+{
+    static const struct pair_node no_leaf;
+    struct pair_node *node = cursor->tree->root;
+    cursor->next_leaf = (struct pair){PAIR_KEY_MAX + 1, 0};
+    for (unsigned level = cursor->tree->height; level > 0; level--) {
+        const uint32_t child = child_for(as_branch(node), pair);
+        if (child + 1 < node->count) {
+            cursor->next_leaf = pair_at(node, child + 1);
+        }
+        node = as_branch(node)->children[child];
+    }
+    cursor->leaf = node == NULL ? &no_leaf : node;
+    cursor->at = first_not_less(cursor->leaf, 0, pair.key, pair.number);
+}
+
+void pair_cursor_init(struct pair_cursor *cursor, const struct pair_tree *tree,
+                      struct key_range range)
+{
+    assert(range.high <= PAIR_KEY_MAX);
+    cursor->tree = tree;
+    cursor->high = range.high;
+    seek(cursor, (struct pair){range.low, 0});
+}
+
+/* One descent for each leaf costs little, and saves links between the leaves. */
+bool pair_cursor_enter_next_leaf(struct pair_cursor *cursor)
+{
+    if (cursor->next_leaf.key > cursor->high) {
+        return false;
+    }
+    seek(cursor, cursor->next_leaf);
+    assert(cursor->at < cursor->leaf->count);
+    return true;
+}
+
+/* ---- inserting ---- */
+
+/* Splits a full child, whose items are of that level. False if there is no memory. */
+static bool split(struct pair_tree *tree, struct turn turn, unsigned level, uint32_t kept)
+{
+    struct branch *parent = turn.branch;
+    struct pair_node *left = parent->children[turn.child];
+    struct pair_node *right = create_node(tree, level);
+    if (right == NULL) {
+        return false;
+    }
+    move_tail(right, 0, left, kept, level);
+    left->count = kept;
+    uint32_t size = 0;
+    for (uint32_t i = 0; i < right->count; i++) {
+        size += level == 0 ? 1 : as_branch(right)->sizes[i];
+    }
+    const uint32_t at = turn.child + 1;
+    move_tail(&parent->node, at + 1, &parent->node, at, level + 1);
+    set_pair(&parent->node, at, pair_at(right, 0));
+    parent->children[at] = right;
+    parent->sizes[at] = size;
+    parent->sizes[turn.child] -= size;
+    return true;
+}
+
+/* Makes sure that there is a root, and that it has room. False if there is no memory. */
+static bool make_root(struct pair_tree *tree)
+{
+    if (TORC_LIKELY(tree->root != NULL && tree->root->count < PAIR_NODE_MAX)) {
+        return true;
+    }
+    struct pair_node *root = create_node(tree, tree->root == NULL ? 0 : tree->height + 1);
+    if (root == NULL) {
+        return false;
+    }
+    if (tree->root != NULL) {
+        root->count = 1;
+        set_pair(root, 0, (struct pair){0, 0});
+        as_branch(root)->children[0] = tree->root;
+        as_branch(root)->sizes[0] = tree->count;
+        tree->height++;
+        assert(tree->height <= HEIGHT_MAX);
+    }
+    tree->root = root;
+    return true;
+}
+
+/* Full nodes are split on the way down. Each split leaves a valid tree, so none is ever undone. */
+int pair_tree_insert(struct pair_tree *tree, struct pair pair)
+{
+    assert(pair.key <= PAIR_KEY_MAX);
+    if (tree->count == UINT32_MAX || !make_root(tree)) {
+        return TORC_ENOMEM;
+    }
+    uint32_t *sizes[HEIGHT_MAX];
+    const unsigned height = tree->height;
+    struct pair_node *node = tree->root;
+    for (unsigned level = height; level-- > 0;) {
+        struct branch *branch = as_branch(node);
+        uint32_t child = child_for(branch, pair);
+        const struct pair_node *below = branch->children[child];
+        if (TORC_UNLIKELY(below->count == PAIR_NODE_MAX)) {
+            /* Times and new numbers grow at the end, and then leave full leaves behind. */
+            const bool appends = level == 0 && child + 1 == node->count &&
+                                 first_not_less(below, 0, pair.key, pair.number) == below->count;
+            if (!split(tree, (struct turn){branch, child}, level,
+                       appends ? PAIR_NODE_MAX - 1 : PAIR_NODE_MAX / 2)) {
+                return TORC_ENOMEM;
+            }
+            child = child_for(branch, pair);
+        }
+        sizes[level] = &branch->sizes[child];
+        node = branch->children[child];
+    }
+    const uint32_t at = first_not_less(node, 0, pair.key, pair.number);
+    assert(at == node->count || node->keys[at] != pair.key || node->numbers[at] != pair.number);
+    move_tail(node, at + 1, node, at, 0);
+    set_pair(node, at, pair);
+    for (unsigned level = 0; level < height; level++) {
+        ++*sizes[level];
+    }
+    tree->count++;
+    return 0;
+}
+
+/* ---- removing ---- */
+
+static void remove_child(struct pair_tree *tree, struct branch *parent, uint32_t at)
+{
+    destroy_node(tree, parent->children[at]);
+    move_tail(&parent->node, at, &parent->node, at + 1, 1);
+}
+
+/* Joins the child `at`, whose items are of that level, to the child before it, if both fit. */
+static void join(struct pair_tree *tree, struct branch *parent, uint32_t at, unsigned level)
+{
+    struct pair_node *left = parent->children[at - 1], *right = parent->children[at];
+    if (left->count + right->count > JOINED_MAX) {
+        return;
+    }
+    if (level > 0) {
+        set_pair(right, 0, pair_at(&parent->node, at));
+    }
+    move_tail(left, left->count, right, 0, level);
+    parent->sizes[at - 1] += parent->sizes[at];
+    remove_child(tree, parent, at);
+}
+
+/* For a child that is less than half full. */
+static void shrink(struct pair_tree *tree, struct turn turn, unsigned level)
+{
+    if (turn.branch->children[turn.child]->count == 0) {
+        remove_child(tree, turn.branch, turn.child);
+        return;
+    }
+    if (turn.child + 1 < turn.branch->node.count) {
+        join(tree, turn.branch, turn.child + 1, level);
+    }
+    if (turn.child > 0) {
+        join(tree, turn.branch, turn.child, level);
+    }
+}
+
+static void shrink_root(struct pair_tree *tree)
+{
+    while (tree->height > 0 && tree->root->count == 1) {
+        struct pair_node *child = as_branch(tree->root)->children[0];
+        destroy_node(tree, tree->root);
+        tree->root = child;
+        tree->height--;
+    }
+    if (tree->root->count == 0) {
+        pair_tree_deinit(tree);
+    }
+}
+
+bool pair_tree_remove(struct pair_tree *tree, struct pair pair)
+{
+    struct turn path[HEIGHT_MAX];
+    const unsigned height = tree->height;
+    struct pair_node *node = tree->root;
+    if (node == NULL) {
+        return false;
+    }
+    for (unsigned level = height; level-- > 0;) {
+        path[level] = (struct turn){as_branch(node), child_for(as_branch(node), pair)};
+        node = as_branch(node)->children[path[level].child];
+    }
+    const uint32_t at = first_not_less(node, 0, pair.key, pair.number);
+    if (at == node->count || node->keys[at] != pair.key || node->numbers[at] != pair.number) {
+        return false;
+    }
+    move_tail(node, at, node, at + 1, 0);
+    tree->count--;
+    for (unsigned level = 0; level < height; level++) {
+        path[level].branch->sizes[path[level].child]--;
+        if (node->count < PAIR_NODE_MAX / 2) {
+            shrink(tree, path[level], level);
+        }
+        node = &path[level].branch->node;
+    }
+    if (tree->root->count <= 1) {
+        shrink_root(tree);
+    }
+    return true;
+}
