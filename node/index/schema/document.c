@@ -12,6 +12,7 @@
 #define BLOCK_SIZE (8u * 1024 - 32) /* holds a common embedding of 1536 floats */
 #define BUF_KEPT_SIZE (16u * 1024)  /* what a buffer keeps from one key to the next */
 #define NAME_SHOWN_SIZE 64
+#define DIGEST_MULTIPLIER UINT64_C(0x9e3779b97f4a7c15) /* odd, so no two digests become one */
 
 struct document_block {
     struct document_block *older;
@@ -124,7 +125,7 @@ uint64_t document_digest(const struct document *document)
     for (uint32_t i = 0; i < document->schema->field_count; i++) {
         const struct document_field *field = &document->fields[i];
         const uint32_t shape = field->value_count + (field->is_present ? 1 : 0);
-        digest = XXH3_64bits_withSeed(&shape, sizeof(shape), digest);
+        digest = (digest ^ digest >> 32) * DIGEST_MULTIPLIER + shape;
         for (uint32_t j = 0; j < field->value_count; j++) {
             const struct bytes value = document_values(document)[field->first_value + j];
             digest = XXH3_64bits_withSeed(value.data, value.size, digest);

@@ -46,7 +46,8 @@ struct hit_source {
 };
 
 /* Appends the field's text to `out`. 0; TORC_ENOTFOUND: the key has no such field; TORC_ETOOBIG:
- * `work` has refused, or a limit is exceeded; TORC_ENOMEM. A failure appends nothing. */
+ * `work` has refused (its steps_left is negative), or else a limit above is exceeded; TORC_ENOMEM.
+ * A failure appends nothing. */
 int hit_field_read(const struct hit_field *field, const struct hit_source *source,
                    struct buf *out) TORC_MUST_USE;
 
