@@ -116,7 +116,7 @@ static void index_key(const struct object *object)
     struct document document = {0};
     int status = document_read(&document, schema, object, 1, &WORK_UNLIMITED);
     status = status != 0 ? status : document_analyze(&document, analyzer, &WORK_UNLIMITED);
-    assert(status == 0 || (status == TORC_EINVAL && document.error[0] != '\0'));
+    assert(status == (document.error[0] == '\0' ? 0 : TORC_EINVAL));
     for (uint32_t i = 0; status == 0 && i < schema->field_count; i++) {
         const struct document_field *field = &document.fields[i];
         assert(field->count == 0 || (field->is_present && !schema->fields[i].no_index));

@@ -62,7 +62,7 @@ struct document {
     /* When a field of the hash expires, and the key must be read again; 0 = never. Set also if the
      * key cannot be indexed. The key's own expiry is the caller's matter. */
     uint64_t stale_at_ms;
-    char error[192]; /* after TORC_EINVAL: why the key cannot be indexed, for FT.INFO */
+    char error[192]; /* why the key cannot be indexed; empty except after TORC_EINVAL */
 
     /* private */
     struct buf field_array, values, items, scratch;

@@ -222,7 +222,7 @@ static int analyze_field(struct analysis *analysis)
     for (uint32_t i = 0; i < out->value_count; i++) {
         const int status = add_value(analysis, values[i], i == 0);
         if (status != 0) {
-            return status == TORC_EINVAL && field_may_be_invalid(field) ? 0 : status;
+            return document_tolerates(document, field, status) ? 0 : status;
         }
     }
     if (field->type == FIELD_TAG) {

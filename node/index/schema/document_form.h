@@ -10,6 +10,7 @@
 #ifndef TORC_NODE_INDEX_SCHEMA_DOCUMENT_FORM_H
 #define TORC_NODE_INDEX_SCHEMA_DOCUMENT_FORM_H
 
+#include "base/error.h"
 #include "node/index/schema/document.h"
 
 /* Memory that is aligned to 8 bytes, and stays until the document is cleared. NULL if there is
@@ -25,10 +26,16 @@ int document_reject(struct document *document, const struct schema_field *field,
 /* Counts towards DOCUMENT_ITEMS_MAX. 0 or TORC_EINVAL. */
 int document_count_item(struct document *document, const struct schema_field *field) TORC_MUST_USE;
 
-/* Redis ignores such a field, so a bad value in it must not keep the key out of the index. */
-static inline bool field_may_be_invalid(const struct schema_field *field)
+/* Redis ignores a field with NOINDEX and without SORTABLE, so a bad value there must not keep the
+ * key out of the index. Takes back such a rejection, and then returns true. */
+static inline bool document_tolerates(struct document *document, const struct schema_field *field,
+                                      int status)
 {
-    return field->no_index && !field->is_sortable;
+    if (status != TORC_EINVAL || !field->no_index || field->is_sortable) {
+        return false;
+    }
+    document->error[0] = '\0';
+    return true;
 }
 
 static inline const struct bytes *document_values(const struct document *document)

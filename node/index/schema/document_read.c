@@ -234,7 +234,7 @@ static int read_fields(struct reading *reading, int (*read_field)(struct reading
         *reading->out = (struct document_field){
             .first_value = (uint32_t)(buf_size(&document->values) / sizeof(struct bytes))};
         const int status = read_field(reading);
-        if (status == TORC_EINVAL && field_may_be_invalid(reading->field)) {
+        if (document_tolerates(document, reading->field, status)) {
             reading->out->value_count = 0;
         } else if (status != 0) {
             return status;

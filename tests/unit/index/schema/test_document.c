@@ -76,6 +76,7 @@ static const char *described(void)
         ck_assert_int_eq(status, TORC_EINVAL);
         return document.error;
     }
+    ck_assert_str_eq(document.error, "");
     buf_reset(&text, 0);
     for (uint32_t i = 0; i < schema->field_count; i++) {
         const struct document_field *field = &document.fields[i];
