@@ -127,18 +127,31 @@ static void add_link(struct graph *graph, unsigned layer, struct stored_vector *
 
 /* ----------------------------------------------------------------------- choosing links */
 
+static bool is_nearer(const struct graph *graph, const struct stored_vector *a,
+                      const struct stored_vector *b, double distance)
+{
+    const struct distance_bounds bounds = stored_vector_bounds(graph->space, a, b);
+    return bounds.most < distance ||
+           (bounds.least < distance && stored_vector_distance(graph->space, a, b) < distance);
+}
+
+/* With IP a long vector can be nearer to the target than the target is to itself. A search has no
+ * reason to go on from there to the target. */
+static bool outshines(const struct graph *graph, const struct stored_vector *other,
+                      const struct stored_vector *target)
+{
+    return graph->space->options.metric == VECTOR_IP &&
+           is_nearer(graph, other, target, stored_vector_distance(graph->space, target, target));
+}
+
 /* The heuristic of the paper's algorithm 4: a link is of no use if a shorter link leads nearer to
  * its target. `shorter` is sorted. */
 static bool is_redundant(const struct graph *graph, const struct near_vector *shorter, size_t count,
                          struct near_vector link)
 {
     for (size_t i = 0; i < count && shorter[i].distance <= link.distance; i++) {
-        const struct stored_vector *other = shorter[i].vector;
-        const struct distance_bounds bounds =
-            stored_vector_bounds(graph->space, other, link.vector);
-        if (bounds.most < link.distance ||
-            (bounds.least < link.distance &&
-             stored_vector_distance(graph->space, other, link.vector) < link.distance)) {
+        if (is_nearer(graph, shorter[i].vector, link.vector, link.distance) &&
+            !outshines(graph, shorter[i].vector, link.vector)) {
             return true;
         }
     }

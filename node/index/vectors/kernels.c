@@ -10,6 +10,27 @@
 #define TARGET_PORTABLE
 #define UNROLLED _Pragma("GCC unroll 16")
 
+/* Adds up the numbers of a block, in an order that does not depend on the registers' width. */
+#define DEFINE_FOLD(type)                                                                          \
+    __attribute__((always_inline)) static inline type fold_##type(const void *block)               \
+    {                                                                                              \
+        typedef type lanes __attribute__((vector_size(16)));                                       \
+        lanes part[8];                                                                             \
+        _Static_assert(sizeof part == KERNEL_COMPONENT_BLOCK, "the parts are a block");            \
+        memcpy(part, block, sizeof part);                                                          \
+        const lanes sums = ((part[0] + part[4]) + (part[2] + part[6])) +                           \
+                           ((part[1] + part[5]) + (part[3] + part[7]));                            \
+        type sum = sums[0];                                                                        \
+        UNROLLED                                                                                   \
+        for (size_t i = 1; i < sizeof sums / sizeof sum; i++) {                                    \
+            sum += sums[i];                                                                        \
+        }                                                                                          \
+        return sum;                                                                                \
+    }
+
+DEFINE_FOLD(float)
+DEFINE_FOLD(double)
+
 /* Each position in a block has a sum of its own, however many registers of `width` bytes the block
  * takes. The product is a statement of its own, or clang would fuse it with the addition. */
 #define DEFINE_SUM(name, target, width, type, of_differences)                                      \
@@ -27,16 +48,7 @@
                 sums[i] += product;                                                                \
             }                                                                                      \
         }                                                                                          \
-        type folded[KERNEL_COMPONENT_BLOCK / sizeof(type)];                                        \
-        memcpy(folded, sums, sizeof folded);                                                       \
-        UNROLLED                                                                                   \
-        for (size_t half = KERNEL_COMPONENT_BLOCK / sizeof(type) / 2; half > 0; half /= 2) {       \
-            UNROLLED                                                                               \
-            for (size_t i = 0; i < half; i++) {                                                    \
-                folded[i] += folded[half + i];                                                     \
-            }                                                                                      \
-        }                                                                                          \
-        return folded[0];                                                                          \
+        return fold_##type(sums);                                                                  \
     }
 
 #define DEFINE_SUMS(path, target, width)                                                           \
