@@ -380,6 +380,7 @@ static void hand_over(struct graph *graph, struct stored_vector *vertex, struct 
     twin->top_layer = vertex->top_layer;
     twin->lowest = vertex->lowest;
     twin->upper = vertex->upper;
+    LIST_REMOVE(graph->vertices[vertex->top_layer], vertex, next_vertex, previous_vertex);
     LIST_APPEND(graph->vertices[twin->top_layer], twin, next_vertex, previous_vertex);
     for (unsigned layer = 0; layer <= twin->top_layer; layer++) {
         const struct links *links = graph_links(twin, layer);
@@ -402,7 +403,6 @@ void graph_remove(struct graph *graph, struct stored_vector *vector)
     if (!vector->is_vertex) {
         return;
     }
-    LIST_REMOVE(graph->vertices[vector->top_layer], vector, next_vertex, previous_vertex);
     if (twin != vector) {
         hand_over(graph, vector, twin);
         return;
@@ -410,7 +410,15 @@ void graph_remove(struct graph *graph, struct stored_vector *vector)
     for (unsigned layer = 0; layer <= vector->top_layer; layer++) {
         disconnect(graph, layer, vector);
     }
-    release_links(graph, vector);
+    graph_forget(graph, vector);
+}
+
+void graph_forget(struct graph *graph, struct stored_vector *vector)
+{
+    if (vector->is_vertex) {
+        LIST_REMOVE(graph->vertices[vector->top_layer], vector, next_vertex, previous_vertex);
+        release_links(graph, vector);
+    }
 }
 
 void graph_deinit(struct graph *graph)

@@ -46,6 +46,9 @@ void graph_deinit(struct graph *graph);
 TORC_MUST_USE int graph_add(struct graph *graph, struct stored_vector *vector);
 /* Without memory for new links, the neighbours do without them. */
 void graph_remove(struct graph *graph, struct stored_vector *vector);
+/* Frees the vector's links, if it has any, and leaves dangling the links that lead to it.
+ * Afterwards only this function and graph_deinit() may be called. */
+void graph_forget(struct graph *graph, struct stored_vector *vector);
 
 /* NULL if the graph is empty. */
 static inline struct stored_vector *graph_start(const struct graph *graph)

@@ -84,8 +84,15 @@ void vector_index_remove(struct vector_index *index, uint32_t entry)
     while ((vector = entry_table_pop(&index->table, entry, &index->memory)) != NULL) {
         if (has_graph(index)) {
             graph_remove(&index->graph, vector);
+        } else {
+            graph_forget(&index->graph, vector);
         }
         stored_vector_destroy(vector, &index->memory);
         index->vector_count--;
     }
+}
+
+void vector_index_abandon_graph(struct vector_index *index)
+{
+    index->space.options.algorithm = VECTOR_FLAT;
 }

@@ -11,7 +11,7 @@
 struct vector_index {
     struct vector_space space;
     struct entry_table table; /* owns the vectors */
-    struct graph graph;       /* zeroed for FLAT */
+    struct graph graph;       /* zeroed or abandoned for FLAT */
     size_t vector_count;
     size_t memory; /* of all but the graph */
 };
