@@ -28,5 +28,9 @@ target_link_libraries(echo-server PRIVATE torc_os)
 add_executable(memcached-load memcached_load.c)
 target_link_libraries(memcached-load PRIVATE torc_base)
 
+# The index of vectors beside faiss and hnswlib; `./dev bench vectors` loads it.
+add_library(vector-calls MODULE vector_calls.c)
+target_link_libraries(vector-calls PRIVATE torc_index)
+
 install(TARGETS torc-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-bench.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
