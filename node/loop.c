@@ -50,6 +50,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
 #include "node/scripts/script_worker.h"
+#include "node/search/search.h"
 #include "node/sentinel/events.h"
 #include "node/sentinel/moving.h"
 #include "node/sentinel/replica_port.h"
@@ -333,7 +334,7 @@ static void set_tick(struct worker *worker)
     bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
                 refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
                 awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
-                pubsub_waits(worker) ||
+                pubsub_waits(worker) || search_has_work(worker->node) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
@@ -403,6 +404,21 @@ static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
     }
 }
 
+/* The work that writes leave behind. It comes after their replies are sent. */
+static void follow_writes(struct worker *worker, struct ev_loop *loop)
+{
+    if (TORC_UNLIKELY(atomic_load_explicit(&worker->node->indexing_is_due, memory_order_relaxed))) {
+        search_step(worker);
+    }
+    if (TORC_UNLIKELY(buf_size(&worker->value_notes) > 0)) {
+        compression_step(worker);
+    }
+    if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
+        double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
+        deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
+    }
+}
+
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     (void)events;
@@ -466,13 +482,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (disk_is_used(worker->node)) {
         disk_step(worker);
     }
-    if (TORC_UNLIKELY(buf_size(&worker->value_notes) > 0)) {
-        compression_step(worker);
-    }
-    if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
-        double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
-        deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
-    }
+    follow_writes(worker, loop);
     plan_next_turn(worker, loop);
 }
 
@@ -545,6 +555,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker->sweep_behind = maintenance_sweep(worker);
     deferred_free_tick(worker);
     compression_tick(worker, now_ms);
+    search_tick(worker);
     memory_tick(worker, now_ms);
     if (worker->index == 0) {
         tick_for_node(worker, now_ms);

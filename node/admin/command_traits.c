@@ -1,5 +1,6 @@
 #include "node/admin/command_traits.h"
 
+#include "node/commands/categories.h"
 #include "node/resp/glob.h"
 
 #include <string.h>
@@ -12,14 +13,15 @@ struct trait {
 };
 
 static const struct trait flags[] = {
-    {"write", COMMAND_WRITE, "function|delete function|flush function|load function|restore", ""},
+    {"write", COMMAND_WRITE, DEFINING_COMMANDS, ""},
     {"readonly", COMMAND_READONLY, "", "cluster|*"},
-    {"denyoom", COMMAND_DENYOOM, "function|load function|restore", ""},
+    {"denyoom", COMMAND_DENYOOM, "ft.alter ft.create function|load function|restore", ""},
     {"admin", COMMAND_ADMIN, "", ""},
     {"pubsub", 0, "*publish *subscribe pubsub|*", "*|help"},
     {"noscript", 0,
      "acl|* client|* config|* function|* hotkeys|* latency|* module|* script|* eval* fcall* "
-     "*subscribe auth bgrewriteaof bgsave cluster|reset debug discard exec failover hello monitor "
+     "ft.* *subscribe auth bgrewriteaof bgsave cluster|reset debug discard exec failover hello "
+     "monitor "
      "multi psync quit replconf replicaof reset role save shutdown slaveof sync unwatch watch",
      "*|help"},
     {"blocking", COMMAND_BLOCKING | COMMAND_KEY_STREAMS, "waitaof", ""},

@@ -7,6 +7,8 @@
 #include "node/core/node.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
+#include "node/resp/info_text.h"
+#include "node/search/search.h"
 
 #include <inttypes.h>
 
@@ -53,19 +55,6 @@ static void write_times(struct buf *out, struct node *node)
     buf_append_text(out, "\r\n");
 }
 
-/* Ends a line with a key's name. It is in hexadecimal, so no key can add an item or a line. */
-static void write_name(struct buf *out, struct bytes name)
-{
-    static const char digits[] = "0123456789abcdef";
-    buf_append_text(out, ",name=");
-    for (size_t i = 0; i < name.size; i++) {
-        const uint8_t byte = (uint8_t)name.data[i];
-        const char pair[] = {digits[byte >> 4], digits[byte & 15]};
-        buf_append(out, pair, sizeof(pair));
-    }
-    buf_append_text(out, "\r\n");
-}
-
 static void write_hot_keys(struct buf *out, struct node *node)
 {
     struct key_ranking hot;
@@ -75,7 +64,7 @@ static void write_hot_keys(struct buf *out, struct node *node)
     for (size_t i = 0; i < hot.count && i < HOT_KEYS_SHOWN; i++) {
         buf_append_format(out, "hot_key%zu:db=%u,calls_per_sec=%" PRIu64, i,
                           hot.keys[i].name.database, hot.keys[i].weight);
-        write_name(out, key_name_bytes(&hot.keys[i].name));
+        info_text_end_with_name(out, key_name_bytes(&hot.keys[i].name));
     }
 }
 
@@ -89,7 +78,7 @@ static void write_big_keys(struct buf *out, struct node *node)
         const struct big_key *key = &big.keys[i];
         buf_append_format(out, "big_key%zu:db=%u,type=%s,bytes=%" PRIu64, i, key->database,
                           key->type, key->bytes);
-        write_name(out, (struct bytes){key->name, key->name_size});
+        info_text_end_with_name(out, (struct bytes){key->name, key->name_size});
     }
 }
 
@@ -101,6 +90,7 @@ void figures_write(struct buf *out, struct node *node, bool keyspace)
     write_times(out, node);
     write_hot_keys(out, node);
     write_big_keys(out, node);
+    search_write_figures(out, node);
     group_advice_write(&node->key_stats->advice, clock_monotonic_ms(), out);
 }
 

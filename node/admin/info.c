@@ -24,6 +24,7 @@
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
 #include "node/scripts/library_set.h"
+#include "node/search/search.h"
 #include "node/security/credentials.h"
 #include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
@@ -531,6 +532,12 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
         STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
 }
 
+static void write_search(struct buf *out, struct node *node, const struct call *call)
+{
+    (void)call;
+    search_write_info(out, node);
+}
+
 static void write_security(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
@@ -559,6 +566,7 @@ static const struct {
     {"cluster", "Cluster", write_cluster, false},
     {"torc", "Torc", write_torc, false},
     {"migration", "Migration", write_migration, false},
+    {"search", "Search", write_search, false},
     {"security", "Security", write_security, false},
     {"keyspace", "Keyspace", info_write_keyspace, false}, /* the last one */
 };

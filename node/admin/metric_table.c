@@ -209,6 +209,21 @@ const struct plain_metric plain_metrics[] = {
     {"migration_pauses", "torc_migration_pauses_total", COUNTER, "Pauses for taking slots over."},
     {"migration_pause_us_max", "torc_migration_pause_max_seconds", GAUGE, "Longest such pause.",
      MICRO},
+
+    /* Search */
+    {"search_number_of_indexes", "redis_search_number_of_indexes", GAUGE, "Search indexes."},
+    {"search_used_memory_indexes", "redis_search_used_memory_indexes_bytes", GAUGE,
+     "Memory of this node's search indexes."},
+    {"search_entries", "torc_search_entries", GAUGE,
+     "Keys in this node's search indexes, those of replicas included."},
+    {"search_pending_keys", "torc_search_pending_keys", GAUGE,
+     "Changed keys that wait to be indexed."},
+    {"search_pending_slots", "torc_search_pending_slots", GAUGE,
+     "Slots that wait to be indexed, summed over all indexes."},
+    {"search_crowded_indexes", "torc_search_crowded_indexes", GAUGE,
+     "Indexes that are so far behind that writes wait."},
+    {"search_total_indexed_keys", "torc_search_indexed_keys_total", COUNTER,
+     "Times that a key was indexed, or removed from an index."},
     {0},
 };
 

@@ -72,7 +72,7 @@ static const struct {
      "command|getkeysandflags command|help command|info command|list",
      CONNECTION, 0},
     {"wait waitaof", CONNECTION | BLOCKING, KEYSPACE},
-    {"function|delete function|flush function|load function|restore", WRITE, 0},
+    {DEFINING_COMMANDS, WRITE, 0},
     {"eval_ro evalsha_ro fcall_ro cluster|countkeysinslot cluster|getkeysinslot", 0, READ},
     {"debug|object", 0, READ},
     {"pubsub|help", 0, PUBSUB},

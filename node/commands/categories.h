@@ -11,6 +11,11 @@ struct command;
 
 #define CATEGORY_COUNT 24
 
+/* Commands that count as writes, although they change the settings of the cluster. */
+#define DEFINING_COMMANDS                                                                          \
+    "ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.dropindex "                      \
+    "function|delete function|flush function|load function|restore"
+
 /* Without the "@". */
 const char *category_name(unsigned index);
 /* The bit of the category with this name, in any case; 0 if there is none. */

@@ -86,6 +86,7 @@ void disk_unlock(struct disk *disk)
     }
     if (is_crowded != was_crowded) {
         atomic_store(&disk->crowded_ms, is_crowded ? clock_monotonic_ms() : 0);
+        atomic_fetch_add(&disk->node->crowded_queues, is_crowded ? 1 : UINT32_MAX);
     }
     if (has_advanced) {
         atomic_store(&disk->done, log->done);

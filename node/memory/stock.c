@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/observer.h"
 
 struct tally {
     size_t led_slots;
@@ -110,6 +111,18 @@ static struct stock stock_of(const struct node *node, const struct tally *tally,
         .has_moved_slots = tally->has_moved_slots};
 }
 
+/* Search indexes have entries of all slots. They are divided among the slots as the keys are. */
+static void add_indexes(const struct node *node, struct tally *tally, int64_t kept)
+{
+    const uint64_t indexes = store_derived_memory(node->store);
+    const uint64_t keys = kept > (int64_t)indexes ? (uint64_t)kept - indexes : 0;
+    uint64_t *const parts[] = {&tally->led_bytes, &tally->leaving_bytes, &tally->protected_led,
+                               &tally->protected_copied};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts) && keys > 0; i++) {
+        *parts[i] += indexes * permille(*parts[i], keys) / 1000;
+    }
+}
+
 void memory_take_stock(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
@@ -131,6 +144,7 @@ void memory_take_stock(struct node *node)
         }
         slot_unlock(slot);
     }
+    add_indexes(node, &tally, kept);
     struct stock stock = stock_of(node, &tally, kept > 0 ? (uint64_t)kept : 0);
     if (tally.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */

@@ -619,9 +619,9 @@ static void incoming_end(void *context, uint16_t index)
 {
     struct slot *slot = slot_of(context, index);
     struct keyspace *before = slot_keys(slot);
+    databases_discard(before); /* while they are the slot's keys, so that search indexes notice */
     atomic_store_explicit(&slot->keys, slot->incoming, memory_order_relaxed);
     slot->incoming = before;
-    databases_discard(before);
     release_arrived(context, index, true);
 }
 

@@ -69,3 +69,15 @@ uint64_t info_text_sum(struct bytes text, const char *name)
     }
     return sum;
 }
+
+void info_text_end_with_name(struct buf *out, struct bytes name)
+{
+    static const char digits[] = "0123456789abcdef";
+    buf_append_text(out, ",name=");
+    for (size_t i = 0; i < name.size; i++) {
+        const uint8_t byte = (uint8_t)name.data[i];
+        const char pair[] = {digits[byte >> 4], digits[byte & 15]};
+        buf_append(out, pair, sizeof(pair));
+    }
+    buf_append_text(out, "\r\n");
+}

@@ -5,6 +5,7 @@
 #ifndef TORC_NODE_RESP_INFO_TEXT_H
 #define TORC_NODE_RESP_INFO_TEXT_H
 
+#include "base/buf.h"
 #include "base/bytes.h"
 
 #include <stdint.h>
@@ -27,5 +28,9 @@ struct bytes info_text_find(struct bytes text, const char *name);
 struct bytes info_text_item(struct bytes list, const char *name);
 /* The sum of all fields with this name whose value is a whole number. */
 uint64_t info_text_sum(struct bytes text, const char *name);
+
+/* Ends a line of items with a name. The name is in hexadecimal, so it cannot add an item or a
+ * line. */
+void info_text_end_with_name(struct buf *out, struct bytes name);
 
 #endif

@@ -14,6 +14,7 @@
 struct analyzer;
 struct call;
 struct node;
+struct search;
 struct worker;
 
 /* False after it has replied that the cluster's feature level has no search, or that this node
@@ -30,5 +31,13 @@ void catalog_release(struct search_index *index);
 
 /* The calling thread's analyzer. NULL without memory. */
 struct analyzer *search_analyzer(struct worker *thread);
+
+/* Creates and drops indexes, if the settings have changed. catalog_find_index does so too. */
+void catalog_follow(struct search *search);
+/* Frees a few entries of an index without references. False if there is no such index. One thread
+ * at a time. */
+bool catalog_free_some(struct search *search);
+/* Frees all indexes, after the other threads have ended. */
+void catalog_end(struct search *search);
 
 #endif

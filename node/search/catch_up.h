@@ -25,6 +25,9 @@ struct worker;
  */
 int search_index_enter(struct worker *thread, struct search_index *index, struct index_scope scope,
                        struct work *work) TORC_MUST_USE;
+/* The same without catching up, for figures about an index that is still being built. */
+int search_index_enter_as_it_is(struct worker *thread, struct search_index *index,
+                                struct work *work) TORC_MUST_USE;
 void search_index_leave(struct search_index *index);
 
 /* False if the key may have changed since it was indexed. Between search_index_enter and

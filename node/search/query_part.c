@@ -10,6 +10,7 @@
 #include "node/search/catalog.h"
 #include "node/search/catch_up.h"
 #include "node/search/cluster_query.h"
+#include "node/search/index_info.h"
 #include "node/search/query_work.h"
 #include "node/search/search_command.h"
 #include "node/search/served_slots.h"
@@ -18,7 +19,8 @@
 
 #define PARSED_BYTES_PER_STEP 16 /* for call_defer */
 
-static const struct cluster_query_type *const types[] = {&search_query, &tag_values_query};
+static const struct cluster_query_type *const types[] = {&search_query, &tag_values_query,
+                                                         &index_info_query};
 
 /* One execution of torc.ft.part. */
 struct run {

@@ -2,6 +2,8 @@
 
 #include "base/error.h"
 #include "node/core/node.h"
+#include "node/search/catalog.h"
+#include "node/search/marks.h"
 #include "node/search/search_state.h"
 
 #include <stdlib.h>
@@ -14,11 +16,26 @@ int search_create(struct node *node)
     }
     search->node = node;
     node->search = search;
+    pthread_mutex_init(&search->catalog.lock, NULL);
+    marks_start(search);
     return TORC_OK;
 }
 
 void search_destroy(struct node *node)
 {
-    free(node->search);
+    struct search *search = node->search;
+    if (search == NULL) {
+        return;
+    }
+    catalog_end(search);
+    store_set_observer(node->store, NULL);
+    store_set_observer(node->incoming_store, NULL);
+    for (size_t i = 0; i < sizeof(search->threads) / sizeof(*search->threads); i++) {
+        analyzer_destroy(search->threads[i].analyzer);
+        document_deinit(&search->threads[i].document);
+        buf_deinit(&search->threads[i].key);
+    }
+    pthread_mutex_destroy(&search->catalog.lock);
+    free(search);
     node->search = NULL;
 }

@@ -15,11 +15,27 @@
 
 #include "base/attributes.h"
 
+#include <stdbool.h>
+
+struct buf;
 struct node;
+struct worker;
 
 /* After the stores are created. 0 or TORC_ENOMEM. */
 int search_create(struct node *node) TORC_MUST_USE;
 /* After all other threads have ended, and before the stores are destroyed. */
 void search_destroy(struct node *node);
+
+/* A worker calls it before it sleeps, if node.indexing_is_due is set. */
+void search_step(struct worker *worker);
+/* Follows the definitions, and retries what was blocked. Call it at each tick of a worker. */
+void search_tick(struct worker *worker);
+/* True while workers should tick often. Any thread. */
+bool search_has_work(const struct node *node);
+
+/* Appends this node's lines of INFO search. Any thread. */
+void search_write_info(struct buf *out, struct node *node);
+/* Appends a line for each of the largest indexes, for the dashboard. Any thread. */
+void search_write_figures(struct buf *out, struct node *node);
 
 #endif

@@ -3,6 +3,7 @@
 #define TORC_NODE_SEARCH_SEARCH_STATE_H
 
 #include "base/buf.h"
+#include "base/limits.h"
 #include "node/core/helpers.h"
 #include "node/index/schema/document.h"
 #include "node/os/spinlock.h"
@@ -47,6 +48,7 @@ struct search {
     /* any thread */
     _Atomic bool has_work; /* `due` or `unused` is not empty */
     _Atomic bool helper_is_feeding;
+    _Atomic bool wants_helper; /* a worker has left work while a helper was feeding */
     struct unacknowledged_slots unacknowledged;
     _Atomic uint64_t indexed_keys; /* how often a key was indexed or removed */
 

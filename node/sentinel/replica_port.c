@@ -1,5 +1,6 @@
 #include "node/sentinel/replica_port.h"
 
+#include "node/commands/categories.h"
 #include "node/core/node.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/prepared.h"
@@ -127,9 +128,7 @@ static const char *find_fault(const struct node *node, const struct command *com
     if ((command->flags & COMMAND_READONLY) != 0) {
         return NULL;
     }
-    if ((command->flags & COMMAND_WRITE) != 0 ||
-        command_is_among(command,
-                         "function|delete function|flush function|load function|restore")) {
+    if ((command->flags & COMMAND_WRITE) != 0 || command_is_among(command, DEFINING_COMMANDS)) {
         return CALL_READONLY_ERROR;
     }
     if (command_is_among(command, "wait")) {

@@ -77,6 +77,8 @@ function showFigures() {
   update(byId('hot-keys'), panels.hotKeys(nodes));
   update(byId('big-keys'), panels.bigKeys(nodes));
   update(byId('commands'), panels.commands(nodes));
+  byId('search').hidden = !nodes.some((node) => node.figures.value('search_number_of_indexes') > 0);
+  update(byId('indexes'), panels.indexes(nodes));
   const server = findNode(state.servedBy)?.address ?? location.host;
   update(byId('source'), `View ${cluster.epoch}, as seen by ${server} at ${state.updatedAt.toLocaleTimeString()}`);
   showOwners();

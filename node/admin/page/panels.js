@@ -2,7 +2,7 @@
 
 import { countSlots, slotOfKey } from './cluster.js';
 import { html, svg } from './dom.js';
-import { commandRates, summarize } from './figures.js';
+import { commandRates, sum, summarize } from './figures.js';
 import * as format from './format.js';
 import { healthOf } from './warnings.js';
 
@@ -132,6 +132,23 @@ export function commands(nodes) {
     value: rate,
   }));
   return ranking(rows, perSecond, 'No commands in the last seconds.');
+}
+
+export function indexes(nodes) {
+  const byName = Map.groupBy(nodes.flatMap((node) => node.figures.list('index')), ({ db, name }) => `${db} ${name}`);
+  const rows = [...byName.values()].map((parts) => {
+    const total = (field) => sum(parts, (part) => Number(part[field]));
+    const [{ db, name }] = parts;
+    return {
+      label: [
+        html('code', {}, format.keyName(name)),
+        ' ',
+        small(format.plural(total('entries'), 'key'), db !== '0' && `db ${db}`, total('pending_slots') > 0 && 'being built'),
+      ],
+      value: total('bytes'),
+    };
+  });
+  return ranking(rows, format.bytes, '');
 }
 
 export function moves(cluster) {

@@ -4,9 +4,11 @@
  */
 #include "node/commands/handlers.h"
 #include "node/core/listener.h"
-#include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
+#include "node/requests/commands/setting_range.h"
+#include "node/requests/commands/shared_change.h"
 #include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/glob.h"
@@ -14,6 +16,7 @@
 #include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
+#include <stdio.h>
 #include <sys/random.h>
 
 #define KEYS_BATCH 1000 /* keys visited while holding a slot's lock: some tens of microseconds */
@@ -281,6 +284,21 @@ static void list_filled_slots(struct call *call, bool all)
     buf_deinit(&list);
 }
 
+/* As in Redis, a flush drops the search indexes too. Each node waits until it has dropped them, so
+ * the client may create them again at once. False after an error. */
+static bool drop_indexes(struct call *call, bool all)
+{
+    char in_database[32];
+    snprintf(in_database, sizeof(in_database), SETTING_SEARCH_IN, call->database);
+    if (!call->worker->is_helper ||
+        settings_remove_with_prefix(call->worker, bytes_of(all ? SETTING_SEARCH : in_database))) {
+        return true;
+    }
+    reply_error(call->reply, "UNCERTAIN the keys are deleted, but the nodes did not agree in time "
+                             "to drop the search indexes");
+    return false;
+}
+
 /* ASYNC and SYNC do the same: memory is freed in the background. */
 static void flush(struct call *call, bool all)
 {
@@ -314,7 +332,7 @@ static void flush(struct call *call, bool all)
     if (complete && all) {
         disk_want_snapshot(worker_node(call->worker), call->answer);
     }
-    if (complete) {
+    if (complete && drop_indexes(call, all)) {
         reply_ok(call->reply);
     }
 }

@@ -20,7 +20,9 @@ struct node;
 #define SETTING_CONFIG "config:"   /* an option: the value is as CONFIG SET accepts it */
 #define SETTING_FLUSH "flush:"     /* a database: when it is to be flushed; see delayed_flush.h */
 #define SETTING_LIBRARY "library:" /* a library of functions: see scripts/library_set.h */
-#define SETTING_USER "user:"       /* see access/policy.h */
+#define SETTING_SEARCH "search:"   /* an index or an alias: see search/definitions.h */
+#define SETTING_SEARCH_IN SETTING_SEARCH "%u:" /* those of one database; a format */
+#define SETTING_USER "user:"                   /* see access/policy.h */
 
 /* A change that a client waits for. On the heap; belongs to the control thread once it is posted.
  */

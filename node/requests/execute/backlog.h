@@ -1,5 +1,6 @@
 /* Writes to a slot wait while the log's queue (core/disk.h) or the stream to one of the slot's
- * replicas (core/streams.h) is crowded, so that a slow disk or replica cannot fill the memory. */
+ * replicas (core/streams.h) is crowded, so that a slow disk or replica cannot fill the memory.
+ * Writes to the keys of a crowded search index (search/marks.h) wait too. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_BACKLOG_H
 #define TORC_NODE_REQUESTS_EXECUTE_BACKLOG_H
 
@@ -8,8 +9,9 @@
 
 #include <stdbool.h>
 
-/* The errors for a write that has waited in vain. The second takes the slot's number. */
+/* The errors for a write that has waited in vain. The last takes the slot's number. */
 #define DISK_BEHIND_ERROR "TRYAGAIN the disk is too far behind"
+#define INDEXING_BEHIND_ERROR "TRYAGAIN a search index is too far behind"
 #define REPLICA_BEHIND_ERROR "TRYAGAIN a replica of slot %u is too far behind"
 
 enum backlog_verdict {
@@ -22,7 +24,8 @@ enum backlog_verdict {
 /* A quick test before backlog_judge. False: a write may go on. Slot lock held. */
 static inline bool backlog_is_long(const struct node *node, const struct slot *slot)
 {
-    return slot_has_member_behind(slot, STREAM_BACKLOG_SIZE_SHORT) || disk_is_crowded(&node->disk);
+    return slot_has_member_behind(slot, STREAM_BACKLOG_SIZE_SHORT) ||
+           TORC_UNLIKELY(atomic_load_explicit(&node->crowded_queues, memory_order_relaxed) != 0);
 }
 
 /* For a write to a slot that this node leads. Slot lock held. */
@@ -31,6 +34,11 @@ enum backlog_verdict backlog_judge(struct node *node, const struct slot *slot);
 static inline bool backlog_holds(enum backlog_verdict verdict)
 {
     return verdict == BACKLOG_OF_DISK || verdict == BACKLOG_OF_REPLICA;
+}
+
+static inline bool backlog_of_any_index(const struct node *node)
+{
+    return atomic_load_explicit(&node->crowded_indexes, memory_order_relaxed) != 0;
 }
 
 #endif

@@ -104,10 +104,13 @@ static __attribute__((noinline)) bool refuse_without_replicas(const struct slot 
 /* True if it has replied, or the write must wait. A helper's write has waited at its worker. */
 static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, struct call *call)
 {
-    const enum backlog_verdict verdict = backlog_judge(call->worker->node, slot);
+    struct node *node = call->worker->node;
+    const enum backlog_verdict verdict = backlog_judge(node, slot);
     if (verdict == BACKLOG_REFUSES) {
         reply_error(call->reply, REPLICA_BEHIND_ERROR, slot->copy.index);
-    } else if (backlog_holds(verdict) && !call->worker->is_helper) {
+    } else if (!call->worker->is_helper &&
+               (backlog_holds(verdict) ||
+                (backlog_of_any_index(node) && node->index_holds_write(node, call)))) {
         call->outcome = CALL_BACKLOGGED;
     }
     return verdict == BACKLOG_REFUSES || call->outcome == CALL_BACKLOGGED;

@@ -199,6 +199,10 @@ static bool give_up(struct request *request)
     if (backlog == BACKLOG_OF_DISK) {
         return fail(request, DISK_BEHIND_ERROR);
     }
+    if (backlog == BACKLOG_ADMITS && request->wait == WAIT_BACKLOG &&
+        backlog_of_any_index(request->worker->node)) {
+        return fail(request, INDEXING_BEHIND_ERROR);
+    }
     if (backlog != BACKLOG_ADMITS) {
         snprintf(error, sizeof(error), REPLICA_BEHIND_ERROR, request->slot);
     } else if (is_locked(slot)) {

@@ -44,6 +44,12 @@ void keyspace_observe(struct keyspace *keys)
 void store_account_derived(struct store *store, int64_t bytes)
 {
     atomic_fetch_add_explicit(&store->memory, (size_t)bytes, memory_order_relaxed);
+    atomic_fetch_add_explicit(&store->observer->derived_bytes, (size_t)bytes, memory_order_relaxed);
+}
+
+size_t store_derived_memory(const struct store *store)
+{
+    return store->observer == NULL ? 0 : LOAD(store->observer->derived_bytes);
 }
 
 static inline void tell_observer(struct keyspace *keys, struct bytes key, uint64_t hash)

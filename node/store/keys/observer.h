@@ -36,6 +36,7 @@ struct key_observer {
     /* private; any thread */
     _Atomic bool has_prefixes;
     _Atomic uint8_t groups[PREFIX_FILTER_DEPTH][256];
+    _Atomic size_t derived_bytes;
 };
 
 /* Borrows the observer, which may be NULL. Only while no other thread uses the store. */
@@ -49,5 +50,7 @@ void keyspace_observe(struct keyspace *keys);
 /* Adds to store_memory the bytes of derived data, which is freed along with its keys. Negative:
  * they were freed. Any thread. */
 void store_account_derived(struct store *store, int64_t bytes);
+/* The sum of those bytes. Any thread. */
+size_t store_derived_memory(const struct store *store);
 
 #endif

@@ -1,0 +1,96 @@
+/* FT.CREATE, FT.ALTER, FT.DROPINDEX, FT._LIST and the commands on aliases. */
+#include "base/error.h"
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/commands/key_access.h"
+#include "node/core/worker.h"
+#include "node/requests/commands/shared_change.h"
+#include "node/search/catalog.h"
+#include "node/search/definition_change.h"
+#include "node/search/definitions.h"
+#include "node/search/delete_documents.h"
+#include "node/search/index_access.h"
+
+static void change_definitions(struct call *call, enum definition_change kind)
+{
+    struct shared_change *change = definition_change_begin(call, kind);
+    if (change != NULL) {
+        shared_change_post(call->worker->node, change);
+    }
+}
+
+/* A user may change only the indexes whose keys it may read. True also if there is no such index,
+ * which the change then reports. */
+static bool may_change(struct call *call, struct bytes name)
+{
+    struct search_index *index;
+    const int result = catalog_find_index(call->worker->node, call->database, name, &index);
+    if (result == TORC_ENOMEM) {
+        call_reply_no_memory(call);
+        return false;
+    }
+    const bool may = index == NULL || search_permits(call, index->schema, MAY_READ);
+    catalog_release(index);
+    return may;
+}
+
+void ft_create_command(struct call *call)
+{
+    if (catalog_is_ready(call)) {
+        change_definitions(call, CHANGE_CREATE);
+    }
+}
+
+void ft_alter_command(struct call *call)
+{
+    if (catalog_is_ready(call)) {
+        change_definitions(call, CHANGE_ALTER);
+    }
+}
+
+void ft_dropindex_command(struct call *call)
+{
+    const bool deletes = call->argc == 3 && call_argument_is(call, 2, "dd");
+    /* Some releases of redis-py send an empty argument in the place of DD. */
+    if (call->argc > 3 || (call->argc == 3 && !deletes && call->argv[2].size > 0)) {
+        call_reply_syntax_error(call);
+    } else if (catalog_is_ready(call) && may_change(call, call->argv[1])) {
+        deletes ? delete_documents_and_drop(call) : change_definitions(call, CHANGE_DROP);
+    }
+}
+
+void ft_aliasadd_command(struct call *call)
+{
+    if (catalog_is_ready(call) && may_change(call, call->argv[2])) {
+        change_definitions(call, CHANGE_ALIAS_ADD);
+    }
+}
+
+void ft_aliasupdate_command(struct call *call)
+{
+    if (catalog_is_ready(call) && may_change(call, call->argv[1]) &&
+        may_change(call, call->argv[2])) {
+        change_definitions(call, CHANGE_ALIAS_UPDATE);
+    }
+}
+
+void ft_aliasdel_command(struct call *call)
+{
+    if (catalog_is_ready(call) && may_change(call, call->argv[1])) {
+        change_definitions(call, CHANGE_ALIAS_DELETE);
+    }
+}
+
+void ft_list_command(struct call *call)
+{
+    if (!catalog_is_ready(call)) {
+        return;
+    }
+    const struct settings *settings = node_settings(call->worker->node);
+    const struct setting_range indexes = definitions_of(settings, DEFINITION_INDEX, call->database);
+    reply_set(call->reply, indexes.count);
+    for (size_t i = 0; i < indexes.count; i++) {
+        reply_bulk(call->reply, definition_name(indexes.items[i].name));
+    }
+    settings_release(settings);
+}

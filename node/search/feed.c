@@ -1,0 +1,385 @@
+#include "node/search/feed.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "node/core/worker.h"
+#include "node/index/entries/index.h"
+#include "node/os/clock.h"
+#include "node/search/catalog.h"
+#include "node/search/search_state.h"
+#include "node/search/served_slots.h"
+#include "node/store/keys/databases.h"
+#include "replication/copy_lock.h"
+
+#define WORKER_STEP_US 400 /* a client may have to wait so long */
+#define HELPER_STEP_US 2000
+#define STEP_TURNS_MAX 2048  /* keys, or parts of a rebuild; ends a step if the clock stands still \
+                              */
+#define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see index/work.h */
+#define SCAN_KEYS 64         /* looked at under one lock of a slot */
+#define CLEAR_ENTRIES 16     /* removed at a time; one from a graph */
+#define KEYS_BYTES_KEPT 4096
+
+struct step {
+    struct worker *thread;
+    struct search_index *index;
+    struct search_thread *own;
+    const struct feed_goal *goal;
+    uint64_t now_ms; /* wall clock */
+    uint64_t end_us; /* monotonic clock */
+    unsigned turns;
+    uint64_t indexed_keys;
+    bool has_progressed;
+    struct feed_result result;
+};
+
+/* Returns false, for a caller that gives up. */
+static bool note(struct step *step, enum feed_state state)
+{
+    step->result.state = state > step->result.state ? state : step->result.state;
+    return false;
+}
+
+/* False: the step must end. A step that has only met locked slots is not repeated at once. */
+static bool take_turn(struct step *step)
+{
+    if (step->result.state >= FEED_MORE) {
+        return false;
+    }
+    if (step->turns++ > 0 &&
+        (step->turns > STEP_TURNS_MAX || clock_monotonic_us() >= step->end_us)) {
+        return note(step, step->has_progressed ? FEED_MORE : FEED_BLOCKED);
+    }
+    return true;
+}
+
+/* Locks a slot to read one key, or all keys if `key` is NULL. NULL if that is not possible now. */
+static struct slot *lock_slot(struct step *step, uint16_t number, const struct bytes *key)
+{
+    struct slot *slot = &step->thread->node->slots[number];
+    if (!slot_try_lock(slot)) {
+        (void)note(step, FEED_BLOCKED);
+        return NULL;
+    }
+    struct copy *copy = &slot->copy;
+    if (copy->stage == COPY_HELD &&
+        !(key == NULL ? copy_may_read_all(copy) : copy_may_read(copy, *key))) {
+        slot_unlock(slot);
+        (void)note(step, FEED_BLOCKED);
+        step->result.held_slot =
+            step->result.held_slot == SLOT_COUNT ? number : step->result.held_slot;
+        return NULL;
+    }
+    served_slots_note_indexed(step->thread->node, slot);
+    return slot;
+}
+
+/* ---- one key ---- */
+
+/* Copies the key's fields into the thread's document, and unlocks the slot. The results are those
+ * of document_read. */
+static int read_and_unlock(struct step *step, struct slot *slot, struct index_key *key,
+                           uint64_t hash)
+{
+    struct node *node = step->thread->node;
+    const struct schema *schema = step->index->schema;
+    struct document *document = &step->own->document;
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), schema->database);
+    const struct object *object =
+        keys == NULL ? NULL : keyspace_find_with_expiry(keys, key->name, hash, &key->expire_at_ms);
+    struct work work = {.steps_left = KEY_WORK_STEPS};
+    int result = object == NULL ? TORC_ENOTFOUND
+                                : document_read(document, schema, object, step->now_ms, &work);
+    if (result != TORC_ETOOBIG || !step->thread->is_helper) {
+        slot_unlock(slot);
+        return result;
+    }
+    slot_is_long(slot);
+    node_count_task(node, slot, 1);
+    result = document_read(document, schema, object, step->now_ms, &WORK_UNLIMITED);
+    node_count_task(node, slot, -1);
+    slot_unlock_long(slot);
+    workers_look_again(node);
+    return result;
+}
+
+static int analyze(struct step *step)
+{
+    struct analyzer *analyzer = search_analyzer(step->thread);
+    struct work work = {.steps_left = step->thread->is_helper ? INT64_MAX : KEY_WORK_STEPS};
+    return analyzer == NULL ? TORC_ENOMEM : document_analyze(&step->own->document, analyzer, &work);
+}
+
+/* Gives the index the key's present value. `mark` may be NULL. False: the key is left for later. */
+static bool index_key(struct step *step, uint16_t number, struct bytes name, struct mark *mark)
+{
+    struct index *entries = step->index->entries;
+    const struct document *document = &step->own->document;
+    struct slot *slot = lock_slot(step, number, &name);
+    if (slot == NULL) {
+        return false;
+    }
+    if (mark != NULL) {
+        mark->is_read = true;
+    }
+    struct index_key key = {.slot = number, .name = name};
+    int result =
+        read_and_unlock(step, slot, &key, mark != NULL ? mark->by_key.hash : key_hash(name));
+    result = result == TORC_OK ? analyze(step) : result;
+    if (result == TORC_ENOTFOUND) {
+        (void)index_remove(entries, number, name);
+        result = TORC_OK;
+    } else if (result == TORC_OK || result == TORC_EINVAL) { /* FT.INFO counts the failures */
+        key.stale_at_ms = document->stale_at_ms;
+        result = index_put(entries, &key, document);
+        if (result != TORC_OK && mark == NULL) { /* the entry is gone, and no mark says so */
+            marks_put_slot(step->index, number, true);
+        }
+    }
+    if (result != TORC_OK) {
+        return note(step, result == TORC_ETOOBIG ? FEED_HEAVY : FEED_BLOCKED);
+    }
+    step->indexed_keys++;
+    step->has_progressed = true;
+    return true;
+}
+
+static void index_marked_keys(struct step *step, struct mark_batch *batch)
+{
+    while (marks_next_batch(step->index, step->goal->marks, batch)) {
+        for (size_t i = 0; i < batch->count; i++) {
+            struct mark *mark = batch->marks[i];
+            if (!take_turn(step)) {
+                return;
+            }
+            batch->is_done[i] = index_key(step, mark->slot, mark_key(mark), mark);
+        }
+    }
+}
+
+/* ---- keys whose hash fields have expired; only the primary's sweep deletes those ---- */
+
+struct stale_key {
+    struct buf *name; /* NULL: the name is not needed */
+    uint16_t slot;
+};
+
+static void copy_stale_key(void *context, unsigned slot, struct bytes name)
+{
+    struct stale_key *key = context;
+    key->slot = (uint16_t)slot;
+    if (key->name != NULL) {
+        buf_reset(key->name, KEYS_BYTES_KEPT);
+        buf_append(key->name, name.data, name.size);
+    }
+}
+
+static void index_stale_keys(struct step *step)
+{
+    struct stale_key key = {.name = &step->own->key};
+    while (index_scan_stale(step->index->entries, step->goal->now_ms, 1, copy_stale_key, &key) >
+               0 &&
+           take_turn(step)) {
+        if (key.name->failed || !index_key(step, key.slot, buf_bytes(key.name), NULL)) {
+            (void)note(step, FEED_BLOCKED);
+            return;
+        }
+    }
+}
+
+/* ---- whole slots ---- */
+
+static bool is_rebuilding_for(const struct search_index *index, const struct feed_goal *goal)
+{
+    return index->rebuild.stage != REBUILD_NONE &&
+           (goal->marks.slots == NULL || slot_set_has(goal->marks.slots, index->rebuild.slot));
+}
+
+static void end_rebuild(struct rebuild *rebuild)
+{
+    rebuild->stage = REBUILD_NONE;
+    buf_reset(&rebuild->found, KEYS_BYTES_KEPT);
+}
+
+/* The slot will be rebuilt from the start. */
+static void put_off_rebuild(struct search_index *index)
+{
+    marks_put_slot(index, index->rebuild.slot, true);
+    end_rebuild(&index->rebuild);
+}
+
+/* From here on each change in the slot gets a mark, so the scan need not see the changes. No
+ * transaction may have written in the slot yet: a deletion that it undoes would have no mark. */
+static void begin_rebuild(struct step *step, uint16_t number)
+{
+    struct search_index *index = step->index;
+    struct slot *slot = lock_slot(step, number, NULL);
+    if (slot == NULL) {
+        return;
+    }
+    struct keyspace *keys = keyspace_in(slot_keys(slot), index->schema->database);
+    struct keyspace *incoming = keyspace_in(slot->incoming, index->schema->database);
+    if (keys == NULL || incoming == NULL) {
+        slot_unlock(slot);
+        (void)note(step, FEED_BLOCKED);
+        return;
+    }
+    keyspace_observe(keys);
+    keyspace_observe(incoming);
+    marks_put_slot(index, number, false);
+    const bool has_keys = keyspace_count(keys) > 0;
+    slot_unlock(slot);
+    step->has_progressed = true;
+    if (has_keys || index_has_slot(index->entries, number)) {
+        if (index->rebuild.stage != REBUILD_NONE) {
+            put_off_rebuild(index); /* a query needs this slot, and not the other */
+        }
+        index->rebuild.stage = REBUILD_CLEARING;
+        index->rebuild.slot = number;
+        index->rebuild.cursor = 0;
+    }
+}
+
+static void collect_key(void *context, const struct object *object)
+{
+    struct search_index *index = context;
+    if (object_type(object) == index->schema->source &&
+        schema_covers(index->schema, object_key(object))) {
+        write_bytes32(&index->rebuild.found, object_key(object));
+    }
+}
+
+/* Waits for a transaction that has written in the slot: a key that it has deleted may come back. */
+static bool scan_some(struct step *step)
+{
+    struct search_index *index = step->index;
+    struct rebuild *rebuild = &index->rebuild;
+    struct slot *slot = lock_slot(step, rebuild->slot, NULL);
+    if (slot == NULL) {
+        return false;
+    }
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), index->schema->database);
+    const uint64_t cursor = keyspace_scan(keys, rebuild->cursor, SCAN_KEYS, collect_key, index);
+    slot_unlock(slot);
+    if (rebuild->found.failed) {
+        buf_deinit(&rebuild->found);
+        return note(step, FEED_BLOCKED);
+    }
+    rebuild->cursor = cursor;
+    rebuild->stage = cursor == 0 ? REBUILD_ENDING : REBUILD_SCANNING;
+    return true;
+}
+
+static bool index_found_key(struct step *step)
+{
+    struct rebuild *rebuild = &step->index->rebuild;
+    struct reader found;
+    /* No client waits for a rebuild at admission, so nothing else keeps it within --memory. */
+    feed_account(step->index);
+    if (ledger_is_full(step->thread->node)) {
+        return note(step, FEED_NO_ROOM);
+    }
+    reader_init(&found, buf_bytes(&rebuild->found));
+    if (!index_key(step, rebuild->slot, read_bytes32(&found, SIZE_MAX), NULL)) {
+        return false;
+    }
+    buf_consume(&rebuild->found, buf_size(&rebuild->found) - reader_left(&found));
+    return true;
+}
+
+/* False if the rebuild cannot go on now. */
+static bool go_on_rebuilding(struct step *step)
+{
+    struct search_index *index = step->index;
+    struct rebuild *rebuild = &index->rebuild;
+    if (buf_size(&rebuild->found) > 0) {
+        return index_found_key(step);
+    }
+    switch (rebuild->stage) {
+    case REBUILD_CLEARING:
+        if (!index_clear_slot_some(index->entries, rebuild->slot,
+                                   index->has_graph ? 1 : CLEAR_ENTRIES)) {
+            rebuild->stage = REBUILD_SCANNING;
+        }
+        return true;
+    case REBUILD_SCANNING: return scan_some(step);
+    case REBUILD_ENDING:
+    case REBUILD_NONE: break;
+    }
+    end_rebuild(rebuild);
+    return true;
+}
+
+static void rebuild_slots(struct step *step)
+{
+    for (unsigned from = 0;;) {
+        while (is_rebuilding_for(step->index, step->goal)) {
+            if (!take_turn(step) || !go_on_rebuilding(step)) {
+                return;
+            }
+            step->has_progressed = true;
+        }
+        const unsigned slot = marks_next_slot(step->index, step->goal->marks.slots, from);
+        if (slot == SLOT_COUNT || !take_turn(step)) {
+            return;
+        }
+        begin_rebuild(step, (uint16_t)slot);
+        from = slot + 1;
+    }
+}
+
+/* ---- steps ---- */
+
+void feed_account(struct search_index *index)
+{
+    const size_t bytes = sizeof(*index) + index_memory(index->entries);
+    const size_t before = atomic_load_explicit(&index->memory, memory_order_relaxed);
+    atomic_store_explicit(&index->memory, bytes, memory_order_relaxed);
+    atomic_store_explicit(&index->entry_count, index_count(index->entries), memory_order_relaxed);
+    store_account_derived(index->search->node->store, (int64_t)bytes - (int64_t)before);
+}
+
+uint64_t feed_step_end_us(const struct worker *thread)
+{
+    return clock_monotonic_us() + (thread->is_helper ? HELPER_STEP_US : WORKER_STEP_US);
+}
+
+bool feed_has_reached(struct search_index *index, const struct feed_goal *goal)
+{
+    return !is_rebuilding_for(index, goal) && marks_have_reached(index, goal->marks) &&
+           index_scan_stale(index->entries, goal->now_ms, 1, copy_stale_key,
+                            &(struct stale_key){0}) == 0;
+}
+
+struct feed_result feed_step(struct worker *thread, struct search_index *index,
+                             const struct feed_goal *goal, uint64_t end_us)
+{
+    assert(atomic_load(&index->readers) == 0);
+    const uint64_t now_ms = clock_wall_ms();
+    struct step step = {.thread = thread,
+                        .index = index,
+                        .own = &index->search->threads[thread->index],
+                        .goal = goal,
+                        .now_ms = now_ms > goal->now_ms ? now_ms : goal->now_ms,
+                        .end_us = end_us,
+                        .result.held_slot = SLOT_COUNT};
+    struct mark_batch batch = {0};
+    if (index->has_graph && !thread->is_helper) {
+        (void)note(&step, FEED_HEAVY);
+    } else {
+        index_marked_keys(&step, &batch);
+        index_stale_keys(&step);
+        rebuild_slots(&step);
+        feed_account(index);
+        marks_end_batch(index, &batch);
+        document_clear(&step.own->document);
+        atomic_fetch_add_explicit(&index->search->indexed_keys, step.indexed_keys,
+                                  memory_order_relaxed);
+    }
+    if (feed_has_reached(index, goal)) {
+        step.result.state = FEED_DONE;
+    } else if (step.result.state == FEED_DONE) {
+        step.result.state = FEED_MORE; /* marks have come meanwhile */
+    }
+    return step.result;
+}
