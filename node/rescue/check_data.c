@@ -203,8 +203,8 @@ enum check_outcome check_data_main(char **arguments)
         fputs(SAYS "out of memory\n", stderr);
         return outcome;
     }
-    const char *folder = arguments_take(&arguments, CHECK_DATA_OPTION);
-    if (stopped_node_init(&check->node, folder, arguments_take(&arguments, "--state-dir")) &&
+    const char *folder = command_line_take(&arguments, CHECK_DATA_OPTION);
+    if (stopped_node_init(&check->node, folder, command_line_take(&arguments, "--state-dir")) &&
         arguments[0] == NULL) {
         outcome = run(check);
     } else {

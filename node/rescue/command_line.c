@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-const char *arguments_take(char ***arguments, const char *name)
+const char *command_line_take(char ***arguments, const char *name)
 {
     const char *word = (*arguments)[0];
     const size_t size = strlen(name);

@@ -55,11 +55,11 @@ static bool take_option(struct data_export *export, char ***arguments)
         export->replaces = true;
         return true;
     }
-    if ((value = arguments_take(arguments, "--for")) != NULL) {
+    if ((value = command_line_take(arguments, "--for")) != NULL) {
         export->output.family = strcmp(value, "valkey") == 0 ? RDB_FOR_VALKEY : RDB_FOR_REDIS;
         return strcmp(value, "valkey") == 0 || strcmp(value, "redis") == 0;
     }
-    value = arguments_take(arguments, "--memory");
+    value = command_line_take(arguments, "--memory");
     return value != NULL && config_parse_size(bytes_of(value), &export->memory_bytes) &&
            export->memory_bytes <= INT64_MAX / 2;
 }
@@ -67,7 +67,7 @@ static bool take_option(struct data_export *export, char ***arguments)
 static bool parse(struct data_export *export, char **arguments)
 {
     struct folder **end = &export->folders;
-    export->path = arguments_take(&arguments, EXPORT_DATA_OPTION);
+    export->path = command_line_take(&arguments, EXPORT_DATA_OPTION);
     bool is_valid = export->path != NULL && export->path[0] != '-';
     for (size_t count = 0; is_valid && *arguments != NULL;) {
         if (**arguments == '-') {
@@ -82,7 +82,7 @@ static bool parse(struct data_export *export, char **arguments)
         folder->lock_fd = -1;
         end = &folder->next;
         is_valid =
-            stopped_node_init(&folder->node, name, arguments_take(&arguments, "--state-dir"));
+            stopped_node_init(&folder->node, name, command_line_take(&arguments, "--state-dir"));
     }
     return is_valid && export->folders != NULL;
 }
