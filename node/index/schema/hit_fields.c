@@ -106,19 +106,47 @@ static int append_matches(const struct hit_source *source, const struct matches 
     return append_json(source, matches->values, matches->count, out);
 }
 
+/* Keeps only the first value that is not null, where an array stands for its elements. */
+static void choose_first_value(struct matches *matches, struct json_value *value)
+{
+    bool found = false;
+    for (size_t i = 0; i < matches->count && !found; i++) {
+        *value = matches->values[i];
+        if (json_kind(*value) != JSON_ARRAY) {
+            found = json_kind(*value) != JSON_NULL;
+            continue;
+        }
+        struct json_cursor cursor;
+        json_cursor_init(&cursor, *value, 0);
+        while (!found && work_spend(matches->work, 1) && json_next(&cursor, value)) {
+            found = json_kind(*value) != JSON_NULL;
+        }
+    }
+    matches->values = value;
+    matches->count = found;
+}
+
+/* With `is_number`, for hit_field_read_first. */
 static int read_json(const struct hit_field *field, const struct hit_source *source,
-                     struct buf *out)
+                     struct buf *out, bool *is_number)
 {
     if (field->declared == NULL && !field->has_path) {
         return TORC_ENOTFOUND;
     }
     struct buf memory = {0};
     struct matches matches = {.root = json_root(source->object),
-                              .wants_only_first = source->dialect < DIALECT_WITH_ARRAYS,
+                              .wants_only_first =
+                                  source->dialect < DIALECT_WITH_ARRAYS && is_number == NULL,
                               .steps_left = HIT_PATH_STEPS_MAX,
                               .work = source->work,
                               .memory = &memory};
     int status = matches_find(&matches, field->has_path ? &field->path : &field->declared->path);
+    struct json_value first;
+    if (status == 0 && is_number != NULL) {
+        choose_first_value(&matches, &first);
+        *is_number = matches.count > 0 && json_is_number(first);
+        status = work_spend(source->work, 1) ? 0 : TORC_ETOOBIG;
+    }
     status = status != 0 ? status : append_matches(source, &matches, out);
     buf_deinit(&memory);
     return status == TORC_EINVAL ? TORC_ETOOBIG : status;
@@ -188,8 +216,20 @@ int hit_field_read(const struct hit_field *field, const struct hit_source *sourc
     if (object_type(source->object) != source->schema->source) {
         return TORC_ENOTFOUND;
     }
-    return source->schema->source == OBJECT_JSON ? read_json(field, source, out)
+    return source->schema->source == OBJECT_JSON ? read_json(field, source, out, NULL)
                                                  : read_hash(field, source, out);
+}
+
+int hit_field_read_first(const struct hit_field *field, const struct hit_source *source,
+                         struct buf *out, bool *is_number)
+{
+    *is_number = field->declared != NULL && field->declared->type == FIELD_NUMERIC;
+    if (object_type(source->object) != OBJECT_JSON || source->schema->source != OBJECT_JSON) {
+        return hit_field_read(field, source, out);
+    }
+    struct hit_source without_arrays = *source;
+    without_arrays.dialect = DIALECT_WITH_ARRAYS - 1;
+    return read_json(field, &without_arrays, out, is_number);
 }
 
 int hit_fields_visit(const struct hit_source *source, member_visitor *visit, void *context)

@@ -51,6 +51,12 @@ struct hit_source {
 int hit_field_read(const struct hit_field *field, const struct hit_source *source,
                    struct buf *out) TORC_MUST_USE;
 
+/* The same for the value by which the field sorts, in any dialect: of JSON, the first match or
+ * element of a match that is not null. *is_number: the value is a JSON number, or in a NUMERIC
+ * field of a hash. */
+int hit_field_read_first(const struct hit_field *field, const struct hit_source *source,
+                         struct buf *out, bool *is_number) TORC_MUST_USE;
+
 /* Visits all fields of a hash, or the one field "$" of a JSON document. Name and value are borrowed
  * until the visitor returns. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int hit_fields_visit(const struct hit_source *source, member_visitor *visit,

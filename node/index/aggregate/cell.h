@@ -1,0 +1,65 @@
+/*
+ * A cell is one value in a row of FT.AGGREGATE: null, a number, a text or a list. This module
+ * orders, encodes and prints cells. A cell borrows its bytes. Pure.
+ */
+#ifndef TORC_NODE_INDEX_AGGREGATE_CELL_H
+#define TORC_NODE_INDEX_AGGREGATE_CELL_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/bytes.h"
+#include "base/codec.h"
+#include "node/resp/reply.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The numbers are sent between nodes. */
+enum cell_kind { CELL_NULL = 0, CELL_NUMBER = 1, CELL_TEXT = 2, CELL_LIST = 3 };
+
+/* Zeroed = null. */
+struct cell {
+    enum cell_kind kind;
+    union {
+        double number;      /* made by cell_of_number */
+        struct bytes bytes; /* a text, or a list's numbers and texts as cell_write encodes them */
+    };
+};
+
+/* There is only one zero and one NaN, so equal cells have equal encodings. */
+struct cell cell_of_number(double number);
+
+static inline struct cell cell_of_text(struct bytes text)
+{
+    return (struct cell){.kind = CELL_TEXT, .bytes = text};
+}
+
+/* How many bytes the cell borrows. */
+static inline size_t cell_size(const struct cell *cell)
+{
+    return cell->kind == CELL_TEXT || cell->kind == CELL_LIST ? cell->bytes.size : 0;
+}
+
+/* The steps of `struct work` that it takes to look at the whole cell. */
+static inline uint64_t cell_steps(const struct cell *cell)
+{
+    return 1 + cell_size(cell) / (cell->kind == CELL_LIST ? 8 : 64);
+}
+
+/* True for a number, and for a text that reads as a number. */
+bool cell_to_number(const struct cell *cell, double *number) TORC_MUST_USE;
+/* False for null, 0, NaN, and an empty text or list. */
+bool cell_is_true(const struct cell *cell);
+/* As memcmp. The order is total: null, numbers, NaN, texts bytewise, lists by their elements. */
+int cell_compare(const struct cell *a, const struct cell *b);
+
+void cell_write(struct buf *out, const struct cell *cell);
+/* Borrows from the reader's input. For malformed input the reader fails, and the cell is null. */
+struct cell cell_read(struct reader *reader);
+/* Takes the first element from the bytes of a list. False if no element is left. */
+bool cell_take_element(struct bytes *rest, struct cell *element) TORC_MUST_USE;
+
+/* As in Redis, a number is a bulk string: a whole number in full, any other with 12 digits. */
+void cell_reply(struct reply_writer *writer, const struct cell *cell);
+
+#endif
