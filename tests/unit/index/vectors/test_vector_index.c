@@ -210,8 +210,12 @@ static struct vector_neighbour found_at(size_t index)
     return ((const struct vector_neighbour *)(const void *)buf_head(&found))[index];
 }
 
-/* Checks all that HNSW promises too. Returns how many entries are missing that are nearer than the
- * last result, or within the radius. */
+static int compare_numbers(const void *a, const void *b)
+{
+    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
+}
+
+/* Checks all that HNSW promises too. Returns how many of the true neighbours are missing. */
 static size_t misses_of(const struct point *query, struct vector_search search)
 {
     REQUIRE(try_search(query, search) == 0);
@@ -242,14 +246,26 @@ static size_t misses_of(const struct point *query, struct vector_search search)
     REQUIRE(!search.by_radius || last.distance < search.radius + tolerance);
 
     const double limit = (search.by_radius ? search.radius : last.distance) - tolerance;
-    size_t misses = 0;
+    double missing[ENTRIES_MAX];
+    size_t count = 0;
     for (uint32_t entry = 0; entry < ENTRIES_MAX; entry++) {
-        misses += passes[entry] && naive_distance(query, entry) < limit ? 1 : 0;
+        missing[count] = passes[entry] ? naive_distance(query, entry) : INFINITY;
+        count += missing[count] < limit ? 1 : 0;
+    }
+    if (search.by_radius) {
+        return count;
+    }
+    /* The nearest missing entry displaces the farthest result, and so on. */
+    qsort(missing, count, sizeof *missing, compare_numbers);
+    size_t misses = 0;
+    while (misses < count && misses < search.k &&
+           missing[misses] < found_at(search.k - 1 - misses).distance) {
+        misses++;
     }
     return misses;
 }
 
-/* A lower bound on the share of the true neighbours that is found. */
+/* The share of the true neighbours that is found. */
 static double recall_of(struct vector_search search, size_t queries)
 {
     size_t misses = 0;
@@ -489,7 +505,8 @@ START_TEST(the_graph_stays_good_while_vectors_are_replaced)
         add(entry, random_point());
     }
     check_graph();
-    REQUIRE(recall_of(search, 40) > 0.95);
+    /* IP is no metric: among vectors of different lengths a mended graph is a little worse. */
+    REQUIRE(recall_of(search, 40) > (options.metric == VECTOR_IP ? 0.93 : 0.98));
     REQUIRE(INT64_MAX - work.steps_left < 3000); /* less than a scan */
     REQUIRE(allocated < memory + memory / 5);
     end();
@@ -583,6 +600,22 @@ START_TEST(the_links_to_one_vertex_are_limited)
     REQUIRE(entry_table_first(&vectors->table, 499)->lowest.in_count == 128 + 4 * options.m);
     REQUIRE(try_search(&points[0][0], (struct vector_search){.k = 1}) == 0);
     REQUIRE(found_at(0).entry == 1499);
+    end();
+}
+END_TEST
+
+/* With a small M, pruning can take the last link to a vertex. */
+START_TEST(pruned_vertices_stay_within_reach)
+{
+    struct vector_options chosen = graph_options(VECTOR_L2, 5);
+    chosen.m = 3;
+    begin(chosen, 10);
+    fill(2000);
+    size_t unreachable = 0;
+    for (uint32_t entry = 0; entry < 2000; entry++) {
+        unreachable += entry_table_first(&vectors->table, entry)->lowest.in_count == 0 ? 1 : 0;
+    }
+    REQUIRE(unreachable == 0);
     end();
 }
 END_TEST
@@ -697,6 +730,7 @@ int main(void)
     tcase_add_test(tests, equal_vectors_are_all_found_and_trap_no_search);
     tcase_add_test(tests, an_entry_with_several_vectors_is_found_once);
     tcase_add_test(tests, the_links_to_one_vertex_are_limited);
+    tcase_add_test(tests, pruned_vertices_stay_within_reach);
     tcase_add_test(tests, an_index_without_its_graph_is_flat);
     tcase_add_loop_test(tests, refused_work_and_lack_of_memory_end_a_search, 0, 2);
     tcase_add_loop_test(tests, lack_of_memory_leaves_the_index_consistent, 0, 2);
