@@ -52,96 +52,118 @@ static size_t sort_text_size(const struct schema_field *field, const struct docu
     return values->has_sort_value && field->type != FIELD_NUMERIC ? values->sort_text.size : 0;
 }
 
+/* From the start of a section with so many values. */
+static size_t sort_text_offset(const struct schema_field *field, size_t count)
+{
+    const size_t each = field_has_terms(field)        ? sizeof(uint64_t) + sizeof(uint32_t)
+                        : field->type == FIELD_VECTOR ? 0
+                                                      : sizeof(uint64_t);
+    return sizeof(struct section) + count * each;
+}
+
 static size_t section_size(const struct schema_field *field, const struct document_field *values)
 {
-    const size_t codes = field->type == FIELD_VECTOR ? 0 : values->count;
-    return sizeof(struct section) + codes * sizeof(uint64_t) +
-           aligned(sort_text_size(field, values));
+    return aligned(sort_text_offset(field, values->count) + sort_text_size(field, values));
 }
 
 /* False if there is no memory. The section then has the codes whose terms were retained. */
 static bool write_terms(struct lexicon *lexicon, const struct schema_field *field,
-                        const struct document_field *values, struct section *section)
+                        const struct document_field *values, struct entry *entry,
+                        struct section *section)
 {
-    for (uint32_t i = 0; i < values->count; i++) {
-        struct document_word word = field->type == FIELD_TEXT
-                                        ? values->words[i]
-                                        : (struct document_word){.word = values->tags[i]};
+    const uint32_t count = values->count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct document_word word = {0};
+        if (field->type == FIELD_TAG) {
+            word.word = values->tags[i];
+        } else {
+            word = values->words[i];
+            word.stem.size = field->no_stem ? 0 : word.stem.size;
+            entry->length += word.word.size > 0;
+        }
         uint32_t term;
-        word.stem.size = field->no_stem ? 0 : word.stem.size;
         if (lexicon_retain(lexicon, word.word, word.stem, &term) != 0) {
+            section->count = i;
             return false;
         }
-        section->codes[section->count++] = (uint64_t)term << CODE_TERM_SHIFT | word.position;
+        section->codes[i] = (uint64_t)term << CODE_TERM_SHIFT | word.position;
+        section_places(section)[i] = NO_PLACE;
     }
     return true;
 }
 
-static bool write_codes(struct index *index, const struct schema_field *field,
-                        const struct document_field *values, struct section *section)
+static uint64_t digest_of_vectors(const struct document_field *values, uint64_t digest)
 {
-    if (field_has_terms(field)) {
-        return write_terms(&index->fields[field->number].lexicon, field, values, section);
-    }
     for (uint32_t i = 0; i < values->count; i++) {
-        if (field->type == FIELD_VECTOR) {
-            section->vector_digest =
-                XXH3_64bits_withSeed(values->vectors[i].data, values->vectors[i].size,
-                                     section->vector_digest ^ index->seed);
-        } else {
-            section->codes[section->count++] = field->type == FIELD_NUMERIC
-                                                   ? code_of_number(values->numbers[i])
-                                                   : code_of_point(values->points[i]);
+        digest = XXH3_64bits_withSeed(values->vectors[i].data, values->vectors[i].size, digest);
+    }
+    return digest;
+}
+
+/* False if there is no memory. */
+static bool write_codes(struct index *index, const struct schema_field *field,
+                        const struct document_field *values, struct entry *entry,
+                        struct section *section)
+{
+    const uint32_t count = values->count;
+    section->count = count;
+    switch (field->type) {
+    case FIELD_TAG:
+    case FIELD_TEXT:
+        return write_terms(&index->fields[field->number].lexicon, field, values, entry, section);
+    case FIELD_NUMERIC:
+        section->sort_number = values->sort_number;
+        for (uint32_t i = 0; i < count; i++) {
+            section->codes[i] = code_of_number(values->numbers[i]);
         }
+        break;
+    case FIELD_GEO:
+        for (uint32_t i = 0; i < count; i++) {
+            section->codes[i] = code_of_point(values->points[i]);
+        }
+        break;
+    case FIELD_VECTOR:
+        section->count = 0;
+        section->vector_digest = digest_of_vectors(values, index->seed);
     }
     return true;
 }
 
-static void write_sort_value(const struct schema_field *field, const struct document_field *values,
-                             struct section *section)
+/* Sorts the codes, and returns how many of them repeat a value. */
+static uint32_t sort_section(const struct schema_field *field, struct section *section)
 {
-    const size_t size = sort_text_size(field, values);
-    section->sort_size = values->has_sort_value ? (uint32_t)size : SECTION_NO_SORT_VALUE;
-    if (field->type == FIELD_NUMERIC) {
-        section->sort_number = values->sort_number;
-    } else if (size > 0) {
-        memcpy(section->codes + section->count, values->sort_text.data, size);
-    }
-}
-
-static void count_values(struct entry *entry, const struct schema_field *field,
-                         const struct document_field *values, const struct section *section)
-{
-    const unsigned shift = code_shift(field);
-    entry->records += values->count;
+    const unsigned shift = field_has_terms(field) ? CODE_TERM_SHIFT : 0;
+    uint32_t repeats = 0;
+    codes_sort(section->codes, section->count);
     for (uint32_t i = 1; i < section->count; i++) {
-        entry->records -= section->codes[i] >> shift == section->codes[i - 1] >> shift;
+        repeats += section->codes[i] >> shift == section->codes[i - 1] >> shift;
     }
-    for (uint32_t i = 0; field->type == FIELD_TEXT && i < values->count; i++) {
-        entry->length += values->words[i].word.size > 0;
-    }
+    return repeats;
 }
 
 /* False if there is no memory. */
 static bool write_sections(struct index *index, const struct document *document,
                            struct entry *entry, size_t offset)
 {
-    for (uint32_t i = 0; i < index->schema->field_count; i++) {
-        const struct schema_field *field = &index->schema->fields[i];
-        const struct document_field *values = &document->fields[i];
+    const struct schema_field *field = index->schema->fields;
+    const struct document_field *values = document->fields;
+    for (uint32_t left = index->schema->field_count; left > 0; left--, field++, values++) {
         if (!values->is_present) {
             continue;
         }
         struct section *section = (void *)((char *)entry + offset);
-        *section = (struct section){.vector_digest = 0};
-        entry->sections[i] = (uint32_t)offset;
-        if (!write_codes(index, field, values, section)) {
+        const size_t text_size = sort_text_size(field, values);
+        const size_t text_offset = offset + sort_text_offset(field, values->count);
+        section->sort_size = values->has_sort_value ? (uint32_t)text_size : SECTION_NO_SORT_VALUE;
+        if (text_size > 0) {
+            memcpy((char *)entry + text_offset, values->sort_text.data, text_size);
+        }
+        entry->sections[field->number] = (uint32_t)offset;
+        if (!write_codes(index, field, values, entry, section)) {
             return false;
         }
-        codes_sort(section->codes, section->count);
-        write_sort_value(field, values, section);
-        count_values(entry, field, values, section);
-        offset += section_size(field, values);
+        entry->records += values->count - (section->count > 1 ? sort_section(field, section) : 0);
+        offset = aligned(text_offset + text_size);
     }
     return true;
 }
@@ -195,8 +217,7 @@ void entry_destroy(struct index *index, struct entry *entry)
             continue;
         }
         for (uint32_t at = 0; at < section->count; at++) {
-            lexicon_release(&index->fields[i].lexicon,
-                            (uint32_t)(section->codes[at] >> CODE_TERM_SHIFT));
+            lexicon_release(&index->fields[i].lexicon, code_term(section->codes[at]));
         }
     }
     index->entry_memory -= store_allocated_size(entry);
@@ -214,6 +235,7 @@ struct sort_value entry_sort_value(const struct entry *entry, const struct schem
     }
     return (struct sort_value){
         .kind = SORT_VALUE_TEXT,
-        .text = {(const char *)(section->codes + section->count), section->sort_size},
+        .text = {(const char *)section + sort_text_offset(field, section->count),
+                 section->sort_size},
     };
 }

@@ -1,15 +1,18 @@
 /*
  * What an index keeps of one key, in one allocation. That is enough to test the key against any
- * query, to score it, to sort it, and to remove it. An entry never changes.
+ * query, to score it, to sort it, and to remove it.
  *
  *      struct entry | offset of each field's section | name | section | section | ...
- *      struct section | codes, ascending | text to sort by
+ *      struct section | codes, ascending | places (TAG, TEXT) | text to sort by
  *
  * A *code* is a value as an integer:
  *
  *      TAG, TEXT   the term's number in the upper half; a word's position in the lower half
  *      NUMERIC     the bits of the double, changed so that codes are in the order of the numbers
  *      GEO         the geohash
+ *
+ * The first code of each term has a *place*: where the entry is in the term's postings. Places are
+ * all that ever changes in an entry.
  *
  * Internal to node/index/entries. Pure.
  */
@@ -23,11 +26,12 @@
 #include "node/index/schema/schema.h"
 
 #define CODE_TERM_SHIFT 32
+#define NO_PLACE UINT32_MAX
 #define SECTION_NO_SORT_VALUE UINT32_MAX
 
 struct section {
     uint32_t count;     /* of codes */
-    uint32_t sort_size; /* of the text behind the codes, or SECTION_NO_SORT_VALUE */
+    uint32_t sort_size; /* of the text, or SECTION_NO_SORT_VALUE */
     union {
         double sort_number;     /* NUMERIC */
         uint64_t vector_digest; /* VECTOR: tells whether a new entry has the same vectors */
@@ -89,10 +93,15 @@ static inline bool field_has_terms(const struct schema_field *field)
     return field->type == FIELD_TAG || field->type == FIELD_TEXT;
 }
 
-/* A code without so many lower bits is the key under which the field's tree has the entry. */
-static inline unsigned code_shift(const struct schema_field *field)
+static inline uint32_t code_term(uint64_t code)
 {
-    return field_has_terms(field) ? CODE_TERM_SHIFT : 0;
+    return (uint32_t)(code >> CODE_TERM_SHIFT);
+}
+
+/* TAG, TEXT: a place, or NO_PLACE, for each code. */
+static inline uint32_t *section_places(const struct section *section)
+{
+    return (uint32_t *)(section->codes + section->count);
 }
 
 uint64_t code_of_number(double number); /* not NaN */

@@ -81,23 +81,17 @@ int index_count_scope(const struct index *index, struct index_scope scope, struc
     return 0;
 }
 
-#define TAG_STEPS 8 /* for finding the entries of a tag */
-
 int index_tag_values(const struct index *index, size_t field, struct index_scope scope,
                      struct work *work, struct buf *out)
 {
     assert(index->schema->fields[field].type == FIELD_TAG);
-    const struct field_index *tags = &index->fields[field];
-    struct order_cursor terms = lexicon_seek(&tags->lexicon, (struct bytes){0});
+    struct order_cursor terms = lexicon_seek(&index->fields[field].lexicon, (struct bytes){0});
     for (const struct term *term; (term = lexicon_next(&terms)) != NULL;) {
-        struct pair_cursor cursor;
-        pair_cursor_init(&cursor, &tags->values, (struct key_range){term->number, term->number});
-        uint64_t steps = TAG_STEPS;
-        for (struct pair pair; pair_cursor_next(&cursor, &pair); steps = 1) {
-            if (!work_spend(work, steps)) {
+        for (uint32_t place = 0; place < term->entries.count; place++) {
+            if (!work_spend(work, 2)) {
                 return TORC_ETOOBIG;
             }
-            if (entry_is_in_scope(index_entry(index, pair.number), scope)) {
+            if (entry_is_in_scope(index_entry(index, *postings_at(&term->entries, place)), scope)) {
                 write_bytes32(out, term_text(term));
                 break;
             }

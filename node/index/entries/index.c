@@ -63,7 +63,7 @@ struct change {
 };
 
 /* Moves a number from one key of a tree to another. The key 0 means: not in the tree. */
-static int move_number(struct pair_tree *tree, uint32_t number, uint64_t from, uint64_t to)
+static inline int move_number(struct pair_tree *tree, uint32_t number, uint64_t from, uint64_t to)
 {
     if (from == to) {
         return 0;
@@ -74,77 +74,134 @@ static int move_number(struct pair_tree *tree, uint32_t number, uint64_t from, u
     return to == 0 ? 0 : pair_tree_insert(tree, (struct pair){to, number});
 }
 
-/* The keys that a section has in its field's tree, ascending, each once. */
-struct section_keys {
-    const uint64_t *codes;
-    uint32_t at, count;
-    unsigned shift;
+/* Walks over the distinct values of a section, in the order of their codes. */
+struct walk {
+    const struct section *section; /* may be NULL */
+    uint32_t at;
 };
 
-#define NO_KEY UINT64_MAX /* behind all keys */
+#define NO_VALUE UINT64_MAX /* behind all values */
 
-static struct section_keys keys_of(const struct entry *entry, const struct schema_field *field)
+static inline uint64_t value_at(struct walk walk, unsigned shift)
 {
-    const struct section *section = entry == NULL ? NULL : entry_section(entry, field->number);
-    return section == NULL
-               ? (struct section_keys){0}
-               : (struct section_keys){section->codes, 0, section->count, code_shift(field)};
+    return walk.section == NULL || walk.at == walk.section->count
+               ? NO_VALUE
+               : walk.section->codes[walk.at] >> shift;
 }
 
-static inline uint64_t next_key(struct section_keys *keys)
+/* Passes `value`, and returns the value after it. */
+static inline uint64_t pass(struct walk *walk, uint64_t value, unsigned shift)
 {
-    if (keys->at == keys->count) {
-        return NO_KEY;
-    }
-    const uint64_t key = keys->codes[keys->at] >> keys->shift;
+    uint64_t next;
     do {
-        keys->at++;
-    } while (keys->at < keys->count && keys->codes[keys->at] >> keys->shift == key);
-    return key;
+        walk->at++;
+    } while ((next = value_at(*walk, shift)) == value);
+    return next;
 }
 
-static int change_values(struct pair_tree *values, const struct schema_field *field,
-                         const struct change *change)
+static int change_codes(struct pair_tree *tree, uint32_t number, struct walk before,
+                        struct walk after)
 {
-    struct section_keys before = keys_of(change->before, field);
-    struct section_keys after = keys_of(change->after, field);
-    uint64_t old_key = next_key(&before), new_key = next_key(&after);
-    while (old_key != NO_KEY || new_key != NO_KEY) {
-        if (old_key < new_key) {
-            pair_tree_remove(values, (struct pair){old_key, change->number});
-            old_key = next_key(&before);
+    uint64_t old_code = value_at(before, 0), new_code = value_at(after, 0);
+    while (old_code != NO_VALUE || new_code != NO_VALUE) {
+        if (old_code < new_code) {
+            pair_tree_remove(tree, (struct pair){old_code, number});
+            old_code = pass(&before, old_code, 0);
             continue;
         }
-        if (old_key == new_key) {
-            old_key = next_key(&before);
-        } else if (pair_tree_insert(values, (struct pair){new_key, change->number}) != 0) {
+        if (old_code == new_code) {
+            old_code = pass(&before, old_code, 0);
+        } else if (pair_tree_insert(tree, (struct pair){new_code, number}) != 0) {
             return TORC_ENOMEM;
         }
-        new_key = next_key(&after);
+        new_code = pass(&after, new_code, 0);
+    }
+    return 0;
+}
+
+/* Takes an entry out of a term's postings, and tells the entry that moves into its place. */
+static void leave_postings(struct index *index, size_t field, uint64_t term, uint32_t place)
+{
+    struct lexicon *lexicon = &index->fields[field].lexicon;
+    struct postings *postings = &lexicon_term(lexicon, (uint32_t)term)->entries;
+    const uint32_t moved = postings_remove(postings, place, &lexicon->postings_memory);
+    if (place < postings->count) {
+        const struct section *section = entry_section(index_entry(index, moved), field);
+        uint32_t *moved_place = section_places(section) +
+                                codes_find(section->codes, section->count, term << CODE_TERM_SHIFT);
+        assert(*moved_place == postings->count);
+        *moved_place = place;
+    }
+}
+
+static int change_terms(struct index *index, size_t field, uint32_t number, struct walk before,
+                        struct walk after)
+{
+    struct lexicon *lexicon = &index->fields[field].lexicon;
+    uint64_t old_term = value_at(before, CODE_TERM_SHIFT);
+    uint64_t new_term = value_at(after, CODE_TERM_SHIFT);
+    while (old_term != NO_VALUE || new_term != NO_VALUE) {
+        uint32_t place = NO_PLACE;
+        if (old_term <= new_term) {
+            const uint64_t term = old_term;
+            place = section_places(before.section)[before.at];
+            section_places(before.section)[before.at] = NO_PLACE;
+            old_term = pass(&before, term, CODE_TERM_SHIFT);
+            if (term < new_term) {
+                if (place != NO_PLACE) {
+                    leave_postings(index, field, term, place);
+                }
+                continue;
+            }
+        } else {
+            struct postings *postings = &lexicon_term(lexicon, (uint32_t)new_term)->entries;
+            place = postings->count;
+            if (postings_add(postings, number, &lexicon->postings_memory) != 0) {
+                return TORC_ENOMEM;
+            }
+        }
+        section_places(after.section)[after.at] = place;
+        new_term = pass(&after, new_term, CODE_TERM_SHIFT);
     }
     return 0;
 }
 
 /* A cache renews the expiry of a key at each hit, and a graph would take long to follow that. */
-static int change_vectors(struct vector_index *vectors, size_t field, const struct change *change,
-                          const struct document *document)
+static int change_vectors(struct vector_index *vectors, uint32_t number,
+                          const struct section *before, const struct section *after,
+                          const struct document_field *values)
 {
-    const struct section *before =
-        change->before == NULL ? NULL : entry_section(change->before, field);
-    const struct section *after =
-        change->after == NULL ? NULL : entry_section(change->after, field);
     if (before != NULL && after != NULL && before->vector_digest == after->vector_digest) {
         return 0;
     }
     if (before != NULL) {
-        vector_index_remove(vectors, change->number);
+        vector_index_remove(vectors, number);
     }
     int result = 0;
-    for (uint32_t i = 0; after != NULL && i < document->fields[field].count && result == 0; i++) {
-        result = vector_index_add(vectors, change->number, document->fields[field].vectors[i]);
+    for (uint32_t i = 0; after != NULL && i < values->count && result == 0; i++) {
+        result = vector_index_add(vectors, number, values->vectors[i]);
         assert(result != TORC_EINVAL);
     }
     return result;
+}
+
+static int change_field(struct index *index, size_t field, const struct change *change,
+                        const struct document *document)
+{
+    const struct walk before = {
+        change->before == NULL ? NULL : entry_section(change->before, field), 0};
+    const struct walk after = {change->after == NULL ? NULL : entry_section(change->after, field),
+                               0};
+    switch (index->schema->fields[field].type) {
+    case FIELD_TAG:
+    case FIELD_TEXT: return change_terms(index, field, change->number, before, after);
+    case FIELD_NUMERIC:
+    case FIELD_GEO:
+        return change_codes(&index->fields[field].values, change->number, before, after);
+    case FIELD_VECTOR: break;
+    }
+    return change_vectors(index->fields[field].vectors, change->number, before.section,
+                          after.section, after.section == NULL ? NULL : &document->fields[field]);
 }
 
 /* `document` is that of change->after. A failure leaves some ways of either entry. Removing both
@@ -163,10 +220,7 @@ static int change_ways(struct index *index, const struct change *change,
     }
     int result = 0;
     for (uint32_t i = 0; i < index->schema->field_count && result == 0; i++) {
-        const struct schema_field *field = &index->schema->fields[i];
-        result = field->type == FIELD_VECTOR
-                     ? change_vectors(index->fields[i].vectors, i, change, document)
-                     : change_values(&index->fields[i].values, field, change);
+        result = change_field(index, i, change, document);
     }
     return result;
 }
@@ -198,12 +252,16 @@ static struct entry *find(const struct index *index, unsigned slot, struct bytes
     return NULL;
 }
 
-/* Undoes tallies_add and entry_create. */
-static void discard(struct index *index, struct entry *entry)
+static int count_in(struct index *index, const struct entry *entry)
+{
+    const struct tally tally = entry_tally(entry);
+    return tallies_add(&index->tallies, entry->slot, &tally);
+}
+
+static void count_out(struct index *index, const struct entry *entry)
 {
     const struct tally tally = entry_tally(entry);
     tallies_subtract(&index->tallies, entry->slot, &tally);
-    entry_destroy(index, entry);
 }
 
 static void remove_entry(struct index *index, struct pair place)
@@ -213,31 +271,19 @@ static void remove_entry(struct index *index, struct pair place)
     const bool removed = pair_tree_remove(&index->names, place);
     assert(removed);
     numbering_remove(&index->entries, place.number);
-    discard(index, entry);
-}
-
-/* Creates an entry and counts it. NULL if there is no memory. */
-static struct entry *prepare(struct index *index, const struct index_key *key,
-                             const struct document *document)
-{
-    struct entry *entry = entry_create(index, key, document);
-    if (entry == NULL) {
-        return NULL;
-    }
-    const struct tally tally = entry_tally(entry);
-    if (tallies_add(&index->tallies, key->slot, &tally) != 0) {
-        entry_destroy(index, entry);
-        return NULL;
-    }
-    return entry;
+    count_out(index, entry);
+    entry_destroy(index, entry);
 }
 
 /* Moves the entry, also on failure. */
 static int add_entry(struct index *index, struct pair place, struct entry *entry,
                      const struct document *document)
 {
+    if (count_in(index, entry) != 0) {
+        goto err_after_create;
+    }
     if (numbering_add(&index->entries, entry, &place.number) != 0) {
-        goto err_after_prepare;
+        goto err_after_count;
     }
     if (pair_tree_insert(&index->names, place) != 0) {
         goto err_after_number;
@@ -250,9 +296,31 @@ static int add_entry(struct index *index, struct pair place, struct entry *entry
 
 err_after_number:
     numbering_remove(&index->entries, place.number);
-err_after_prepare:
-    discard(index, entry);
+err_after_count:
+    count_out(index, entry);
+err_after_create:
+    entry_destroy(index, entry);
     return TORC_ENOMEM;
+}
+
+/* Moves `after`, also on failure. The caller must then remove `before`. */
+static int replace_entry(struct index *index, uint32_t number, struct entry *before,
+                         struct entry *after, const struct document *document)
+{
+    if (change_ways(index, &(struct change){number, before, after}, document) != 0) {
+        remove_ways(index, number, after);
+        entry_destroy(index, after);
+        return TORC_ENOMEM;
+    }
+    if (before->records != after->records || before->length != after->length ||
+        before->has_failed != after->has_failed) {
+        const int result = count_in(index, after);
+        assert(result == 0); /* `before` is still counted in the slot */
+        count_out(index, before);
+    }
+    *numbering_place(&index->entries, number) = after;
+    entry_destroy(index, before);
+    return 0;
 }
 
 int index_put(struct index *index, const struct index_key *key, const struct document *document)
@@ -260,21 +328,15 @@ int index_put(struct index *index, const struct index_key *key, const struct doc
     struct pair place;
     struct entry *before = find(index, key->slot, key->name, &place);
     /* The old entry still holds its terms, so that a term of both entries keeps its number. */
-    struct entry *after = prepare(index, key, document);
+    struct entry *after = entry_create(index, key, document);
     if (before == NULL) {
         return after == NULL ? TORC_ENOMEM : add_entry(index, place, after, document);
     }
-    if (after != NULL) {
-        if (change_ways(index, &(struct change){place.number, before, after}, document) == 0) {
-            *numbering_place(&index->entries, place.number) = after;
-            discard(index, before);
-            return 0;
-        }
-        remove_ways(index, place.number, after);
-        discard(index, after);
+    if (after == NULL || replace_entry(index, place.number, before, after, document) != 0) {
+        remove_entry(index, place);
+        return TORC_ENOMEM;
     }
-    remove_entry(index, place);
-    return TORC_ENOMEM;
+    return 0;
 }
 
 bool index_remove(struct index *index, unsigned slot, struct bytes name)
@@ -303,6 +365,11 @@ static bool clear_some(struct index *index, struct key_range names, size_t most)
 
 bool index_clear_some(struct index *index, size_t most)
 {
+    for (uint32_t i = 0; i < index->schema->field_count; i++) {
+        if (index->fields[i].vectors != NULL) {
+            vector_index_abandon_graph(index->fields[i].vectors);
+        }
+    }
     return clear_some(index, names_of_slots(0, SLOT_COUNT - 1), most);
 }
 

@@ -31,7 +31,8 @@ struct schema;
  * is no memory. */
 struct index *index_create(const struct schema *schema, uint64_t seed);
 void index_destroy(struct index *index); /* NULL is allowed */
-/* Removes at most `most` entries, so that a large index can be freed in steps. False if no entry is
+/* Removes at most `most` entries, so that a large index can be freed in steps. Do not put
+ * or search afterwards. False if no entry is
  * left. */
 bool index_clear_some(struct index *index, size_t most);
 

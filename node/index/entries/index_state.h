@@ -1,10 +1,11 @@
 /*
- * The inside of an index. Each entry has a number, and trees of pairs lead to these numbers:
+ * The inside of an index. Each entry has a number, and there are several *ways* to that number:
  *
  *      names       slot, hash of the key ─┐
  *      expiries    time ──────────────────┤
- *      a field     term, number or point ─┼─► entry number ──► entries ──► struct entry
- *      a field's vectors ─────────────────┘
+ *      a field     number or point ───────┼─► entry number ──► entries ──► struct entry
+ *                  term ──► postings ─────┤
+ *                  vector ────────────────┘
  *
  * Internal to node/index/entries.
  */
@@ -20,7 +21,7 @@
 #define NAME_HASH_BITS 48 /* in a key of `names`, below the slot */
 
 struct field_index {
-    struct pair_tree values;      /* see code_shift */
+    struct pair_tree values;      /* NUMERIC, GEO: by code */
     struct lexicon lexicon;       /* TAG, TEXT */
     struct vector_index *vectors; /* VECTOR */
 };

@@ -14,14 +14,6 @@ void lexicon_init(struct lexicon *lexicon)
     order_init(&lexicon->order);
 }
 
-void lexicon_deinit(struct lexicon *lexicon)
-{
-    numbering_deinit(&lexicon->numbers, NULL);
-    pair_tree_deinit(&lexicon->stems);
-    order_deinit(&lexicon->order);
-    table_clear(&lexicon->table);
-}
-
 /* The term is at the first aligned address behind the object's value. */
 static struct term *term_of(const struct object *object)
 {
@@ -30,6 +22,18 @@ static struct term *term_of(const struct object *object)
     }
     const char *end = object_key_data(object) + object_key_size(object) + sizeof(same_score);
     return (void *)(end + -(uintptr_t)end % alignof(struct term));
+}
+
+void lexicon_deinit(struct lexicon *lexicon)
+{
+    struct order_cursor cursor = order_seek(&lexicon->order, 0);
+    for (struct term *term; (term = term_of(order_next(&cursor))) != NULL;) {
+        postings_deinit(&term->entries, &lexicon->postings_memory);
+    }
+    numbering_deinit(&lexicon->numbers, NULL);
+    pair_tree_deinit(&lexicon->stems);
+    order_deinit(&lexicon->order);
+    table_clear(&lexicon->table);
 }
 
 static struct term *find(const struct lexicon *lexicon, struct bytes text, uint64_t hash)
@@ -128,11 +132,12 @@ int lexicon_retain(struct lexicon *lexicon, struct bytes text, struct bytes stem
 
 void lexicon_release(struct lexicon *lexicon, uint32_t number)
 {
-    struct term *term = *numbering_place(&lexicon->numbers, number);
+    struct term *term = lexicon_term(lexicon, number);
     assert(term->references > 0);
     if (--term->references > 0) {
         return;
     }
+    assert(term->entries.count == 0);
     const struct bytes text = term_text(term);
     const uint64_t hash = key_hash(text);
     const struct object *removed = order_remove(&lexicon->order, rank_of(lexicon, text));
@@ -172,7 +177,7 @@ const struct term *lexicon_next_with_stem(const struct lexicon *lexicon, struct 
                                           struct pair_cursor *cursor)
 {
     for (struct pair pair; pair_cursor_next(cursor, &pair);) {
-        const struct term *term = *numbering_place(&lexicon->numbers, pair.number);
+        const struct term *term = lexicon_term(lexicon, pair.number);
         if (bytes_equal(stem_of(term), stem)) {
             return term;
         }

@@ -16,12 +16,14 @@
 #include "base/bytes.h"
 #include "node/index/entries/numbering.h"
 #include "node/index/entries/pair_tree.h"
+#include "node/index/entries/postings.h"
 #include "node/store/table/table.h"
 #include "node/store/types/zset/order.h"
 
 /* Lies in the allocation of an object, whose key is the term's text. */
 struct term {
     struct object *object;
+    struct postings entries;
     uint64_t references; /* occurrences in all entries */
     uint32_t number;
     uint32_t stem_size; /* 0: the term is not found by a stem */
@@ -33,6 +35,7 @@ struct lexicon {
     struct order order;
     struct pair_tree stems;
     struct numbering numbers;
+    size_t postings_memory; /* bytes allocated for the entries of all terms */
 };
 
 void lexicon_init(struct lexicon *lexicon);
@@ -46,7 +49,7 @@ static inline size_t lexicon_count(const struct lexicon *lexicon)
 static inline size_t lexicon_memory(const struct lexicon *lexicon)
 {
     return lexicon->table.memory + lexicon->order.memory + lexicon->stems.memory +
-           lexicon->numbers.memory;
+           lexicon->numbers.memory + lexicon->postings_memory;
 }
 
 /* Adds a reference to a term, which is created if it is new. `stem` may be empty, and is the same
@@ -57,6 +60,11 @@ void lexicon_release(struct lexicon *lexicon, uint32_t number);
 
 /* Terms and cursors are valid until the lexicon changes. NULL means that there is no term. */
 const struct term *lexicon_find(const struct lexicon *lexicon, struct bytes text);
+
+static inline struct term *lexicon_term(const struct lexicon *lexicon, uint32_t number)
+{
+    return *numbering_place(&lexicon->numbers, number);
+}
 
 static inline struct bytes term_text(const struct term *term)
 {

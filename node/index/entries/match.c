@@ -38,7 +38,7 @@ static struct occurrences occurrences_of(struct search_plan *plan, const struct 
 static bool next_occurrence(struct occurrences *walk, uint32_t *position)
 {
     while (walk->term_count > 0 && walk->code_count > 0) {
-        const uint64_t term = *walk->codes >> CODE_TERM_SHIFT;
+        const uint64_t term = code_term(*walk->codes);
         if (term == *walk->terms) {
             *position = (uint32_t)*walk->codes++;
             walk->code_count--;

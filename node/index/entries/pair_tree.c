@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
+#include "node/store/store.h"
 
 #include <assert.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 /* A new level takes some thirty times as many insertions as the level before it. */
 #define HEIGHT_MAX 12u
 
-/* A search ignores the first pair of a branch: whatever is less belongs to the first child too. */
+/* The first pair of a branch is (0, 0), so that every pair has a child. */
 struct branch {
     struct pair_node node;
     uint32_t sizes[PAIR_NODE_MAX];
@@ -40,12 +41,13 @@ static void set_pair(struct pair_node *node, uint32_t at, struct pair pair)
     node->numbers[at] = pair.number;
 }
 
-/* `level` is 0 for a leaf. */
-static struct pair_node *create_node(struct pair_tree *tree, unsigned level)
+/* `height` is 0 for a leaf. */
+static struct pair_node *create_node(struct pair_tree *tree, unsigned height)
 {
     struct pair_node *node =
-        store_allocate(level == 0 ? sizeof(struct pair_node) : sizeof(struct branch));
+        store_allocate(height == 0 ? sizeof(struct pair_node) : sizeof(struct branch));
     if (node != NULL) {
+        memset(node, 0xff, sizeof(*node));
         node->count = 0;
         tree->memory += store_allocated_size(node);
     }
@@ -58,10 +60,10 @@ static void destroy_node(struct pair_tree *tree, struct pair_node *node)
     store_release(node);
 }
 
-static void destroy_below(struct pair_tree *tree, struct pair_node *node, unsigned level)
+static void destroy_below(struct pair_tree *tree, struct pair_node *node, unsigned height)
 {
-    for (uint32_t i = 0; level > 0 && i < node->count; i++) {
-        destroy_below(tree, as_branch(node)->children[i], level - 1);
+    for (uint32_t i = 0; height > 0 && i < node->count; i++) {
+        destroy_below(tree, as_branch(node)->children[i], height - 1);
     }
     destroy_node(tree, node);
 }
@@ -78,12 +80,12 @@ void pair_tree_deinit(struct pair_tree *tree)
 /* Copies the items of `source` from `from` on to `target` at `to`, where they then are the last.
  * The two may be the same node. */
 static inline void move_tail(struct pair_node *target, uint32_t to, struct pair_node *source,
-                             uint32_t from, unsigned level)
+                             uint32_t from, unsigned height)
 {
     const size_t count = source->count - from;
     memmove(target->keys + to, source->keys + from, count * sizeof(uint64_t));
     memmove(target->numbers + to, source->numbers + from, count * sizeof(uint32_t));
-    if (level > 0) {
+    if (height > 0) {
         memmove(as_branch(target)->sizes + to, as_branch(source)->sizes + from,
                 count * sizeof(uint32_t));
         memmove(as_branch(target)->children + to, as_branch(source)->children + from,
@@ -92,42 +94,59 @@ static inline void move_tail(struct pair_node *target, uint32_t to, struct pair_
     target->count = to + (uint32_t)count;
 }
 
+static inline void remove_item(struct pair_node *node, uint32_t at, unsigned height)
+{
+    move_tail(node, at, node, at + 1, height);
+    node->keys[node->count] = UINT64_MAX;
+}
+
 /* ---- finding ---- */
 
-/* The first position from `at` on whose pair is not less than (key, number). */
-static inline uint32_t first_not_less(const struct pair_node *node, size_t at, uint64_t key,
-                                      uint64_t number)
+/* The position of the first pair that is not less than `pair`. A binary search without a branch,
+ * since no processor can predict its way. */
+static inline uint32_t first_not_less(const struct pair_node *node, struct pair pair)
 {
-    for (size_t end = node->count; at < end;) {
-        const size_t middle = (at + end) / 2;
-        const uint64_t other = node->keys[middle];
-        if (other < key || (other == key && node->numbers[middle] < number)) {
-            at = middle + 1;
-        } else {
-            end = middle;
-        }
+    size_t at = 0;
+#pragma GCC unroll 6
+    for (size_t step = (PAIR_NODE_MAX + 1) / 2; step > 0; step /= 2) {
+        const uint64_t bound = pair.key + (node->numbers[at + step - 1] < pair.number);
+        at += step & -(size_t)(node->keys[at + step - 1] < bound);
     }
     return (uint32_t)at;
 }
 
 static inline uint32_t child_for(const struct branch *branch, struct pair pair)
 {
-    return first_not_less(&branch->node, 1, pair.key, (uint64_t)pair.number + 1) - 1;
+    return first_not_less(&branch->node, (struct pair){pair.key, pair.number + 1}) - 1;
+}
+
+/* A binary search would wait for one cache line after the other. The levels further up are few,
+ * and stay in the cache. `height` is the child's. */
+static inline struct pair_node *enter(const struct branch *branch, uint32_t child, unsigned height)
+{
+    struct pair_node *node = branch->children[child];
+    if (height <= 1) {
+#pragma GCC unroll 12
+        for (size_t at = 0; at < sizeof(*node); at += CACHE_LINE) {
+            __builtin_prefetch((const char *)node + at);
+        }
+    }
+    return node;
 }
 
 static size_t count_less(const struct pair_tree *tree, uint64_t key)
 {
     struct pair_node *node = tree->root;
     size_t count = 0;
-    for (unsigned level = tree->height; level > 0; level--) {
+    for (unsigned height = tree->height; height > 0; height--) {
         const struct branch *branch = as_branch(node);
         const uint32_t child = child_for(branch, (struct pair){key, 0});
         for (uint32_t i = 0; i < child; i++) {
             count += branch->sizes[i];
         }
-        node = branch->children[child];
+        node = enter(branch, child, height - 1);
     }
-    return count + first_not_less(node, 0, key, 0);
+    return count + first_not_less(node, (struct pair){key, 0});
 }
 
 size_t pair_tree_count(const struct pair_tree *tree, struct key_range range)
@@ -144,15 +163,15 @@ static void seek(struct pair_cursor *cursor, struct pair pair)
     static const struct pair_node no_leaf;
     struct pair_node *node = cursor->tree->root;
     cursor->next_leaf = (struct pair){PAIR_KEY_MAX + 1, 0};
-    for (unsigned level = cursor->tree->height; level > 0; level--) {
+    for (unsigned height = cursor->tree->height; height > 0; height--) {
         const uint32_t child = child_for(as_branch(node), pair);
         if (child + 1 < node->count) {
             cursor->next_leaf = pair_at(node, child + 1);
         }
-        node = as_branch(node)->children[child];
+        node = enter(as_branch(node), child, height - 1);
     }
     cursor->leaf = node == NULL ? &no_leaf : node;
-    cursor->at = first_not_less(cursor->leaf, 0, pair.key, pair.number);
+    cursor->at = node == NULL ? 0 : first_not_less(node, pair);
 }
 
 void pair_cursor_init(struct pair_cursor *cursor, const struct pair_tree *tree,
@@ -177,27 +196,31 @@ bool pair_cursor_enter_next_leaf(struct pair_cursor *cursor)
 
 /* ---- inserting ---- */
 
-/* Splits a full child, whose items are of that level. False if there is no memory. */
-static bool split(struct pair_tree *tree, struct turn turn, unsigned level, uint32_t kept)
+/* Splits a full child, whose items are of that height. False if there is no memory. */
+static bool split(struct pair_tree *tree, struct turn turn, unsigned height, uint32_t kept)
 {
     struct branch *parent = turn.branch;
     struct pair_node *left = parent->children[turn.child];
-    struct pair_node *right = create_node(tree, level);
+    struct pair_node *right = create_node(tree, height);
     if (right == NULL) {
         return false;
     }
-    move_tail(right, 0, left, kept, level);
+    move_tail(right, 0, left, kept, height);
     left->count = kept;
+    memset(left->keys + kept, 0xff, right->count * sizeof(uint64_t));
     uint32_t size = 0;
     for (uint32_t i = 0; i < right->count; i++) {
-        size += level == 0 ? 1 : as_branch(right)->sizes[i];
+        size += height == 0 ? 1 : as_branch(right)->sizes[i];
     }
     const uint32_t at = turn.child + 1;
-    move_tail(&parent->node, at + 1, &parent->node, at, level + 1);
+    move_tail(&parent->node, at + 1, &parent->node, at, height + 1);
     set_pair(&parent->node, at, pair_at(right, 0));
     parent->children[at] = right;
     parent->sizes[at] = size;
     parent->sizes[turn.child] -= size;
+    if (height > 0) {
+        set_pair(right, 0, (struct pair){0, 0});
+    }
     return true;
 }
 
@@ -231,31 +254,31 @@ int pair_tree_insert(struct pair_tree *tree, struct pair pair)
         return TORC_ENOMEM;
     }
     uint32_t *sizes[HEIGHT_MAX];
-    const unsigned height = tree->height;
+    const unsigned top = tree->height;
     struct pair_node *node = tree->root;
-    for (unsigned level = height; level-- > 0;) {
+    for (unsigned height = top; height-- > 0;) {
         struct branch *branch = as_branch(node);
         uint32_t child = child_for(branch, pair);
-        const struct pair_node *below = branch->children[child];
+        const struct pair_node *below = enter(branch, child, height);
         if (TORC_UNLIKELY(below->count == PAIR_NODE_MAX)) {
             /* Times and new numbers grow at the end, and then leave full leaves behind. */
-            const bool appends = level == 0 && child + 1 == node->count &&
-                                 first_not_less(below, 0, pair.key, pair.number) == below->count;
-            if (!split(tree, (struct turn){branch, child}, level,
+            const bool appends = height == 0 && child + 1 == node->count &&
+                                 first_not_less(below, pair) == below->count;
+            if (!split(tree, (struct turn){branch, child}, height,
                        appends ? PAIR_NODE_MAX - 1 : PAIR_NODE_MAX / 2)) {
                 return TORC_ENOMEM;
             }
             child = child_for(branch, pair);
         }
-        sizes[level] = &branch->sizes[child];
+        sizes[height] = &branch->sizes[child];
         node = branch->children[child];
     }
-    const uint32_t at = first_not_less(node, 0, pair.key, pair.number);
+    const uint32_t at = first_not_less(node, pair);
     assert(at == node->count || node->keys[at] != pair.key || node->numbers[at] != pair.number);
     move_tail(node, at + 1, node, at, 0);
     set_pair(node, at, pair);
-    for (unsigned level = 0; level < height; level++) {
-        ++*sizes[level];
+    for (unsigned height = 0; height < top; height++) {
+        ++*sizes[height];
     }
     tree->count++;
     return 0;
@@ -266,36 +289,37 @@ int pair_tree_insert(struct pair_tree *tree, struct pair pair)
 static void remove_child(struct pair_tree *tree, struct branch *parent, uint32_t at)
 {
     destroy_node(tree, parent->children[at]);
-    move_tail(&parent->node, at, &parent->node, at + 1, 1);
+    remove_item(&parent->node, at, 1);
+    set_pair(&parent->node, 0, (struct pair){0, 0});
 }
 
-/* Joins the child `at`, whose items are of that level, to the child before it, if both fit. */
-static void join(struct pair_tree *tree, struct branch *parent, uint32_t at, unsigned level)
+/* Joins the child `at`, whose items are of that height, to the child before it, if both fit. */
+static void join(struct pair_tree *tree, struct branch *parent, uint32_t at, unsigned height)
 {
     struct pair_node *left = parent->children[at - 1], *right = parent->children[at];
     if (left->count + right->count > JOINED_MAX) {
         return;
     }
-    if (level > 0) {
+    if (height > 0) {
         set_pair(right, 0, pair_at(&parent->node, at));
     }
-    move_tail(left, left->count, right, 0, level);
+    move_tail(left, left->count, right, 0, height);
     parent->sizes[at - 1] += parent->sizes[at];
     remove_child(tree, parent, at);
 }
 
 /* For a child that is less than half full. */
-static void shrink(struct pair_tree *tree, struct turn turn, unsigned level)
+static void shrink(struct pair_tree *tree, struct turn turn, unsigned height)
 {
     if (turn.branch->children[turn.child]->count == 0) {
         remove_child(tree, turn.branch, turn.child);
         return;
     }
     if (turn.child + 1 < turn.branch->node.count) {
-        join(tree, turn.branch, turn.child + 1, level);
+        join(tree, turn.branch, turn.child + 1, height);
     }
     if (turn.child > 0) {
-        join(tree, turn.branch, turn.child, level);
+        join(tree, turn.branch, turn.child, height);
     }
 }
 
@@ -315,27 +339,27 @@ static void shrink_root(struct pair_tree *tree)
 bool pair_tree_remove(struct pair_tree *tree, struct pair pair)
 {
     struct turn path[HEIGHT_MAX];
-    const unsigned height = tree->height;
+    const unsigned top = tree->height;
     struct pair_node *node = tree->root;
     if (node == NULL) {
         return false;
     }
-    for (unsigned level = height; level-- > 0;) {
-        path[level] = (struct turn){as_branch(node), child_for(as_branch(node), pair)};
-        node = as_branch(node)->children[path[level].child];
+    for (unsigned height = top; height-- > 0;) {
+        path[height] = (struct turn){as_branch(node), child_for(as_branch(node), pair)};
+        node = enter(as_branch(node), path[height].child, height);
     }
-    const uint32_t at = first_not_less(node, 0, pair.key, pair.number);
+    const uint32_t at = first_not_less(node, pair);
     if (at == node->count || node->keys[at] != pair.key || node->numbers[at] != pair.number) {
         return false;
     }
-    move_tail(node, at, node, at + 1, 0);
+    remove_item(node, at, 0);
     tree->count--;
-    for (unsigned level = 0; level < height; level++) {
-        path[level].branch->sizes[path[level].child]--;
+    for (unsigned height = 0; height < top; height++) {
+        path[height].branch->sizes[path[height].child]--;
         if (node->count < PAIR_NODE_MAX / 2) {
-            shrink(tree, path[level], level);
+            shrink(tree, path[height], height);
         }
-        node = &path[level].branch->node;
+        node = &path[height].branch->node;
     }
     if (tree->root->count <= 1) {
         shrink_root(tree);

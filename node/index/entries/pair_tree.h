@@ -1,6 +1,6 @@
 /*
  * An ordered set of pairs of integers: a key, and the number of something that has this key. An
- * index finds entries by name, tag, word, number, point and expiry through such sets.
+ * index finds entries by name, number, point and expiry through such sets.
  *
  * It is a counted B+tree, like that of sorted sets (zset/order.h). That tree points to objects,
  * which costs an allocation for each item and a cache miss for each comparison. Here the pairs lie
@@ -23,12 +23,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PAIR_KEY_MAX (UINT64_MAX - 1) /* so that a bound can lie behind every key */
-#define PAIR_NODE_MAX 63u             /* a leaf then takes 768 bytes, and a branch 1536 */
+#define PAIR_KEY_MAX (UINT64_MAX - 2) /* bounds and comparisons each add 1 to a key */
+#define PAIR_NODE_MAX 63u /* a search takes six steps; a leaf has 768 bytes, and a branch 1536 */
 
 struct pair {
     uint64_t key;
-    uint32_t number;
+    uint32_t number; /* below UINT32_MAX */
 };
 
 /* The keys from `low` to `high`, both included. None if low > high. */
@@ -39,7 +39,7 @@ struct key_range {
 struct pair_node {
     uint32_t count;
     uint32_t numbers[PAIR_NODE_MAX];
-    uint64_t keys[PAIR_NODE_MAX];
+    uint64_t keys[PAIR_NODE_MAX]; /* UINT64_MAX from `count` on */
 };
 
 struct pair_tree {

@@ -25,9 +25,9 @@ static struct clause *clause_of(const struct search_plan *plan, const struct que
 
 static void add_term(struct search_plan *plan, struct clause *clause, const struct term *term)
 {
-    const uint64_t number = term->number, entries = index_count(plan->index);
+    const uint64_t number = term->number;
     plan_append(plan, &plan->terms, &number, sizeof(number));
-    clause->estimate += term->references < entries ? term->references : entries;
+    clause->estimate += term->entries.count;
 }
 
 static void add_pattern(struct search_plan *plan, struct clause *clause,
@@ -357,6 +357,19 @@ static void list_range(struct search_plan *plan, const struct pair_tree *tree,
     }
 }
 
+static void list_postings(struct search_plan *plan, const struct postings *postings)
+{
+    for (uint32_t place = 0; place < postings->count; place += POSTINGS_CHUNK) {
+        const uint32_t left = postings->count - place;
+        const size_t count = left < POSTINGS_CHUNK ? left : POSTINGS_CHUNK;
+        if (!plan_spend(plan, 1 + count / LISTED_PER_STEP)) {
+            return;
+        }
+        plan_append(plan, &plan->candidates, postings_at(postings, place),
+                    count * sizeof(uint32_t));
+    }
+}
+
 static void list_terms(struct search_plan *plan, const struct clause *clause)
 {
     for (size_t i = 0; i < clause->count; i++) {
@@ -364,8 +377,8 @@ static void list_terms(struct search_plan *plan, const struct clause *clause)
             &PLAN_ITEMS(&plan->term_sets, struct term_set)[clause->first + i];
         const uint64_t *terms = PLAN_ITEMS(&plan->terms, uint64_t) + set->first;
         for (size_t at = 0; at < set->count && plan->error == 0; at++) {
-            list_range(plan, &plan->index->fields[set->field].values,
-                       (struct key_range){terms[at], terms[at]});
+            const struct lexicon *lexicon = &plan->index->fields[set->field].lexicon;
+            list_postings(plan, &lexicon_term(lexicon, (uint32_t)terms[at])->entries);
         }
     }
 }

@@ -1,8 +1,9 @@
-/* The tree of pairs and the numbering against arrays of flags, while allocations fail. */
+/* The tree of pairs, the numbering and postings against plain arrays, while allocations fail. */
 #include "base/error.h"
 #include "base/prng.h"
 #include "node/index/entries/numbering.h"
 #include "node/index/entries/pair_tree.h"
+#include "node/index/entries/postings.h"
 #include "tests/unit/index/entries/allocator.h"
 #include "tests/unit/store/support.h"
 
@@ -113,14 +114,47 @@ START_TEST(a_numbering_gives_the_lowest_free_number)
 }
 END_TEST
 
+START_TEST(postings_fill_a_place_with_their_last_number)
+{
+    static uint32_t numbers[ITEM_COUNT];
+    struct postings postings = {0};
+    size_t memory = 0;
+    uint32_t count = 0;
+    prng_init(&prng, (uint64_t)_i);
+    for (unsigned phase = 0; phase < 40; phase++) {
+        const uint32_t goal = below(5) * POSTINGS_CHUNK + below(2) * below(POSTINGS_CHUNK);
+        while (count != goal) {
+            allocations_left = below(2) == 0 ? below(2) : SIZE_MAX;
+            if (count > 0 && (count > goal) == (below(4) != 0)) {
+                const uint32_t place = below(count);
+                numbers[place] = numbers[--count];
+                require(postings_remove(&postings, place, &memory) == numbers[place]);
+            } else {
+                numbers[count] = below(UINT32_MAX);
+                count += postings_add(&postings, numbers[count], &memory) == 0;
+            }
+        }
+        require(postings.count == count && memory == bytes_in_use);
+        require(memory <= (size_t)count * 64);
+        for (uint32_t place = 0; place < count; place++) {
+            require(*postings_at(&postings, place) == numbers[place]);
+        }
+    }
+    postings_deinit(&postings, &memory);
+    ck_assert_uint_eq(bytes_in_use, 0);
+}
+END_TEST
+
 int main(void)
 {
     const char *rounds = getenv("TORC_ROUNDS");
-    Suite *suite = suite_create("index/pair_tree");
+    Suite *suite = suite_create("index/entry_structures");
     TCase *tests = tcase_create("all");
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, a_tree_has_its_pairs_in_order, 0, rounds ? atoi(rounds) : 2);
     tcase_add_loop_test(tests, a_numbering_gives_the_lowest_free_number, 0,
+                        rounds ? atoi(rounds) : 2);
+    tcase_add_loop_test(tests, postings_fill_a_place_with_their_last_number, 0,
                         rounds ? atoi(rounds) : 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
