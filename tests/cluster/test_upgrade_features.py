@@ -150,6 +150,13 @@ def expect_bloom_filters(node, allowed):
     assert bool(node.ask("MODULE", "LIST")) == allowed
 
 
+def expect_search(node, allowed):
+    for words in (("FT.CREATE", "index", "PREFIX", 1, "indexed:", "SCHEMA", "a", "TAG"), ("FT._LIST",),
+                  ("FT.INFO", "index"), ("FT.DROPINDEX", "index", "DD")):
+        reply = node.ask(*words)
+        assert not isinstance(reply, Exception) if allowed else "once all nodes" in str(reply), reply
+
+
 def expect_level_3_streams(cluster, node, allowed):
     """At a node of this release, with a key that it leads, and with keys that other nodes lead."""
     table = cluster.primaries()
@@ -206,6 +213,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         expect_features(cluster)
         expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
         expect_bloom_filters(node, allowed=node is cluster.nodes[-1])
+        expect_search(node, allowed=node is cluster.nodes[-1])
         expect_level_3_streams(cluster, node, allowed=node is cluster.nodes[-1])
         expect_documents(node, allowed=node is cluster.nodes[-1])
         if old.level >= 2:
