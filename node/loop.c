@@ -489,7 +489,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
 /* Resumes the clients whose hold has ended. */
 static void look_at_held(struct worker *worker)
 {
-    worker->holds_clients = false;
+    worker->holds_clients = hold_lasts(worker, HOLD_START) || hold_lasts(worker, HOLD_SETTINGS);
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
         if (at->hold != HOLD_NONE) {
             worker->holds_clients = true;
@@ -664,6 +664,7 @@ struct worker *worker_create(struct node *node, unsigned index)
     worker->node = node;
     worker->index = index;
     worker->bit = index < WORKERS_MAX ? UINT64_C(1) << index : 0; /* 0: a helper waits for nobody */
+    worker->holds_clients = true; /* until the node has started: see pause.h */
     worker->sweep_slot = (uint16_t)index;
     worker->age_at_ms = clock_monotonic_ms() + OUTCOMES_AGE_MS;
     worker->peer_session.access = ACCESS_BUS;

@@ -52,7 +52,7 @@ GROUPS = {
     "sorted-set": "Sorted sets", "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLogs",
     "geo": "Geo", "pubsub": "Pub/sub", "transactions": "Transactions", "scripting": "Scripts and functions",
     "connection": "Connection", "server": "Server", "cluster": "Cluster",
-    "newer": "Of Redis 8 and Valkey 9", "json": "JSON", "bf": "Bloom filters",
+    "newer": "Of Redis 8 and Valkey 9", "json": "JSON", "bf": "Bloom filters", "search": "Search",
 }
 
 ROW = re.compile(r'\{"([a-z._|-]+)",\s*(-?\d+),\s*([A-Z_|\s0]+),\s*(ROUTE_\w+),\s*([\w, -]+?),\s*(GROUP_\w+),'
@@ -79,7 +79,7 @@ def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
     if route == "ROUTE_SPLIT" and "SCRIPT" not in flags and "KEY_STREAMS" not in flags:
         return Scope.SPLIT
     passed_on = (name in ("swapdb", "monitor", "slowlog|get", "clusterscan")  # by their handlers
-                 or handler in ("hotkeys_command", "commandlog_get_command"))
+                 or name.startswith("ft.") or handler in ("hotkeys_command", "commandlog_get_command"))
     return Scope.CLUSTER if passed_on or route.startswith("ROUTE_ALL") else Scope.PLAIN
 
 

@@ -5,6 +5,7 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/index/entries/index.h"
+#include "node/requests/machine/pause.h"
 #include "node/search/definitions.h"
 #include "node/search/feed.h"
 #include "node/search/search_state.h"
@@ -224,8 +225,7 @@ bool catalog_is_ready(struct call *call)
     const char *error =
         node_feature_error(node, FEATURE_SEARCH,
                            "ERR search can be used once all nodes of the cluster run this release");
-    if (error == NULL && (atomic_load(&node->settings_count) == 0 ||
-                          atomic_load(&node->forwarding) == FORWARD_LATER)) {
+    if (error == NULL && node_lacks_settings(node)) {
         error = "TRYAGAIN this node does not have the settings of the cluster yet";
     }
     if (error != NULL) {

@@ -33,7 +33,8 @@ def dumps(node):
 def test_clients_find_the_module(cluster):
     node = cluster[0]
     assert [module[1] for module in node.ask("MODULE", "LIST")] == [b"ReJSON", b"bf", b"search"]
-    assert [module["name"] for module in node.client().info("modules")["modules"]] == ["ReJSON", "bf", "search"]
+    modules = node.client().info("modules")["modules"]
+    assert [module["name"] for module in modules] == ["ReJSON", "bf", "search"]
     assert pairs(node.ask("HELLO"))[b"modules"] == node.ask("MODULE", "LIST")
     commands = sorted(node.ask("ACL", "CAT", "bloom"))
     assert len(commands) == 11 and all(name.startswith(b"bf.") for name in commands)

@@ -61,6 +61,16 @@ def test_a_healthy_cluster(cluster, browser):
     assert browser.get_log("browser") == []
 
 
+def test_search_indexes_are_shown_while_there_are_any(cluster, browser):
+    cluster[0].ask("FT.CREATE", MARKUP, "SCHEMA", "colour", "TAG")
+    cluster[0].ask("HSET", "key", "colour", "red")
+    browser.show(cluster[1])
+    browser.wait_for("#indexes code", MARKUP)
+    browser.wait_for("#indexes small", "2 keys")
+    cluster[0].ask("FT.DROPINDEX", MARKUP)
+    wait_until(lambda: not browser.one("#search").is_displayed(), 20)
+
+
 def test_a_key_of_a_group_is_found_in_the_slot_of_the_group(new_cluster, browser):
     cluster = new_cluster(1)
     well(cluster, "group", "add", "jobs", "größe:", "--yes")

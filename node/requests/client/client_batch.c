@@ -62,7 +62,7 @@ static inline bool is_held(struct connection *connection, const struct prepared 
 {
     const struct worker *worker = connection->worker;
     return TORC_UNLIKELY(
-               worker->view == NULL || worker->groups.is_changing ||
+               worker->holds_clients || worker->groups.is_changing ||
                atomic_load_explicit(&worker->node->pause_until_ms, memory_order_relaxed) != 0) &&
            prepared->request.count > 0 && begin_hold(connection, prepared);
 }

@@ -55,18 +55,31 @@ void pause_end(struct node *node, uint64_t until_ms)
     pause_follow_expiry(node);
 }
 
-/* True until the node has its first view, but for one request timeout at most: after that no view
- * is likely to come soon. */
+/* After one request timeout, what the node still lacks is not likely to come soon. */
+static bool has_just_started(const struct worker *worker)
+{
+    return clock_wall_ms() - worker->node->started_ms < request_timeout_ms(worker);
+}
+
 static bool is_starting(const struct worker *worker)
 {
-    return atomic_load(&worker->node->epoch) == 0 &&
-           clock_wall_ms() - worker->node->started_ms < request_timeout_ms(worker);
+    return atomic_load(&worker->node->epoch) == 0 && has_just_started(worker);
+}
+
+/* The cluster's settings come a moment after the first view. */
+static bool awaits_settings(const struct worker *worker)
+{
+    return node_may_use(worker->node, FEATURE_SEARCH) && node_lacks_settings(worker->node) &&
+           has_just_started(worker);
 }
 
 bool hold_lasts(const struct worker *worker, enum client_hold hold)
 {
     if (hold >= HOLD_MOVING_KEYS) {
         return moving_keys_hold_lasts(worker, hold);
+    }
+    if (hold == HOLD_SETTINGS) {
+        return awaits_settings(worker);
     }
     return hold == HOLD_START
                ? is_starting(worker)
@@ -126,6 +139,9 @@ enum client_hold hold_of_command(const struct connection *connection,
     if (is_starting(worker) && connection->session.access == ACCESS_ANY &&
         !connection->session.is_sentinel && waits_for_start(command)) {
         return HOLD_START;
+    }
+    if (command->group == GROUP_SEARCH && awaits_settings(worker)) {
+        return HOLD_SETTINGS;
     }
     return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared)
                ? HOLD_WRITES

@@ -43,6 +43,13 @@ void pause_follow_expiry(struct node *node);
 const struct command *pause_script_form(struct worker *worker, const struct command *command,
                                         struct bytes script);
 
+/* True if the node has no settings of the cluster yet, or may have missed a change. Any thread. */
+static inline bool node_lacks_settings(const struct node *node)
+{
+    return atomic_load(&node->settings_count) == 0 ||
+           atomic_load(&node->forwarding) == FORWARD_LATER;
+}
+
 /* Why the client's next command has to wait. Only the connection's worker calls these two. */
 enum client_hold hold_of_command(const struct connection *connection,
                                  const struct prepared *prepared);

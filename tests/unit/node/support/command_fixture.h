@@ -20,6 +20,7 @@
 #include "node/persistence/persistence.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/search/search.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "ring/slot.h"
@@ -136,6 +137,7 @@ static inline struct fixture *fixture_create(void)
     node->config.threads = WORKERS;
     ck_assert(node->copy_audit != NULL && node->tracking != NULL);
     ck_assert_int_eq(compression_create(node), TORC_OK);
+    ck_assert_int_eq(search_create(node), TORC_OK);
     ck_assert_int_eq(pubsub_create(node), TORC_OK);
     ck_assert_int_eq(access_create(node), TORC_OK);
     session_registry_init(&node->sessions);
@@ -166,6 +168,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     }
     totals_base_deinit(&node->totals_base);
     command_table_destroy(node->commands);
+    search_destroy(node);
     store_destroy(node->store);
     store_destroy(node->incoming_store);
     compression_destroy(node);
