@@ -7,6 +7,8 @@
 /* An upper bound for the bytes that RESP adds to a row or to a string, and for a printed number. */
 #define REPLY_ROW_SIZE 48u
 #define REPLY_CELL_SIZE 32u
+/* A small aggregation does not ask for room. */
+#define ROOM_AT_FIRST (64u << 10)
 
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
                       struct work *work, size_t bytes_max)
@@ -14,7 +16,7 @@ void aggregation_init(struct aggregation *aggregation, const struct aggregate_pl
     *aggregation = (struct aggregation){
         .plan = plan,
         .bytes_max = bytes_max,
-        .allowance = {work, bytes_max},
+        .allowance = {.work = work, .bytes_left = bytes_max, .room = ROOM_AT_FIRST},
         .groups = {.grouping = &plan->collector->grouping, .allowance = &aggregation->allowance},
     };
 }
@@ -234,7 +236,7 @@ static struct row_walk walk_row(const struct aggregate_plan *plan, const struct 
 }
 
 /* Names and constants are repeated in each row, so a reply can be far larger than its rows. */
-static int check_reply_size(const struct aggregation *aggregation)
+static int make_room_for_reply(struct aggregation *aggregation)
 {
     const struct aggregate_plan *plan = aggregation->plan;
     size_t size = 0;
@@ -248,7 +250,7 @@ static int check_reply_size(const struct aggregation *aggregation)
             return TORC_ETOOBIG;
         }
     }
-    return 0;
+    return allowance_make_room(&aggregation->allowance, size);
 }
 
 static void reply_row(const struct aggregate_plan *plan, const struct row *row,
@@ -301,7 +303,7 @@ int aggregation_reply(struct aggregation *aggregation, struct reply_writer *writ
         total = step == plan->counted ? aggregation->rows.count + aggregation->dropped : total;
         status = run_step(aggregation, step);
     }
-    status = status != 0 ? status : check_reply_size(aggregation);
+    status = status != 0 ? status : make_room_for_reply(aggregation);
     if (status != 0) {
         return status;
     }

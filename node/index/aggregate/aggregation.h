@@ -32,7 +32,8 @@ struct aggregation {
     uint64_t dropped; /* rows that a SORT has not kept, but that count for the reply's total */
 };
 
-/* The plan and the work are borrowed until the deinit. */
+/* The plan and the work are borrowed until the deinit. The caller may then set the allowance's
+ * make_room. */
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
                       struct work *work, size_t bytes_max);
 void aggregation_deinit(struct aggregation *aggregation);

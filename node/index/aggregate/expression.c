@@ -308,10 +308,6 @@ int expression_compile(struct expression *expression, struct bytes text,
 {
     *expression = (struct expression){0};
     struct compiler compiler = {.text = text, .names = names, .out = expression, .error = error};
-    if (text.size > EXPRESSION_SIZE_MAX) {
-        fail(&compiler, EXPRESSION_SIZE_MAX, "Expression is too long");
-        return TORC_EINVAL;
-    }
     /* The program points into the literals, so their buffer must never move. */
     if (buf_reserve(&expression->texts, text.size + 1) != 0) {
         return TORC_ENOMEM;

@@ -21,8 +21,6 @@
 
 /* Brackets and operators that wait for their right side. The parser recurses for each. */
 #define EXPRESSION_DEPTH_MAX 128u
-/* A worker compiles the text between the commands of other clients. */
-#define EXPRESSION_SIZE_MAX (128u << 10)
 
 /* Zeroed = none. */
 struct expression {

@@ -27,6 +27,7 @@ struct planner {
     int status;
     struct buf *error;
     struct schema_error bad_path;
+    size_t expressions_size;
 
     struct grouping *grouping; /* that has made the present rows; NULL: the rows are hits */
     bool is_ordered;           /* a SORT has seen the present rows */
@@ -251,6 +252,10 @@ static struct step *add_step(struct planner *planner, enum step_kind kind)
 static bool compile(struct planner *planner, size_t position, struct expression *expression)
 {
     const struct bytes text = planner->argv[position];
+    planner->expressions_size += text.size;
+    if (planner->expressions_size > AGGREGATE_EXPRESSIONS_SIZE_MAX) {
+        return refuse(planner, position, "The expressions are too long");
+    }
     const struct expression_names names = {&planner->plan->options, find_column, planner};
     struct expression_error error = {0};
     const int status = expression_compile(expression, text, &names, &error);

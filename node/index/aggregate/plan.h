@@ -28,6 +28,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Bytes of all expressions. A worker compiles them between the commands of other clients. */
+#define AGGREGATE_EXPRESSIONS_SIZE_MAX (128u << 10)
+
 /* The first columns of a hit's row: its key, its score, and the query's distances. */
 enum { COLUMN_KEY, COLUMN_SCORE, COLUMN_DISTANCES };
 #define COLUMN_NONE UINT32_MAX

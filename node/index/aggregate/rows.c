@@ -8,6 +8,22 @@
 /* Besides its own bytes, an allocation takes the allocator's rounding and a place in a table. */
 #define ALLOCATION_OVERHEAD 32u
 
+/* Room is asked for in pieces, so that small rows seldom ask. */
+#define ROOM_PIECE_SIZE (256u << 10)
+
+int allowance_make_room(struct allowance *allowance, size_t size)
+{
+    if (allowance->room < size) {
+        const size_t asked = size - allowance->room + ROOM_PIECE_SIZE;
+        if (allowance->make_room != NULL && !allowance->make_room(allowance->context, asked)) {
+            return TORC_ENOMEM;
+        }
+        allowance->room += asked;
+    }
+    allowance->room -= size;
+    return 0;
+}
+
 int allowance_allocate(struct allowance *allowance, size_t size, void **out)
 {
     if (size + ALLOCATION_OVERHEAD > allowance->bytes_left) {
@@ -16,7 +32,7 @@ int allowance_allocate(struct allowance *allowance, size_t size, void **out)
     if (!work_spend(allowance->work, 4 + size / 64)) {
         return TORC_ETOOBIG;
     }
-    *out = malloc(size);
+    *out = allowance_make_room(allowance, size + ALLOCATION_OVERHEAD) == 0 ? malloc(size) : NULL;
     if (*out == NULL) {
         return TORC_ENOMEM;
     }
@@ -27,6 +43,7 @@ int allowance_allocate(struct allowance *allowance, size_t size, void **out)
 void allowance_free(struct allowance *allowance, void *memory, size_t size)
 {
     allowance->bytes_left += size + ALLOCATION_OVERHEAD;
+    allowance->room += size + ALLOCATION_OVERHEAD;
     free(memory);
 }
 

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "node/index/aggregate/clauses.h"
 #include "node/index/aggregate/hit_row.h"
+#include "tests/unit/failing_malloc.h"
 #include "tests/unit/index/schema/fixture.h"
 
 #define PARTS_MAX 5
@@ -37,8 +38,9 @@ static struct setting {
     int protocol;
     size_t bytes_max;
     struct work work;
-    struct prng *prng; /* chooses the parts; NULL: one part */
-    int key_count;     /* of made-up keys; 0: the keys above */
+    struct prng *prng;  /* chooses the parts; NULL: one part */
+    int key_count;      /* of made-up keys; 0: the keys above */
+    size_t allocations; /* that succeed */
 } setting;
 
 static void set_up(void)
@@ -47,7 +49,7 @@ static void set_up(void)
                        "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2");
     analyzer = analyzer_create();
     store = store_create();
-    setting = (struct setting){2, AGGREGATE_BYTES_MAX, WORK_UNLIMITED, NULL, 0};
+    setting = (struct setting){2, AGGREGATE_BYTES_MAX, WORK_UNLIMITED, NULL, 0, SIZE_MAX};
 }
 
 static void tear_down(void)
@@ -67,10 +69,13 @@ static int add_key(struct aggregation *aggregation, int number)
              (number * 37 % 23 - 9) / 10.0, number % 4);
     const double distance = setting.key_count > 0 ? (number * 5 + 3) % 11 : hashes[number].distance;
     const struct hit hit = {.key = bytes_of(name), .score = 0.5, .distances = &distance};
+    const size_t allocations = allocations_left;
+    allocations_left = SIZE_MAX;
     const struct object *object = put_key(store_keyspace(store, 0), schema->source,
                                           setting.key_count > 0           ? fields
                                           : schema->source == OBJECT_JSON ? documents[number]
                                                                           : hashes[number].fields);
+    allocations_left = allocations;
     struct hit_row row = {0};
     int status = hit_row_read(&row, aggregation->plan, &hit, object, 1, &aggregation->allowance);
     status = status == 0 ? aggregation_add(aggregation, row.cells) : status;
@@ -112,8 +117,10 @@ static int run(const char *arguments)
     const struct command_line line = command_line_create("FT.AGGREGATE i", arguments);
     struct aggregate_plan plan;
     buf_reset(&out, 0);
+    allocations_left = setting.allocations;
     int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, &out);
     status = status == 0 ? run_plan(&plan) : status;
+    allocations_left = SIZE_MAX;
     aggregate_plan_deinit(&plan);
     command_line_destroy(line);
     return status;
@@ -337,8 +344,9 @@ START_TEST(limits_the_command)
     ck_assert_int_eq(run(repeated("* FILTER ", "1^", EXPRESSION_DEPTH_MAX - 1, "1")), 0);
     expect_error(repeated("* FILTER ", "1^", EXPRESSION_DEPTH_MAX, "1"), "nested too deeply");
     expect_error(repeated("* FILTER ", "(", 100000, ""), "nested too deeply");
-    ck_assert_int_eq(run(repeated("* FILTER ", "1+", EXPRESSION_SIZE_MAX / 2 - 1, "11")), 0);
-    expect_error(repeated("* FILTER ", "1+", EXPRESSION_SIZE_MAX / 2, "1"), "too long");
+    const size_t sums = AGGREGATE_EXPRESSIONS_SIZE_MAX / 2 - 1;
+    ck_assert_int_eq(run(repeated("* FILTER 1 FILTER ", "1+", sums, "1")), 0);
+    expect_error(repeated("* FILTER 10 FILTER ", "1+", sums, "1"), "too long");
     ck_assert_int_eq(run(repeated(KNN, "GROUPBY 0 LIMIT 0 1 ", AGGREGATE_CLAUSES_MAX / 2, "")), 0);
     expect_error(repeated("* ", "LIMIT 0 1 ", AGGREGATE_CLAUSES_MAX + 1, ""), "Too many clauses");
     ck_assert_int_eq(run(repeated("* LOAD 254 ", "x ", 254, "")), 0);
@@ -401,6 +409,20 @@ START_TEST(stops_cleanly_anywhere)
 }
 END_TEST
 
+START_TEST(survives_any_failed_allocation)
+{
+    setting.key_count = 20;
+    ck_assert_int_eq(run(pipelines[_i]), 0);
+    char *expected = strdup(text_of(&out));
+    setting.allocations = 0;
+    for (int status; (status = run(pipelines[_i])) != 0 || out.failed; setting.allocations++) {
+        require(status == TORC_ENOMEM || status == 0);
+    }
+    ck_assert(strcmp(text_of(&out), expected) == 0);
+    free(expected);
+}
+END_TEST
+
 START_TEST(memory_follows_the_result)
 {
     setting.key_count = 2000;
@@ -415,7 +437,7 @@ END_TEST
 
 START_TEST(limits_the_rows)
 {
-    struct allowance allowance = {&setting.work, SIZE_MAX};
+    struct allowance allowance = {.work = &setting.work, .bytes_left = SIZE_MAX};
     struct rows rows = {0};
     const struct cell cell = {0};
     for (size_t i = 0; i < AGGREGATE_ROWS_MAX; i++) {
@@ -440,6 +462,7 @@ int main(void)
     tcase_add_test(tcase, limits_the_command);
     tcase_add_loop_test(tcase, any_division_gives_the_same_reply, 0, COUNT(pipelines));
     tcase_add_loop_test(tcase, stops_cleanly_anywhere, 0, COUNT(pipelines));
+    tcase_add_loop_test(tcase, survives_any_failed_allocation, 0, COUNT(pipelines));
     tcase_add_test(tcase, memory_follows_the_result);
     tcase_add_test(tcase, limits_the_rows);
     suite_add_tcase(suite, tcase);
