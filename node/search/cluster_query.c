@@ -488,6 +488,7 @@ static void merge(struct cluster_query *query, struct worker *thread)
     }
     query_work_init(&work, thread, query->until_ms);
     parts.work = &work.work;
+    parts.thread = thread;
     buf_reset(reply.out, REQUEST_BUFFER_KEPT);
     buf_reset(&query->error, 0);
     if (!thread->is_helper && size >= CALL_REPLY_SMALL &&

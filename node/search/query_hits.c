@@ -173,7 +173,7 @@ static int read_key(struct walk *walk, const struct hit *hit)
 /* Makes room under --memory for what the visitor has written. */
 static int make_room(struct query_part *part)
 {
-    const size_t size = buf_size(part->out);
+    const size_t size = buf_size(part->out) + part->held;
     struct worker *thread = part->call->worker;
     if (size < part->reserved + CALL_REPLY_SMALL) {
         return TORC_OK;

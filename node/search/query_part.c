@@ -7,6 +7,7 @@
 #include "node/index/results/part_messages.h"
 #include "node/os/clock.h"
 #include "node/resp/request_text.h"
+#include "node/search/aggregate_command.h"
 #include "node/search/catalog.h"
 #include "node/search/catch_up.h"
 #include "node/search/cluster_query.h"
@@ -19,8 +20,8 @@
 
 #define PARSED_BYTES_PER_STEP 16 /* for call_defer */
 
-static const struct cluster_query_type *const types[] = {&search_query, &tag_values_query,
-                                                         &index_info_query};
+static const struct cluster_query_type *const types[] = {&aggregate_query, &search_query,
+                                                         &tag_values_query, &index_info_query};
 
 /* One execution of torc.ft.part. */
 struct run {

@@ -30,6 +30,9 @@ struct query_part {
     bool is_behind;              /* see catch_up_ms in cluster_query.h */
     struct search_index *source; /* the owner of `index`; also if is_behind */
 
+    /* The visitor sets this to the bytes that it holds besides `out`. They count for --memory. */
+    size_t held;
+
     /* for query_hits.c */
     struct call *call;
     const struct word_statistics *statistics; /* of the cluster; NULL if scores do not matter */

@@ -8,6 +8,10 @@
 const struct command search_rows[] = {
     {"ft._list", 1, 0, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_list_command,
      "Returns the names of the search indexes.", "8.0.0", O_INDEXES, .level = 3},
+    {"ft.aggregate", -3, READ, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_aggregate_command,
+     "Groups, computes and sorts the hits of a search.", "8.0.0",
+     "O(N) where N is the number of hits; O(N*log(N)) for sorting all of them.",
+     .syntax = "index query [option ...]", .level = 3},
     {"ft.aliasadd", 3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_aliasadd_command,
      "Gives a search index another name.", "8.0.0", O_INDEXES, .syntax = "alias index", .level = 3},
     {"ft.aliasdel", 2, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_aliasdel_command,
