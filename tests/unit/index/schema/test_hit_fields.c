@@ -133,6 +133,22 @@ START_TEST(json_depends_on_the_dialect)
 }
 END_TEST
 
+START_TEST(the_first_value_skips_nulls_and_enters_arrays)
+{
+    schema = schema_of("ON JSON SCHEMA $.* AS any NUMERIC");
+    put_key(keys, OBJECT_JSON, "{\"a\":null,\"b\":[],\"c\":[null,2,1]}");
+    struct hit_field field;
+    struct schema_error error;
+    ck_assert_int_eq(hit_field_init(&field, schema, bytes_of("any"), &error), 0);
+    const struct hit_source source = source_in(3);
+    bool is_number = false;
+    ck_assert_int_eq(hit_field_read_first(&field, &source, &text, &is_number), 0);
+    assert_text(buf_bytes(&text), "2");
+    ck_assert(is_number);
+    hit_field_deinit(&field);
+}
+END_TEST
+
 START_TEST(a_short_path_cannot_ask_for_too_much)
 {
     schema = schema_of("ON JSON SCHEMA $.a TAG");
@@ -169,6 +185,7 @@ int main(void)
     tcase_add_test(tests, a_hash_gives_its_live_fields);
     tcase_add_test(tests, a_compressed_hash_leaves_no_expansion_behind);
     tcase_add_test(tests, json_depends_on_the_dialect);
+    tcase_add_test(tests, the_first_value_skips_nulls_and_enters_arrays);
     tcase_add_test(tests, a_short_path_cannot_ask_for_too_much);
     tcase_add_test(tests, the_walk_over_a_large_hash_is_paid);
     suite_add_tcase(suite, tests);
