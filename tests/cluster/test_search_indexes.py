@@ -1,6 +1,7 @@
 """Search indexes where they meet the rest of a cluster: their definitions, and how they follow the keys."""
 
 import concurrent.futures
+import signal
 import struct
 import threading
 
@@ -368,6 +369,19 @@ def test_without_eviction_an_index_that_does_not_fit_is_refused(new_cluster):
 
 
 # ---- nodes that come and go ----
+
+def test_a_node_stops_cleanly_while_it_builds_searches_and_deletes(new_cluster):
+    node = new_cluster(1)[0]
+    add_vectors(node, range(3000))
+    ok(node, "FT.CREATE", "graph", *vector_schema("HNSW"))
+    ok(node, "FT.CREATE", "shop", *SCHEMA)
+    with node.raw() as searching, node.raw() as deleting:
+        searching.send(encode("FT.SEARCH", "graph", "*"))
+        deleting.send(encode("FT.DROPINDEX", "shop", "DD"))
+        node.ask("PING")
+        node.signal(signal.SIGTERM)
+        assert node.terminate(30) == 0
+
 
 @pytest.mark.failover
 def test_new_nodes_index_what_they_get_and_a_failover_builds_nothing(new_cluster):
