@@ -33,6 +33,10 @@ void observer_set_prefixes(struct key_observer *observer, const struct prefix_fi
         }
     }
     atomic_store(&observer->has_prefixes, has_prefixes);
+    /* Without prefixes, every write gets past its first byte, to end its keyspace's observation. */
+    for (size_t byte = 0; byte < 256 && !has_prefixes; byte++) {
+        atomic_store_explicit(&observer->groups[0][byte], 0xff, memory_order_relaxed);
+    }
 }
 
 void keyspace_observe(struct keyspace *keys)
@@ -52,38 +56,29 @@ size_t store_derived_memory(const struct store *store)
     return store->observer == NULL ? 0 : LOAD(store->observer->derived_bytes);
 }
 
-static inline void tell_observer(struct keyspace *keys, struct bytes key, uint64_t hash)
+/* Not inlined, so that the usual path of keyspace_announce_key saves no registers. */
+static __attribute__((noinline)) void announce(struct keyspace *keys, struct bytes key,
+                                               uint64_t hash)
 {
     struct key_observer *observer = keyspace_store(keys)->observer;
-    unsigned groups = 0xff;
-    for (size_t i = 0; i < key.size && i < PREFIX_FILTER_DEPTH; i++) {
-        groups &= LOAD(observer->groups[i][(uint8_t)key.data[i]]);
-        if (groups == 0) {
-            if (TORC_UNLIKELY(!LOAD(observer->has_prefixes))) {
-                keys->is_observed = false;
-            }
-            return;
-        }
+    if (keys->has_snapshot) {
+        snapshot_save_key(keys, key, hash);
     }
-    observer->key_will_change(observer, keys, keys->slot, key, hash);
-}
-
-/* Not inlined, so that the usual path saves no registers. */
-static __attribute__((noinline)) void announce_in_snapshot(struct keyspace *keys, struct bytes key,
-                                                           uint64_t hash)
-{
-    snapshot_save_key(keys, key, hash);
-    if (keys->is_observed) {
-        tell_observer(keys, key, hash);
+    keys->is_observed = keys->is_observed && LOAD(observer->has_prefixes);
+    unsigned groups = keys->is_observed ? 0xff : 0;
+    for (size_t i = 0; groups != 0 && i < key.size && i < PREFIX_FILTER_DEPTH; i++) {
+        groups &= LOAD(observer->groups[i][(uint8_t)key.data[i]]);
+    }
+    if (groups != 0) {
+        observer->key_will_change(observer, keys, keys->slot, key, hash);
     }
 }
 
 void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
-    if (TORC_UNLIKELY(keys->has_snapshot)) {
-        announce_in_snapshot(keys, key, hash);
-    } else {
-        tell_observer(keys, key, hash);
+    if (TORC_UNLIKELY(keys->has_snapshot || key.size == 0 ||
+                      LOAD(keyspace_store(keys)->observer->groups[0][(uint8_t)key.data[0]]) != 0)) {
+        announce(keys, key, hash);
     }
 }
 
