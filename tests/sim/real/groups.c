@@ -15,7 +15,7 @@
 /* Some take only a part of a workload's keys, so that its commands go on crossing slots. */
 static const struct group {
     const char *name;
-    const char *prefixes[12]; /* "" is the rest */
+    const char *prefixes[13]; /* "" is the rest */
 } groups[] = {
     {"first",
      {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:", "journal:0",
@@ -25,7 +25,7 @@ static const struct group {
       "journal:5", "ledger:c", "ledger:d"}},
     {"third",
      {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:", "note:", "ledger:e",
-      "ledger:f", "ledger:g"}},
+      "ledger:f", "ledger:g", "found:"}},
     {"a",
      {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2",
       "padding:", "later:", "journal:a", "ledger:h", "ledger:i", "ledger:j"}},

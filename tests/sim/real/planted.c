@@ -120,6 +120,12 @@ const struct planted_fault planted_faults[] = {
     [EVICTS_FIRST] = {"evicts-first", "compression-at-a-lower-limit"},
     [LOAD_STAYS_PLAIN] = {"load-stays-plain", "compression-through-kills"},
     [REFILL_STAYS_PLAIN] = {"refill-stays-plain", "compression-through-kills"},
+    [SLOT_UNCOVERED] = {"slot-uncovered", "searches-during-hand-overs"},
+    [SLOT_DOUBLED] = {"slot-doubled", "searches-during-hand-overs"},
+    [NO_CATCH_UP] = {"no-catch-up", "searches-of-a-new-index"},
+    [STALE_HIT] = {"stale-hit", "searches-beside-writes"},
+    [COMMIT_UNAWAITED] = {"commit-unawaited", "searches-after-a-lost-commit"},
+    [SEARCH_UNACKED] = {"search-unacked", "searches-during-a-crash"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

@@ -96,6 +96,12 @@ enum {
     EVICTS_FIRST,       /* a node compresses what it can before it evicts */
     LOAD_STAYS_PLAIN,   /* a node that loads its files compresses the keys as they arrive */
     REFILL_STAYS_PLAIN, /* so does a node that is refilled */
+    SLOT_UNCOVERED,     /* a search is asked again if no part has covered some slot */
+    SLOT_DOUBLED,       /* a search is asked again if two parts have covered one slot */
+    NO_CATCH_UP,        /* a search first indexes the keys that have changed */
+    STALE_HIT,          /* a hit whose key has changed is judged by its new value */
+    COMMIT_UNAWAITED,   /* a search waits for the transactions that have voted */
+    SEARCH_UNACKED,     /* a search waits for the replicas to have what the index shows */
     FAULTS
 };
 

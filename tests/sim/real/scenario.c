@@ -8,24 +8,25 @@
 #include "tests/sim/real/items.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripted.h"
+#include "tests/sim/real/searches.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
-#define CLIENTS_MAX 52
+#define CLIENTS_MAX 56
 #define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
 
 struct scenario scenario;
 
 static const struct workload *const workloads[] = {
-    &lists_workload,   &messages_workload,  &caches_workload,   &queues_workload,
-    &streams_workload, &expiry_workload,    &moves_workload,    &operators_workload,
-    &large_workload,   &pipelines_workload, &all_keys_workload, &scripts_workload,
-    &exports_workload, &many_keys_workload, &filters_workload,  &documents_workload,
-    &memory_workload,  &direct_workload,    &sentinel_workload, &once_workload,
-    &items_workload};
+    &lists_workload,    &messages_workload,  &caches_workload,   &queues_workload,
+    &streams_workload,  &expiry_workload,    &moves_workload,    &operators_workload,
+    &large_workload,    &pipelines_workload, &all_keys_workload, &scripts_workload,
+    &exports_workload,  &many_keys_workload, &filters_workload,  &documents_workload,
+    &searches_workload, &memory_workload,    &direct_workload,   &sentinel_workload,
+    &once_workload,     &items_workload};
 
 static struct actor {
     struct client client;

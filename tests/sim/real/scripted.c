@@ -23,6 +23,7 @@
 #include "tests/sim/real/ports.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
+#include "tests/sim/real/searches.h"
 #include "tests/sim/real/stops.h"
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/turns.h"
@@ -630,6 +631,14 @@ const struct script scripts[] = {
     {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
     {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
     {"items-during-a-crash", items_set_up, items_during_a_crash},
+    {"searches-beside-writes", searches_set_up_calm, searches_beside_writes},
+    {"searches-of-a-new-index", searches_set_up_calm, searches_of_a_new_index},
+    {"searches-beside-groups", searches_set_up_calm, searches_beside_groups},
+    {"searches-beside-eviction", searches_set_up_eviction, searches_beside_eviction},
+    {"searches-during-hand-overs", searches_set_up, searches_during_hand_overs},
+    {"searches-during-a-crash", searches_set_up, searches_during_a_crash},
+    {"searches-after-a-lost-commit", searches_set_up, searches_after_a_lost_commit},
+    {"searches-after-a-failover", searches_set_up, searches_after_a_failover},
     {"moved-during-hand-overs", with_three_nodes_and_no_fault, ports_redirect_during_hand_overs},
     {"master-is-cut-off", ports_set_up_sentinels, ports_cut_off_the_master},
     {"once-beside-groups", once_set_up_groups, once_beside_groups},
