@@ -13,7 +13,9 @@
 #include "node/requests/machine/coverage.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/offload.h"
+#include "node/requests/machine/prepared.h"
 #include "node/requests/replies/async_reply.h"
+#include "node/requests/replies/large_logs.h"
 #include "node/resp/request_text.h"
 #include "node/search/catalog.h"
 #include "node/search/index_access.h"
@@ -596,6 +598,9 @@ void cluster_query_begin(struct call *call, const struct cluster_query_type *typ
     }
     query->request->command = call->command;
     query->request->database = call->database;
+    const struct prepared sent = {
+        .command = call->command, .argv = call->argv, .request.count = call->argc};
+    large_logs_remember(query->request, &sent);
     request_wait(query->request, WAIT_CHILDREN);
     /* The parts may reply at once, but the request is not in its client's queue yet. */
     query->work.task = (struct task){.done = on_queued};
