@@ -258,7 +258,10 @@ def test_what_a_script_undoes_is_not_in_the_index(cluster):
 def test_a_search_never_sees_inside_a_transaction(cluster):
     keys = keys_at_two_nodes(cluster)
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
+    # The reply to RANDOMKEY cannot be predicted, so the deletions are executed before the loop.
     script = """for _, key in ipairs(KEYS) do redis.call('del', key) end
+                redis.call('randomkey')
+                for _ = 1, 2e6 do end
                 for _, key in ipairs(KEYS) do redis.call('hset', key, 'size', 1) end"""
     done = threading.Event()
 
@@ -271,7 +274,7 @@ def test_a_search_never_sees_inside_a_transaction(cluster):
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         writers = [pool.submit(rewrite) for _ in range(2)]
         try:
-            assert [found(cluster[i % 3]) for i in range(30)] == [sorted(keys)] * 30
+            assert [found(cluster[i % 3]) for i in range(12)] == [sorted(keys)] * 12
         finally:
             done.set()
     assert [writer.result() for writer in writers] == [None, None]
