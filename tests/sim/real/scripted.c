@@ -635,6 +635,7 @@ const struct script scripts[] = {
     {"searches-of-a-new-index", searches_set_up_calm, searches_of_a_new_index},
     {"searches-beside-groups", searches_set_up_calm, searches_beside_groups},
     {"searches-beside-eviction", searches_set_up_eviction, searches_beside_eviction},
+    {"searches-while-a-node-joins", searches_set_up_growth, searches_while_a_node_joins},
     {"searches-during-hand-overs", searches_set_up, searches_during_hand_overs},
     {"searches-during-a-crash", searches_set_up, searches_during_a_crash},
     {"searches-after-a-lost-commit", searches_set_up, searches_after_a_lost_commit},

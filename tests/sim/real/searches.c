@@ -17,7 +17,7 @@
 #define PASSING_ALIVE 8
 #define COUNTER "found:counter:"
 #define PASSING "found:passing:"
-#define NEW_INDEX_KEYS 300
+#define MANY_KEYS 300
 #define FILLER_SIZE 30000
 
 /* What clients have been told so far. A request is judged by the copy from when it began. */
@@ -308,17 +308,39 @@ void searches_beside_writes(struct client *client)
     end(client);
 }
 
-void searches_of_a_new_index(struct client *client)
+static void write_many_keys(struct client *client)
 {
-    for (; passing_count < NEW_INDEX_KEYS; passing_count++) {
+    for (; passing_count < MANY_KEYS; passing_count++) {
         client_queue(client, "HSET " PASSING "%u kind passing", passing_count);
     }
-    for (unsigned key = 0; key < NEW_INDEX_KEYS; key++) {
+    for (unsigned key = 0; key < MANY_KEYS; key++) {
         known.is_written[key] = must(client, client_read(client))->number == 1;
     }
+}
+
+void searches_of_a_new_index(struct client *client)
+{
+    write_many_keys(client);
     create_index(client);
     find_passing(client);
     scenario_end_load(client);
+}
+
+void searches_set_up_growth(void)
+{
+    searches_set_up();
+    scenario.node_count = (unsigned)draw(1, NODES);
+    scenario.copies = (unsigned)draw(1, 2);
+}
+
+/* The new node gets the definition of the index and its first slots at about the same time. */
+void searches_while_a_node_joins(struct client *client)
+{
+    write_many_keys(client);
+    start(client);
+    scenario_start_node(host_at(scenario.node_count++));
+    fiber_sleep(LEASE);
+    end(client);
 }
 
 /* With both prefixes in the group, a search asks one node. */

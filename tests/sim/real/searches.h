@@ -18,6 +18,9 @@ void searches_during_a_crash(struct client *client);
 void searches_after_a_lost_commit(struct client *client);
 void searches_after_a_failover(struct client *client);
 
+void searches_set_up_growth(void);
+void searches_while_a_node_joins(struct client *client);
+
 void searches_set_up_eviction(void);
 void searches_beside_eviction(struct client *client);
 
