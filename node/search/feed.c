@@ -2,8 +2,10 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/core/prefetch.h"
 #include "node/core/worker.h"
 #include "node/index/entries/index.h"
+#include "node/index/entries/index_prefetch.h"
 #include "node/os/clock.h"
 #include "node/search/catalog.h"
 #include "node/search/search_state.h"
@@ -13,7 +15,8 @@
 
 #define WORKER_STEP_US 400 /* a client may have to wait so long */
 #define HELPER_STEP_US 2000
-#define STEP_TURNS_MAX 2048  /* keys, or parts of a rebuild; ends a step if the clock stands still \
+#define STEP_TURNS_MAX                                                                             \
+    2048                     /* keys, or parts of a rebuild; ends a step if the clock stands still \
                               */
 #define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see index/work.h */
 #define SCAN_KEYS 64         /* looked at under one lock of a slot */
@@ -144,9 +147,30 @@ static bool index_key(struct step *step, uint16_t number, struct bytes name, str
     return true;
 }
 
+static void prefetch_marked_keys(const struct step *step, const struct mark_batch *batch)
+{
+    static_assert(MARK_BATCH_MAX <= INDEX_PREFETCH_MAX, "one call for a batch");
+    struct index_key keys[MARK_BATCH_MAX];
+    struct prefetch objects;
+    objects.count = 0;
+    if (batch->count < 2) {
+        return;
+    }
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct mark *mark = batch->marks[i];
+        keys[i] = (struct index_key){.slot = mark->slot, .name = mark_key(mark)};
+        if (i < CONNECTION_BATCH_MAX) {
+            prefetch_add(&objects, step->thread->node, mark->slot, mark->by_key.hash);
+        }
+    }
+    index_prefetch(step->index->entries, keys, batch->count);
+    prefetch_finish(&objects, step->thread->node);
+}
+
 static void index_marked_keys(struct step *step, struct mark_batch *batch)
 {
     while (marks_next_batch(step->index, step->goal->marks, batch)) {
+        prefetch_marked_keys(step, batch);
         for (size_t i = 0; i < batch->count; i++) {
             struct mark *mark = batch->marks[i];
             if (!take_turn(step)) {

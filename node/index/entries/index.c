@@ -233,13 +233,18 @@ static void remove_ways(struct index *index, uint32_t number, const struct entry
 
 /* ---- entries ---- */
 
+uint64_t index_name_key(const struct index *index, unsigned slot, struct bytes name)
+{
+    assert(slot < SLOT_COUNT);
+    const uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, index->seed);
+    return (uint64_t)slot << NAME_HASH_BITS | hash >> (64 - NAME_HASH_BITS);
+}
+
 /* Sets place->key to the name's key in `names`; and place->number too, if the name has an entry. */
 static struct entry *find(const struct index *index, unsigned slot, struct bytes name,
                           struct pair *place)
 {
-    assert(slot < SLOT_COUNT);
-    const uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, index->seed);
-    const uint64_t key = (uint64_t)slot << NAME_HASH_BITS | hash >> (64 - NAME_HASH_BITS);
+    const uint64_t key = index_name_key(index, slot, name);
     struct pair_cursor cursor;
     pair_cursor_init(&cursor, &index->names, (struct key_range){key, key});
     while (pair_cursor_next(&cursor, place)) {

@@ -44,6 +44,9 @@ static inline const struct entry *index_entry(const struct index *index, uint32_
     return *numbering_place(&index->entries, number);
 }
 
+/* The key in `names`. Several names may have the same key. */
+uint64_t index_name_key(const struct index *index, unsigned slot, struct bytes name);
+
 /* The keys in `names` of the slots from `first` to `last`. */
 static inline struct key_range names_of_slots(unsigned first, unsigned last)
 {

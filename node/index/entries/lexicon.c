@@ -9,7 +9,7 @@ static const double same_score = 0;
 
 void lexicon_init(struct lexicon *lexicon)
 {
-    *lexicon = (struct lexicon){0};
+    memset(lexicon, 0, sizeof(*lexicon));
     table_init(&lexicon->table);
     order_init(&lexicon->order);
 }

@@ -158,6 +158,30 @@ size_t pair_tree_count(const struct pair_tree *tree, struct key_range range)
     return count_less(tree, range.high + 1) - count_less(tree, range.low);
 }
 
+void pair_tree_prefetch(const struct pair_tree *tree, struct pair *pairs, size_t count)
+{
+    assert(count <= PAIR_SEEKS_MAX);
+    struct pair_node *nodes[PAIR_SEEKS_MAX];
+    uint32_t children[PAIR_SEEKS_MAX];
+    for (size_t i = 0; i < count; i++) {
+        nodes[i] = tree->root;
+    }
+    for (unsigned height = tree->height; height > 0; height--) {
+        for (size_t i = 0; i < count; i++) {
+            children[i] = child_for(as_branch(nodes[i]), pairs[i]);
+            __builtin_prefetch(&as_branch(nodes[i])->children[children[i]]);
+            __builtin_prefetch(&as_branch(nodes[i])->sizes[children[i]]);
+        }
+        for (size_t i = 0; i < count; i++) {
+            nodes[i] = enter(as_branch(nodes[i]), children[i], height - 1);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t at = nodes[i] == NULL ? PAIR_NODE_MAX : first_not_less(nodes[i], pairs[i]);
+        pairs[i] = at == PAIR_NODE_MAX ? (struct pair){UINT64_MAX, 0} : pair_at(nodes[i], at);
+    }
+}
+
 static void seek(struct pair_cursor *cursor, struct pair pair)
 {
     static const struct pair_node no_leaf;

@@ -57,6 +57,12 @@ bool pair_tree_remove(struct pair_tree *tree, struct pair pair);
 /* How many pairs have their key in the range. Logarithmic time. */
 size_t pair_tree_count(const struct pair_tree *tree, struct key_range range);
 
+#define PAIR_SEEKS_MAX 32u
+
+/* Descends for several pairs together, so that their cache misses overlap. Replaces each pair by
+ * the first pair of its leaf that is not less, or by a key above PAIR_KEY_MAX. */
+void pair_tree_prefetch(const struct pair_tree *tree, struct pair *pairs, size_t count);
+
 /* Walks over the pairs of a range in order. Valid until the tree changes. */
 struct pair_cursor {
     const struct pair_tree *tree;

@@ -1,6 +1,7 @@
 /* The index against the naive search of model.h. TORC_ROUNDS=1000 is a long run. */
 #include "base/error.h"
 #include "node/index/entries/index.h"
+#include "node/index/entries/index_prefetch.h"
 #include "tests/unit/index/entries/allocator.h"
 #include "tests/unit/index/entries/model.h"
 #include "tests/unit/seeds.h"
@@ -40,6 +41,7 @@ static void change_some(size_t count, unsigned removals_in_ten)
         struct key *key = &model.keys[below(model.key_count)];
         const bool removes = below(10) < removals_in_ten;
         change_key(key);
+        index_prefetch(tested, (struct index_key[]){key->key, model.keys[i / 2].key}, 2);
         allocations_left = below(4) == 0 ? below(8) : SIZE_MAX;
         if (removes) {
             require(index_remove(tested, key->key.slot, key->key.name) == key->exists);
@@ -283,7 +285,7 @@ static void check_walks(void)
 START_TEST(an_index_answers_as_the_naive_search)
 {
     const bool is_large = _i % 12 == 0;
-    begin(_i, is_large ? 4000 : 20 + (size_t)_i % 7 * 40);
+    begin(_i, is_large ? 5000 : 20 + (size_t)_i % 7 * 40);
     for (unsigned phase = 0; phase < (is_large ? 2 : 6); phase++) {
         change_some(model.key_count, phase % 3 == 2 ? 9 : 2);
         for (unsigned i = 0; i < 30; i++) {
