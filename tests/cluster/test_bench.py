@@ -161,6 +161,10 @@ def test_a_comparison_of_documents_has_all_its_figures(tables):
     assert shape(tables("documents", "--only", "JSON.", " KB", " MB")) == [4 * [2], 2 * [2]]
 
 
+def test_a_measurement_of_search_has_all_its_figures(tables):
+    assert shape(tables("search")) == [2 * [2], 4 * [2]]
+
+
 def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
     """The delay is a lower bound, on any machine."""
     [rows] = tables("latency", "--server", control_program, "--round-trip-ms", 2, "--only", "PING", "SET")
