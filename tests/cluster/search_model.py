@@ -5,6 +5,7 @@ A clause is a function of a document and of all documents. It returns the score 
 document does not match."""
 
 import functools
+import itertools
 import json
 import math
 import re
@@ -234,34 +235,42 @@ def word(fields, fits):
         return sum(field.weight for field in fields for _, own in document.items[field.name]
                    if fits(field, own))
 
+    @functools.cache
+    def statistics(documents):
+        having = sum(frequency(other) > 0 for other in documents)
+        return (math.log(1 + (len(documents) - having + 0.5) / (having + 0.5)),
+                sum(other.length for other in documents) / len(documents))
+
     def clause(document, documents):
         own = frequency(document)
         if own == 0:
             return None
-        having = sum(frequency(other) > 0 for other in documents)
-        rarity = math.log(1 + (len(documents) - having + 0.5) / (having + 0.5))
-        average_length = sum(other.length for other in documents) / len(documents)
+        rarity, average_length = statistics(documents)
         return rarity * own * 2.2 / (own + 1.2 * (0.25 + 0.75 * document.length / average_length))
     return clause
 
 
-def exact_word(fields, wanted):
-    return word(fields, lambda _, own: own == wanted)
+def exactly(wanted):
+    return lambda _, own: own == wanted
 
 
-def stemmed_word(fields, wanted):
+def any_form_of(wanted):
     stem = STEMS.get(wanted, wanted)
-    return word(fields, lambda field, own: own == wanted if "NOSTEM" in field.flags
-                else STEMS.get(own, own) == stem)
+    return lambda field, own: own == wanted if "NOSTEM" in field.flags else STEMS.get(own, own) == stem
 
 
-def phrase(fields, words):
-    score = all_of([exact_word(fields, wanted) for wanted in words])
+def phrase(fields, words, slop=0, in_order=True):
+    """Each of the words is a function as for word()."""
+    score = all_of([word(fields, fits) for fits in words])
+
+    def is_near(positions):
+        return (len(set(positions)) == len(words) and max(positions) - min(positions) < len(words) + slop and
+                (not in_order or list(positions) == sorted(positions)))
 
     def clause(document, documents):
         for field in fields:
-            items = document.items[field.name]
-            if any(all(item in items for item in enumerate(words, start)) for start, _ in items):
+            found = [[at for at, own in document.items[field.name] if fits(field, own)] for fits in words]
+            if any(map(is_near, itertools.product(*found))):
                 return score(document, documents)
         return None
     return clause
@@ -327,7 +336,7 @@ class Search:
 
     def hits(self, schema, documents):
         """All hits, in the order of the reply."""
-        hits = []
+        hits, documents = [], frozenset(documents)
         for document in sorted(documents, key=lambda document: document.name.encode()):
             score = self.clause(document, documents)
             if score is not None:
@@ -335,7 +344,7 @@ class Search:
                                 document.distance(*self.distance_to) if self.distance_to else None))
         if self.neighbours is not None:
             nearest = sorted((hit for hit in hits if hit.distance is not None), key=lambda hit: hit.distance)
-            hits = [hit for hit in hits if hit in nearest[:self.neighbours]]
+            hits = sorted(nearest[:self.neighbours], key=lambda hit: hit.document.name.encode())
         ordered = sorted((hit for hit in hits if self.order_value(hit) is not None), key=self.order_value,
                          reverse=self.descending or self.is_ordered_by_score())
         return ordered + [hit for hit in hits if self.order_value(hit) is None]

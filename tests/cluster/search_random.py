@@ -4,6 +4,7 @@ have hits, and many hits tie."""
 import fnmatch
 import itertools
 import math
+import operator
 import re
 import struct
 from dataclasses import dataclass
@@ -12,7 +13,8 @@ import search_model as model
 from search_model import Field, Key, Schema, Search
 
 PREFIXES = ["doc:", "doc:1", "item:", "{one}"]
-KEY_NAMES = [f"{prefix}{number}" for prefix in ("doc:", "item:", "{one}", "other:é") for number in range(14)]
+KEY_PREFIXES = ["doc:", "item:", "{one}", "other:é"]
+KEY_COUNT = 56
 TAGS = ["red", "Red", "reed", "green", "dark green", "a-b", "x.y@z", "Émile", "émile", "7", "true", "the"]
 WORDS = ["run", "running", "Runs", "cache", "caches", "CACHED", "study", "studies", "red", "reed", "fox",
          "Straße", "strasse", "Über", "r2_d2", "42", r"x\-b", "the", "and"]
@@ -21,11 +23,16 @@ NUMBERS = [0, 1, -1, 2, 3, 0.5, -2.25, 0.1, 1000, 1.7e18, -1e-7]
 POINTS = [(7.44, 46.95), (7.45, 46.95), (8.54, 47.37), (2.35, 48.86), (-74.0, 40.71), (179.9, -16.5),
           (-179.9, -16.5), (0.0, 0.0), (10.0, 84.9), (-170.0, 84.9)]
 METRES = {"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}
+COMPARISONS = {"==": operator.eq, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 FLAGS = {"TAG": ["CASESENSITIVE", "INDEXEMPTY", "INDEXMISSING", "SORTABLE"],
          "NUMERIC": ["INDEXMISSING", "SORTABLE"], "TEXT": ["NOSTEM", "INDEXMISSING", "SORTABLE"],
          "GEO": ["INDEXMISSING"], "VECTOR": []}
 # Closer distances might swap by rounding. The distances of L2 and IP are exact, since vectors hold quarters.
 COSINE_MARGIN = 1e-4
+
+
+def key_names(count):
+    return [f"{prefix}{number}" for prefix in KEY_PREFIXES for number in range(count // len(KEY_PREFIXES))]
 
 
 class Chooser:
@@ -48,8 +55,9 @@ class Chooser:
 class Definition(Chooser):
     """A random schema, the words that create it, and keys for it."""
 
-    def __init__(self, rng, source):
+    def __init__(self, rng, source, key_count=KEY_COUNT):
         super().__init__(rng)
+        self.key_names = key_names(key_count)
         self.schema = Schema(source, self.some(PREFIXES, 2, 3) if self.chance(0.6) else [""], [])
         self.words = ["ON", source]
         if self.schema.prefixes != [""]:
@@ -85,7 +93,8 @@ class Definition(Chooser):
             field.metric, field.number_format = self.rng.choice(["L2", "IP", "COSINE"]), self.rng.choice("fd")
             dimensions = self.rng.choice([2, 3, 8, 17, 70])
             field.vectors = [self.vector(field, dimensions) for _ in range(12)] + [[0.0] * dimensions]
-            words += [self.rng.choice(["FLAT", "HNSW"]), 6, "DIM", dimensions, "DISTANCE_METRIC",
+            is_graph = len(self.key_names) <= KEY_COUNT and self.chance(0.5)  # only a small graph is exact
+            words += ["HNSW" if is_graph else "FLAT", 6, "DIM", dimensions, "DISTANCE_METRIC",
                       field.metric, "TYPE", {"f": "FLOAT32", "d": "FLOAT64"}[field.number_format]]
         flags = [flag for flag in FLAGS[type] if self.chance(0.35)]
         if "SORTABLE" in flags and self.chance(0.3):
@@ -102,7 +111,9 @@ class Definition(Chooser):
                            for _ in range(self.rng.randint(0, 9)))
         if field.type == "GEO":
             return "%s,%s" % self.rng.choice(POINTS)
-        return self.rng.choice(NUMBERS if field.type == "NUMERIC" else field.vectors)
+        if field.type == "NUMERIC":
+            return self.rng.choice(NUMBERS) if self.chance(0.7) else self.rng.randint(-500, 5000) / 4
+        return self.rng.choice(field.vectors)
 
     def hash_value(self, field):
         if self.chance(0.02):
@@ -135,7 +146,7 @@ class Part:
     text: str
     clause: object
     ranks_by_text: bool = False
-    operator: str = ""  # the outermost one that is not in brackets
+    sign: str = ""  # of the outermost operator that is not in brackets
 
 
 def escaped(text):
@@ -161,10 +172,14 @@ class Query(Chooser):
         return self.parameter(value) if self.search.dialect >= 2 and self.chance(0.25) else spell(value)
 
     def pattern(self, choices):
-        """The text of a prefix, a suffix or an infix, and the function that matches it."""
+        """The text of a prefix, suffix, infix or wildcard, and the function that matches it."""
         whole = self.rng.choice([choice for choice in choices if choice.isalpha() and len(choice) >= 3])
-        text = self.rng.choice([whole[:2] + "*", whole[:3] + "*", "*" + whole[-2:], "*" + whole[1:3] + "*"])
-        return text, lambda own, fold: fnmatch.fnmatchcase(own, fold(text))
+        glob = self.rng.choice([whole[:2] + "*", whole[:3] + "*", "*" + whole[-2:], "*" + whole[1:3] + "*"])
+        text = glob
+        if self.search.dialect >= 2 and self.chance(0.25):
+            glob = self.rng.choice([f"?{whole[1:]}", f"{whole[0]}*{whole[-1]}", f"*?{whole[2]}*"])
+            text = f"w'{glob}'"
+        return text, lambda own, fold: fnmatch.fnmatchcase(own, fold(glob))
 
     def tag(self, field):
         if self.chance(0.15):
@@ -178,6 +193,10 @@ class Query(Chooser):
         return Part(f"@{field.name}:{{{text}}}", model.any_item(field, lambda own: own in folded))
 
     def numeric(self, field):
+        if self.search.dialect >= 2 and self.chance(0.2):
+            (sign, compare), limit = self.rng.choice(list(COMPARISONS.items())), self.rng.choice(NUMBERS)
+            return Part(f"@{field.name}{sign}{self.literal(limit)}",
+                        model.any_item(field, lambda own: compare(own, limit)))
         ends = self.rng.choices(NUMBERS + [-math.inf, math.inf], k=2)
         low, high = sorted(ends) if self.chance(0.9) else ends
         excluded = [end for end in ("low", "high") if self.chance(0.3)]
@@ -209,16 +228,23 @@ class Query(Chooser):
         joined = self.join(self.rng.choice(" |"), parts) if len(parts) > 1 else parts[0]
         if scope and (len(parts) > 1 or self.chance(0.5)):
             return Part(f"{scope}({joined.text})", joined.clause, True)
-        return Part(scope + joined.text, joined.clause, True, joined.operator)
+        return Part(scope + joined.text, joined.clause, True, joined.sign)
 
     def term(self, fields):
         usable = [word for word in WORDS if self.schema.words(word)]
         chosen = self.rng.choice(usable)
         folded, = self.schema.words(chosen)
-        kind = self.rng.choice(["word"] * 4 + ["phrase", "phrase", "pattern", "fuzzy"])
+        kind = self.rng.choice(["word"] * 4 + ["phrase", "phrase", "near", "pattern", "fuzzy"])
+        forms = model.exactly if self.is_verbatim else model.any_form_of
+        if kind == "near":
+            text = " ".join([chosen, *self.some(usable, 1, 2)])
+            slop, in_order = self.rng.randint(0, 4), self.chance(0.5)
+            clause = model.phrase(fields, list(map(forms, self.schema.words(text))), slop, in_order)
+            return Part(f"({text})=>{{$slop: {slop}; $inorder: {str(in_order).lower()}}}", clause, True, "=>")
         if kind == "phrase":
             text = " ".join([chosen, *self.some(WORDS, 0, 1 if self.chance(0.8) else 2)])
-            return Part(f'"{text}"', model.phrase(fields, self.schema.words(text)), True)
+            words = list(map(model.exactly, self.schema.words(text)))
+            return Part(f'"{text}"', model.phrase(fields, words), True)
         if kind == "pattern":
             text, fits = self.pattern(usable)
             return Part(text, model.word(fields, lambda _, own: fits(own, str.casefold)), True)
@@ -226,8 +252,8 @@ class Query(Chooser):
             edits = self.rng.randint(1, 2)
             return Part("%" * edits + chosen + "%" * edits,
                         model.word(fields, lambda _, own: model.edit_distance(own, folded) <= edits), True)
-        make = model.exact_word if self.is_verbatim else model.stemmed_word
-        return Part(self.literal(chosen) if chosen.isalpha() else chosen, make(fields, folded), True)
+        text = self.literal(chosen) if chosen.isalpha() else chosen
+        return Part(text, model.word(fields, forms(folded)), True)
 
     def near(self, field):
         """A vector, and its distances from those that keys may have."""
@@ -250,17 +276,16 @@ class Query(Chooser):
         return Part(text, model.any_item(
             field, lambda own: model.vector_distance(field.metric, own, vector) <= radius))
 
-    def operand(self, part, bare_operators):
+    def operand(self, part, bare_signs):
         """Dialect 1 binds its operators in its own way, so there every operand is in brackets."""
-        is_bare = self.search.dialect >= 2 and part.operator in bare_operators and self.chance(0.7)
+        is_bare = self.search.dialect >= 2 and part.sign in bare_signs and self.chance(0.7)
         return part.text if is_bare else f"({part.text})"
 
-    def join(self, operator, parts):
-        texts = [self.operand(part, ["", "-", " ", operator]) for part in parts]
-        combine = model.all_of if operator == " " else model.any_of
-        return Part(self.rng.choice([operator, f" {operator} "]).join(texts),
-                    combine([part.clause for part in parts]), any(part.ranks_by_text for part in parts),
-                    operator)
+    def join(self, sign, parts):
+        texts = [self.operand(part, ["", "-", " ", sign]) for part in parts]
+        combine = model.all_of if sign == " " else model.any_of
+        return Part(self.rng.choice([sign, f" {sign} "]).join(texts),
+                    combine([part.clause for part in parts]), any(part.ranks_by_text for part in parts), sign)
 
     def part(self, depth, has_vectors):
         kind = self.rng.choice(["leaf"] * 4 + [" ", " ", "|", "|", "-", "~", "weight"]) if depth else "leaf"
@@ -329,9 +354,13 @@ class Query(Chooser):
         if self.is_verbatim:
             options.append(["VERBATIM"])
         if self.chance(0.07):
-            names = self.some(KEY_NAMES, 1, 30)
+            names = self.some(key_names(KEY_COUNT), 1, 30)
             search.clause = model.all_of([search.clause, model.among(names)])
             options.append(["INKEYS", len(names), *names])
+        if self.schema.of_type("NUMERIC") and self.chance(0.07):
+            field = self.rng.choice(self.schema.of_type("NUMERIC"))
+            search.clause = model.all_of([search.clause, model.any_item(field, lambda own: own > 0)])
+            options.append(["FILTER", field.name, "(0", "+inf"])
         if self.chance(0.45):
             options.append(self.sort_option())
         if self.chance(0.7):

@@ -12,12 +12,12 @@ import pytest
 
 import search_model as model
 from differential import Wire
-from search_random import KEY_NAMES, Chooser, Definition, Query
+from search_random import KEY_COUNT, Chooser, Definition, Query
 from seeds import generator
-from torc_cluster import PATIENCE, Cluster, pairs, wait_until
+from torc_cluster import PATIENCE, Cluster, encode, pairs, wait_until
 
 ROUNDS = int(os.environ.get("TORC_ROUNDS", "1"))
-SCHEMAS = 5  # in a round, for each type of key
+SIZES = {"small": (4, KEY_COUNT), "large": (1, 3000)}  # schemas in a round, and names of keys
 STEPS = 60  # for a schema: some changes, and a search
 
 
@@ -36,16 +36,17 @@ class Client(Chooser):
 
     def __init__(self, cluster, stack, rng):
         super().__init__(rng)
-        self.nodes = cluster.nodes
+        self.nodes = list(cluster.nodes)
         self.wires = [(stack.enter_context(Wire(node.port, 30 * PATIENCE)), protocol)
                       for node in cluster.nodes for protocol in (2, 3)]
         for wire, protocol in self.wires:
             wire.command("HELLO", protocol)
 
     def run(self, *commands):
-        """Returns the last reply."""
+        """In one pipeline. Returns the last reply."""
         wire, self.protocol = self.rng.choice(self.wires)
-        return [plain(wire.command(*words)) for words in commands][-1]
+        wire.send(b"".join(encode(*words) for words in commands))
+        return [plain(wire.reply()) for _ in commands][-1]
 
     def wait_past(self, time_ms):
         def now_ms(node):
@@ -73,7 +74,7 @@ class Changes(Chooser):
         self.definition, self.keys = definition, {}
 
     def write(self):
-        name = self.rng.choice(KEY_NAMES)
+        name = self.rng.choice(self.definition.key_names)
         key = self.keys[name] = self.definition.key()
         if key.type == "JSON":
             return [["DEL", name], ["JSON.SET", name, "$", json.dumps(key.members)]]
@@ -102,7 +103,7 @@ class Changes(Chooser):
 
     def rename_or_copy(self):
         name, key, _ = self.existing()
-        target = self.rng.choice([other for other in KEY_NAMES if other != name])
+        target = self.rng.choice([other for other in self.definition.key_names if other != name])
         self.keys[target] = copy.deepcopy(key)
         if self.chance(0.5):
             return [["COPY", name, target, "REPLACE"]]
@@ -162,10 +163,10 @@ def check_reply(search, hits, total, rows):
 class Trial(Chooser):
     """The life of one index."""
 
-    def __init__(self, rng, source, clients):
+    def __init__(self, rng, source, clients, key_count=KEY_COUNT):
         super().__init__(rng)
         self.clients = clients
-        self.definition = Definition(rng, source)
+        self.definition = Definition(rng, source, key_count)
         self.schema = self.definition.schema
         self.changes = Changes(rng, self.definition)
         self.hit_count = 0
@@ -192,10 +193,13 @@ class Trial(Chooser):
             self.run_everywhere(self.changes.expire(time_ms))
             for client in self.clients:
                 client.wait_past(time_ms)
-        documents, _ = model.documents_of(self.schema, self.changes.keys)
+        self.check()
+
+    def check(self):
+        documents, failures = model.documents_of(self.schema, self.changes.keys)
         self.check_search(Query(self.rng, self.schema).make(), documents)
         if self.chance(0.1):
-            self.check_figures(documents)
+            self.check_figures(documents, failures)
 
     def check_search(self, search, documents):
         hits, orders = search.hits(self.schema, documents), []
@@ -209,21 +213,25 @@ class Trial(Chooser):
                 pytest.fail(f"{len(client.nodes)} nodes, RESP{client.protocol}: {search.words}\n{error}\n"
                             f"{self.definition.words} + {self.definition.last_field_words}\n{keys}", False)
             orders.append([name for name, _, _ in rows])
-        assert orders[0] == orders[1], search.words
+        assert all(order == orders[0] for order in orders), search.words
 
-    def check_figures(self, documents):
+    def check_figures(self, documents, failures):
         for client in self.clients:
-            assert pairs(client.run(["FT.INFO", "random"]))[b"num_docs"] == len(documents)
+            info = pairs(client.run(["FT.INFO", "random"]))
+            assert (info[b"num_docs"], info[b"hash_indexing_failures"]) == (len(documents), failures)
             for field in self.schema.of_type("TAG"):
                 tags = {tag.encode() for document in documents for tag in document.items[field.name]}
                 assert sorted(client.run(["FT.TAGVALS", "random", field.name])) == sorted(tags)
 
+    def create(self):
+        """Some of the keys are older than the index."""
+        commands = [words for _ in self.definition.key_names for words in self.changes.write()]
+        older = len(commands) * self.rng.randrange(3) // 2
+        commands.insert(older, ["FT.CREATE", "random", *self.definition.words])
+        self.run_everywhere(commands)
+
     def run(self):
-        creation = [["FT.CREATE", "random", *self.definition.words]]
-        before = self.rng.choice([1, 30, 60])  # changes before the index exists
-        self.change(before)
-        self.run_everywhere(creation)
-        self.change(61 - before)
+        self.create()
         for step in range(STEPS):
             if step == STEPS // 3:
                 added = self.definition.last_field_words
@@ -236,16 +244,39 @@ class Trial(Chooser):
 @pytest.fixture(scope="module")
 def clusters():
     with Cluster(1, steady=True) as one, Cluster(5, steady=True) as five:
+        five.compress_all()
         yield one, five
 
 
+@pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("source", ["HASH", "JSON"])
-def test_searches_find_what_the_model_finds(clusters, source):
+def test_searches_find_what_the_model_finds(clusters, source, size):
+    schema_count, key_count = SIZES[size]
     with contextlib.ExitStack() as stack:
         clients = [Client(cluster, stack, generator("search wires", source)) for cluster in clusters]
         hit_count = 0
-        for number in range(ROUNDS * SCHEMAS):
-            trial = Trial(generator("search", source, number), source, clients)
+        for number in range(ROUNDS * schema_count):
+            trial = Trial(generator("search", source, size, number), source, clients, key_count)
             trial.run()
             hit_count += trial.hit_count
-    assert hit_count > ROUNDS * SCHEMAS * STEPS
+    assert hit_count > ROUNDS * schema_count * STEPS
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("source", ["HASH", "JSON"])
+def test_searches_are_right_while_nodes_join_and_after_one_dies(new_cluster, source):
+    cluster = new_cluster(1, ["--migration-rate", 400_000], room=3)
+    with contextlib.ExitStack() as stack:
+        client = Client(cluster, stack, generator("search wires"))
+        trial = Trial(generator("search moves", source), source, [client], 400)
+        trial.create()
+        for _ in range(2):
+            cluster.add()
+            deadline = time.monotonic() + 120 * PATIENCE
+            while not cluster.formed():
+                assert time.monotonic() < deadline, "the slots have not moved"
+                trial.change(2)
+                trial.check()
+        cluster[1].kill_process()
+        for _ in range(STEPS):
+            trial.check()
