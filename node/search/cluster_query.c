@@ -526,9 +526,13 @@ static void end_merge(struct offload *work)
 static void begin_merge(struct cluster_query *query)
 {
     merge(query, query->join.worker);
+    if (query->merged != TORC_ETOOBIG) {
+        end_merge(&query->work);
+        return;
+    }
     query->work =
         (struct offload){.request = query->request, .run = merge_on_helper, .done = end_merge};
-    query->merged == TORC_ETOOBIG ? offload(&query->work, WAIT_MERGE) : end_merge(&query->work);
+    offload(&query->work, WAIT_MERGE);
 }
 
 static void end_round(void *owner)
