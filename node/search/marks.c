@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/search/search_state.h"
 #include "node/store/keys/databases.h"
@@ -70,7 +69,8 @@ static bool may_wait(const struct command *command)
 {
     return (command->flags & COMMAND_TOGETHER) == 0 &&
            (command->group == GROUP_HASH || command->group == GROUP_JSON ||
-            command->group == GROUP_SCRIPTING || command->handler == torc_batch_command);
+            command->group == GROUP_SCRIPTING ||
+            bytes_begin_with(bytes_of(command->name), BYTES_LITERAL("torc.batch.")));
 }
 
 bool marks_hold_write(struct node *node, const struct call *call)
