@@ -263,12 +263,21 @@ static bool is_relied_on(const struct copy *copy)
     return copy->counts && !(copy->is_from_files && copy->restored_epoch != 0 && !copy->may_serve);
 }
 
+/* The slot is not loaded again in this view. A node that loads makes no room for a refill, so a
+ * load and a refill that does not fit would take turns for ever. */
+static void end_load_for_refill(struct copy *copy, const struct copy_host *host)
+{
+    const uint64_t restored_epoch = copy->restored_epoch;
+    copy_end_load(copy, host, false);
+    copy->restored_epoch = restored_epoch;
+}
+
 /* Begins a refill. If a second copy does not fit, the old copy is dropped, unless a view relies on
  * it. */
 static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
                                        const struct op *op, uint16_t sender, uint64_t generation)
 {
-    copy_end_load(copy, host, false);
+    end_load_for_refill(copy, host);
     copy_stop_receiving(copy, host);
     copy_detach(copy);
     const bool fits = op->sequence == 0 || host->refill_size == NULL ||

@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "base/prng.h"
+#include "replication/copy_disk.h"
 #include "replication/copy_sink.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
@@ -617,6 +618,22 @@ START_TEST(only_a_copy_that_does_not_count_is_dropped_for_a_refill)
 }
 END_TEST
 
+START_TEST(a_load_that_a_refill_has_ended_is_not_begun_again)
+{
+    begin_serving_large_slot();
+    has_memory = _i != 0;
+    fake_break_stream(&cluster, 0, 1);
+    struct copy *follower = fake_copy(&cluster, 1, slot);
+    follower->attached = false;
+    ck_assert(copy_begin_load(follower, &cluster.nodes[1]->host));
+    ck_assert(copy_step(primary(), host(), 1000));
+    fake_deliver_all(&cluster);
+    ck_assert(!follower->is_loading);
+    ck_assert(follower->receiving == has_memory);
+    ck_assert_uint_eq(follower->restored_epoch, view->epoch); /* a recovery's plan skips the slot */
+}
+END_TEST
+
 START_TEST(the_whole_is_sent_anew_if_it_changes_meanwhile)
 {
     const bool changes = _i != 0;
@@ -645,6 +662,7 @@ int main(void)
     tcase_add_test(tcase, a_primary_serves_once_every_owner_is_attached);
     tcase_add_test(tcase, what_is_urgent);
     tcase_add_loop_test(tcase, only_a_copy_that_does_not_count_is_dropped_for_a_refill, 0, 2);
+    tcase_add_loop_test(tcase, a_load_that_a_refill_has_ended_is_not_begun_again, 0, 2);
     tcase_add_loop_test(tcase, the_whole_is_sent_anew_if_it_changes_meanwhile, 0, 2);
     tcase_add_test(tcase, effects_reach_a_member_in_the_order_they_were_made);
     tcase_add_test(tcase, writes_during_a_refill_are_in_it);
