@@ -70,6 +70,7 @@ struct compaction_watch {
     uint64_t bytes_tidied;  /* size of the data when tables were last compacted */
     uint64_t moved_before;  /* keys moved before the present round of compaction began */
     uint64_t unused_paused; /* unused bytes in pages when compaction paused as useless */
+    bool indexes_compact;   /* set for a round; search/background.c clears it */
     unsigned looks, pause, rounds;
 };
 
@@ -211,7 +212,8 @@ struct node {
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* how often it learned late of new users or limits */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/execute/fingerprint.h */
-    _Atomic uint32_t crowded_indexes; /* search indexes that are too far behind */
+    _Atomic uint32_t freeing_indexes; /* search indexes with entries of many deleted keys */
+    _Atomic uint32_t crowded_indexes; /* those, and those that are too far behind the writes */
     _Atomic uint32_t crowded_queues;  /* those, and the log's queue: see execute/backlog.h */
     _Atomic bool indexing_is_due;     /* see search_step */
     _Atomic bool stopping;

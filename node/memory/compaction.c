@@ -73,7 +73,7 @@ static uint64_t unused_percent_max(const struct node *node)
 
 static bool compaction_goes_on(const struct node *node)
 {
-    bool any = false;
+    bool any = node->compaction_watch.indexes_compact;
     for (unsigned i = 0; i < node->worker_count; i++) {
         any = any || atomic_load_explicit(&node->workers[i]->compacting, memory_order_relaxed);
     }
@@ -83,6 +83,7 @@ static bool compaction_goes_on(const struct node *node)
 static void start_compaction(struct node *node, bool only_tables)
 {
     atomic_store_explicit(&node->compact_tables, only_tables, memory_order_relaxed);
+    node->compaction_watch.indexes_compact = !only_tables;
     for (unsigned i = 0; i < node->worker_count; i++) {
         atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
     }

@@ -1,7 +1,8 @@
 /*
  * Deleted and evicted keys leave holes in the allocator's pages, which stay resident. Compaction
  * moves the remaining keys into fuller pages, so that the others return to the system. It runs in
- * rounds, in which each worker visits its share of the slots.
+ * rounds, in which each worker visits its share of the slots, and the search indexes are visited
+ * too.
  */
 #ifndef TORC_NODE_MEMORY_COMPACTION_H
 #define TORC_NODE_MEMORY_COMPACTION_H

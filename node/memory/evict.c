@@ -113,6 +113,19 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     return victim != NULL ? EVICT_DONE : EVICT_MORE;
 }
 
+bool evict_should_wait(const struct node *node)
+{
+    return atomic_load_explicit(&node->freeing_indexes, memory_order_relaxed) != 0;
+}
+
+bool evict_holds_writes(const struct node *node)
+{
+    const int64_t margin = (int64_t)(ledger_mark(node, MARK_OVER) - ledger_mark(node, MARK_LIMIT));
+    return evict_should_wait(node) &&
+           node_led_memory(node) - margin >
+               atomic_load_explicit(&node->ledger.led_max, memory_order_relaxed);
+}
+
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                            const struct evict_scope *scope, uint64_t wanted)
 {

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 struct evictor;
+struct node;
 struct worker;
 
 /* The slots from which keys may be evicted. */
@@ -20,6 +21,11 @@ struct eviction {
     bool found_none; /* a whole round has found no more keys that may be evicted */
 };
 
+/* True while a search index has yet to free the entries of many deleted keys. Entries are often
+ * larger than their keys, so evicting meanwhile would take far too many keys. */
+bool evict_should_wait(const struct node *node);
+/* True if writes that add data should wait for that too, because the node is above its limit. */
+bool evict_holds_writes(const struct node *node);
 /* Evicts until `wanted` bytes are gone, but for no longer than a client may wait unnoticed. No slot
  * lock may be held. */
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,

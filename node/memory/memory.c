@@ -139,8 +139,13 @@ static bool make_room(struct worker *worker, int64_t size)
     /* Refuse only if nothing can be evicted; otherwise the node will get back below its limit. One
      * pass over protected keys takes the steps of several writes. */
     const int64_t margin = (int64_t)(ledger_mark(node, MARK_OVER) - limit_of(node));
+    const bool waits = evict_should_wait(node);
+    if (waits && above < (int64_t)(ledger_mark(node, MARK_BUSY) - limit_of(node))) {
+        return true; /* only writes that cannot be held get further: see evict_holds_writes */
+    }
+    const int64_t bytes = waits && size <= above ? size : above + 1;
     const struct eviction done =
-        evict(worker, (struct room_wish){above + 1, above > margin ? size : 0, INT64_MAX});
+        evict(worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX});
     return done.bytes > 0 || !(done.found_none || worker->evictor.is_dry) ||
            node_has_busy_slots(node);
 }
@@ -181,6 +186,9 @@ static bool evict_for_a_while(struct worker *worker)
         const int64_t planned = LOAD(ledger->evict);
         if (above <= 0 && planned <= 0) {
             break;
+        }
+        if (evict_should_wait(node)) {
+            return true;
         }
         const uint64_t now_us = clock_monotonic_us();
         until_us = until_us == 0 ? now_us + MEMORY_SLICE_US : until_us;
@@ -294,7 +302,7 @@ static void watch(struct node *node, uint64_t now_ms)
         watch->stock_at_ms = now_ms + STOCK_MS;
         atomic_store(&ledger->refused, atomic_exchange(&ledger->refusing, 0));
         const bool is_stuck = watch->was_evicting && evicted == watch->evicted &&
-                              !compression_will_make_room(node, true);
+                              !compression_will_make_room(node, true) && !evict_should_wait(node);
         watch->was_evicting = look_at_process(node, now_ms, is_stuck);
         watch->evicted = evicted;
     } else if (LOAD(ledger->plan_is_urgent) ||

@@ -148,7 +148,8 @@ static void evict_excess(struct worker *worker, struct peer *peer)
     const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
     struct eviction done = {0};
     uint64_t bytes = 0;
-    while (bytes < room->excess && !done.found_none && clock_monotonic_us() < until_us) {
+    while (bytes < room->excess && !done.found_none && !evict_should_wait(worker->node) &&
+           clock_monotonic_us() < until_us) {
         done = evict_some(worker, &room->evictor, &scope, room->excess - bytes);
         bytes += done.bytes;
     }

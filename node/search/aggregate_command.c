@@ -2,10 +2,10 @@
 
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/core/headroom.h"
 #include "node/index/aggregate/aggregation.h"
 #include "node/index/aggregate/hit_row.h"
 #include "node/search/query_part.h"
+#include "node/search/query_work.h"
 
 /* The state of the command is its plan. */
 static int parse_plan(void *state, const struct query_command *command, struct query_needs *needs,
@@ -80,9 +80,9 @@ static int write_part(void *state, struct query_part *part, struct buf *out, str
 }
 
 /* Rows take more room than their encoding, and the last steps may add groups. */
-static bool await_room(void *thread, size_t size)
+static bool await_room(void *bounds, size_t size)
 {
-    return headroom_await(thread, size, 0);
+    return query_work_await_room(bounds, size);
 }
 
 static int merge_parts(void *state, const struct query_merge *merge, struct reply_writer *reply,
@@ -91,7 +91,7 @@ static int merge_parts(void *state, const struct query_merge *merge, struct repl
     struct aggregation aggregation;
     aggregation_init(&aggregation, state, merge->work, AGGREGATE_BYTES_MAX);
     aggregation.allowance.make_room = await_room;
-    aggregation.allowance.context = merge->thread;
+    aggregation.allowance.context = merge->bounds;
     int result = TORC_OK;
     for (size_t i = 0; i < merge->count && result == TORC_OK; i++) {
         result = aggregation_merge(&aggregation, merge->parts[i]);

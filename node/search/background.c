@@ -42,7 +42,8 @@ static enum feed_state feed_if_free(struct worker *thread, struct search_index *
     }
     enum feed_state state = FEED_BLOCKED;
     if (atomic_load(&index->readers) == 0) {
-        const struct feed_goal goal = {.marks.before = UINT64_MAX, .now_ms = thread->now_wall_ms};
+        const struct feed_goal goal = {
+            .marks.before = UINT64_MAX, .now_ms = thread->now_wall_ms, .compacts = true};
         if (thread->is_helper) {
             spin_is_long(&index->lock);
         }
@@ -153,9 +154,29 @@ void search_step(struct worker *worker)
     }
 }
 
+/* The indexes take part in each round of memory/compaction.h. Worker 0. */
+static void follow_compaction(struct search *search)
+{
+    const bool begins = !search->is_compacting;
+    search->is_compacting = false;
+    spin_lock(&search->lock);
+    for (struct search_index *at = search->observed; at != NULL; at = at->next) {
+        if (begins) {
+            atomic_store(&at->is_compacting, true);
+            marks_list_as_due_locked(at);
+        }
+        search->is_compacting = search->is_compacting || atomic_load(&at->is_compacting);
+    }
+    spin_unlock(&search->lock);
+    search->node->compaction_watch.indexes_compact = search->is_compacting;
+}
+
 void search_tick(struct worker *worker)
 {
     catalog_follow(worker->node->search);
+    if (worker->index == 0 && worker->node->compaction_watch.indexes_compact) {
+        follow_compaction(worker->node->search);
+    }
     if (search_has_work(worker->node)) {
         atomic_store(&worker->node->indexing_is_due, true);
     }

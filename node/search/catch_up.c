@@ -97,7 +97,8 @@ static int enter(struct worker *thread, struct search_index *index, const struct
 int search_index_enter(struct worker *thread, struct search_index *index, struct index_scope scope,
                        struct work *work)
 {
-    const struct feed_goal goal = {{scope.slots, marks_next_number(index)}, scope.now_ms};
+    const struct feed_goal goal = {.marks = {scope.slots, marks_next_number(index)},
+                                   .now_ms = scope.now_ms};
     return enter(thread, index, &goal, work);
 }
 
@@ -114,11 +115,4 @@ void search_index_leave(struct search_index *index)
     if (before == 1 && atomic_load(&index->search->has_work)) {
         atomic_store(&index->search->node->indexing_is_due, true); /* the feed has had to wait */
     }
-}
-
-bool search_index_is_current(struct search_index *index, uint16_t slot, struct bytes key)
-{
-    assert(atomic_load(&index->readers) > 0);
-    return (index->rebuild.stage == REBUILD_NONE || index->rebuild.slot != slot) &&
-           !marks_have_key(index, slot, key);
 }

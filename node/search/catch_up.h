@@ -30,8 +30,4 @@ int search_index_enter_as_it_is(struct worker *thread, struct search_index *inde
                                 struct work *work) TORC_MUST_USE;
 void search_index_leave(struct search_index *index);
 
-/* False if the key may have changed since it was indexed. Between search_index_enter and
- * search_index_leave, and under the slot's lock. */
-bool search_index_is_current(struct search_index *index, uint16_t slot, struct bytes key);
-
 #endif

@@ -490,14 +490,14 @@ static void merge(struct cluster_query *query, struct worker *thread)
     }
     query_work_init(&work, thread, query->until_ms);
     parts.work = &work.work;
-    parts.thread = thread;
+    parts.bounds = &work;
     buf_reset(reply.out, REQUEST_BUFFER_KEPT);
     buf_reset(&query->error, 0);
     if (!thread->is_helper && size >= CALL_REPLY_SMALL &&
         ledger_is_under_pressure(&thread->node->ledger)) {
         query->merged = TORC_ETOOBIG; /* only a helper can wait for room */
     } else {
-        query->merged = headroom_await(thread, size, 0)
+        query->merged = query_work_await_room(&work, size)
                             ? query->type->merge(query->state, &parts, &reply, &query->error)
                             : TORC_ENOMEM;
     }

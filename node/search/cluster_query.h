@@ -28,8 +28,8 @@ struct call;
 struct query;
 struct query_options;
 struct query_part;
+struct query_work;
 struct schema;
-struct worker;
 
 #define QUERY_ARGUMENTS_SIZE_MAX (8u * 1024 * 1024) /* a worker copies them for each node */
 #define QUERY_TIMEOUT_MS_DEFAULT 30000u
@@ -53,7 +53,8 @@ struct query_merge {
     const struct bytes *parts; /* what write_part has written at each node; not to be trusted */
     size_t count;
     struct work *work;
-    struct worker *thread; /* for headroom_await; room for the parts' size is reserved already */
+    /* The owner of `work`. Room for the parts' size is reserved already. */
+    struct query_work *bounds;
 };
 
 /*

@@ -7,6 +7,7 @@
 #include "node/index/entries/index.h"
 #include "node/index/entries/index_prefetch.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/backlog.h"
 #include "node/search/catalog.h"
 #include "node/search/search_state.h"
 #include "node/search/served_slots.h"
@@ -15,9 +16,8 @@
 
 #define WORKER_STEP_US 400 /* a client may have to wait so long */
 #define HELPER_STEP_US 2000
-#define STEP_TURNS_MAX                                                                             \
-    2048                     /* keys, or parts of a rebuild; ends a step if the clock stands still \
-                              */
+/* Keys, or parts of a rebuild. It ends a step if the clock stands still. */
+#define STEP_TURNS_MAX 2048
 #define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see index/work.h */
 #define SCAN_KEYS 64         /* looked at under one lock of a slot */
 #define CLEAR_ENTRIES 16     /* removed at a time; one from a graph */
@@ -169,7 +169,11 @@ static void prefetch_marked_keys(const struct step *step, const struct mark_batc
 
 static void index_marked_keys(struct step *step, struct mark_batch *batch)
 {
-    while (marks_next_batch(step->index, step->goal->marks, batch)) {
+    /* A query that waits for a long rebuild must not keep writes or eviction waiting. */
+    const struct marks_goal goal = backlog_of_any_index(step->thread->node)
+                                       ? (struct marks_goal){step->goal->marks.slots, UINT64_MAX}
+                                       : step->goal->marks;
+    while (step->result.state < FEED_MORE && marks_next_batch(step->index, goal, batch)) {
         prefetch_marked_keys(step, batch);
         for (size_t i = 0; i < batch->count; i++) {
             struct mark *mark = batch->marks[i];
@@ -354,6 +358,40 @@ static void rebuild_slots(struct step *step)
 
 /* ---- steps ---- */
 
+static bool must_compact(const struct search_index *index, const struct feed_goal *goal)
+{
+    return goal->compacts && atomic_load(&index->is_compacting);
+}
+
+static void compact(struct step *step)
+{
+    struct search_index *index = step->index;
+    size_t moved = 0;
+    while (must_compact(index, step->goal) && take_turn(step)) {
+        step->has_progressed = true;
+        if (!index_compact(index->entries, &index->compaction, &moved)) {
+            index->compaction = (struct index_compaction){0};
+            atomic_store(&index->is_compacting, false);
+        }
+    }
+    stat_add(&step->thread->stats.compacted, moved);
+}
+
+/* Changed keys may never stop coming, and a rebuild takes long. So each goes first in turn. */
+static void take_turns(struct step *step, struct mark_batch *batch)
+{
+    step->index->keys_go_first = !step->index->keys_go_first;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        if ((turn == 0) == step->index->keys_go_first) {
+            index_marked_keys(step, batch);
+            index_stale_keys(step);
+        } else {
+            compact(step);
+            rebuild_slots(step);
+        }
+    }
+}
+
 void feed_account(struct search_index *index)
 {
     const size_t bytes = sizeof(*index) + index_memory(index->entries);
@@ -370,7 +408,8 @@ uint64_t feed_step_end_us(const struct worker *thread)
 
 bool feed_has_reached(struct search_index *index, const struct feed_goal *goal)
 {
-    return !is_rebuilding_for(index, goal) && marks_have_reached(index, goal->marks) &&
+    return !must_compact(index, goal) && !is_rebuilding_for(index, goal) &&
+           marks_have_reached(index, goal->marks) &&
            index_scan_stale(index->entries, goal->now_ms, 1, copy_stale_key,
                             &(struct stale_key){0}) == 0;
 }
@@ -391,9 +430,7 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
     if (index->has_graph && !thread->is_helper) {
         (void)note(&step, FEED_HEAVY);
     } else {
-        index_marked_keys(&step, &batch);
-        index_stale_keys(&step);
-        rebuild_slots(&step);
+        take_turns(&step, &batch);
         feed_account(index);
         marks_end_batch(index, &batch);
         document_clear(&step.own->document);

@@ -4,6 +4,8 @@
 #include "base/list.h"
 #include "node/commands/call.h"
 #include "node/core/worker.h"
+#include "node/memory/evict.h"
+#include "node/requests/execute/backlog.h"
 #include "node/search/search_state.h"
 #include "node/store/keys/databases.h"
 
@@ -18,8 +20,19 @@
 #define MARKS_BYTES_MAX (64u * 1024 * 1024) /* of all indexes */
 #define MARKS_BYTES_ALWAYS (256u * 1024)    /* of one index, whatever the other indexes have */
 #define BUCKETS_KEPT 1024                   /* in an empty table */
-/* Of a batch: a backlog at a replica slows the node's own writes, but does not stop them. */
-#define COPIED_BATCH_MAX (MARK_BATCH_MAX * 3 / 4)
+/* So many of each queue of led slots come first in a batch, since a step may end before the batch
+ * does. So a backlog at a replica slows the node's own writes, but does not stop them. */
+#define PREFERRED_MAX (MARK_BATCH_MAX / 4)
+
+/* Reading a hit takes about as long as a write, so few hits seem changed although they are not. */
+#define TRACE_BITS_PER_HIT 16
+
+struct mark_trace {
+    struct mark_trace *next, *previous;
+    struct slot_set slots;
+    size_t word_count;
+    uint64_t words[]; /* one bit for the hash of each key */
+};
 
 static size_t mark_bytes(size_t key_size)
 {
@@ -28,17 +41,30 @@ static size_t mark_bytes(size_t key_size)
 
 /* ---- the bounds ---- */
 
-/* True if the index has stopped being crowded. */
-static bool set_crowded_locked(struct search_index *index, bool is_crowded)
+/* True if the queue has stopped being crowded. */
+static bool set_crowded_locked(struct search_index *index, enum mark_queue queue, bool is_crowded)
 {
     struct node *node = index->search->node;
-    if (index->marks.is_crowded == is_crowded) {
+    if (index->marks.is_crowded[queue] == is_crowded) {
         return false;
     }
-    index->marks.is_crowded = is_crowded;
-    atomic_fetch_add(&node->crowded_indexes, is_crowded ? 1 : UINT32_MAX);
-    atomic_fetch_add(&node->crowded_queues, is_crowded ? 1 : UINT32_MAX);
+    const uint32_t change = is_crowded ? 1 : UINT32_MAX;
+    index->marks.is_crowded[queue] = is_crowded;
+    atomic_fetch_add(&node->freeing_indexes, queue == MARKS_DELETED ? change : 0);
+    atomic_fetch_add(&node->crowded_indexes, change);
+    atomic_fetch_add(&node->crowded_queues, change);
     return !is_crowded;
+}
+
+/* True if a queue has stopped being crowded, because it has at most so many marks. */
+static bool end_crowds_locked(struct search_index *index, size_t count_max)
+{
+    bool has_ended = false;
+    for (unsigned queue = 0; queue < MARK_QUEUES; queue++) {
+        has_ended |=
+            index->marks.counts[queue] <= count_max && set_crowded_locked(index, queue, false);
+    }
+    return has_ended;
 }
 
 static size_t crowd_max(const struct search_index *index)
@@ -64,18 +90,23 @@ static bool has_room_locked(const struct search_index *index, size_t bytes)
            (share != 0 && share < MARKS_BYTES_MAX ? share : MARKS_BYTES_MAX);
 }
 
-/* The commands of a transaction over slots must not wait: the feed may be waiting for them. */
-static bool may_wait(const struct command *command)
+static bool may_write_document(const struct command *command)
 {
-    return (command->flags & COMMAND_TOGETHER) == 0 &&
-           (command->group == GROUP_HASH || command->group == GROUP_JSON ||
-            command->group == GROUP_SCRIPTING ||
-            bytes_begin_with(bytes_of(command->name), BYTES_LITERAL("torc.batch.")));
+    return command->group == GROUP_HASH || command->group == GROUP_JSON ||
+           command->group == GROUP_SCRIPTING ||
+           bytes_begin_with(bytes_of(command->name), BYTES_LITERAL("torc.batch."));
 }
 
 bool marks_hold_write(struct node *node, const struct call *call)
 {
-    if (!may_wait(call->command)) {
+    const unsigned flags = call->command->flags;
+    if ((flags & COMMAND_TOGETHER) != 0) {
+        return false; /* a transaction over slots must not wait: the feed may be waiting for it */
+    }
+    if ((flags & (COMMAND_DENYOOM | COMMAND_BATCH)) != 0 && evict_holds_writes(node)) {
+        return true;
+    }
+    if (!may_write_document(call->command)) {
         return false;
     }
     struct search *search = node->search;
@@ -84,7 +115,7 @@ bool marks_hold_write(struct node *node, const struct call *call)
     bool holds = false;
     spin_lock(&search->lock);
     for (struct search_index *at = search->observed; at != NULL && !holds; at = at->next) {
-        holds = at->marks.is_crowded && at->schema->database == database &&
+        holds = at->marks.is_crowded[MARKS_LED] && at->schema->database == database &&
                 schema_covers(at->schema, key);
     }
     spin_unlock(&search->lock);
@@ -137,12 +168,14 @@ static bool has_mark_locked(const struct marks *marks, uint16_t slot, struct byt
 
 /* False if there is no room for the mark. Slot lock held. */
 static bool add_mark_locked(struct search_index *index, uint16_t slot, struct bytes key,
-                            uint64_t hash)
+                            uint64_t hash, bool deletes)
 {
     struct node *node = index->search->node;
     struct marks *marks = &index->marks;
     const size_t bytes = mark_bytes(key.size);
-    struct mark *mark = has_room_locked(index, bytes) ? malloc(sizeof(*mark) + key.size) : NULL;
+    const bool frees_more = deletes && marks->by_key.count < atomic_load(&index->entry_count);
+    struct mark *mark =
+        frees_more || has_room_locked(index, bytes) ? malloc(sizeof(*mark) + key.size) : NULL;
     if (mark == NULL) {
         return false;
     }
@@ -150,7 +183,9 @@ static bool add_mark_locked(struct search_index *index, uint16_t slot, struct by
     *mark = (struct mark){.number = marks->next_number++,
                           .key_size = key.size,
                           .slot = slot,
-                          .queue = is_led ? MARKS_LED : MARKS_COPIED};
+                          .queue = !is_led   ? MARKS_COPIED
+                                   : deletes ? MARKS_DELETED
+                                             : MARKS_LED};
     if (key.size > 0) {
         memcpy(mark->key, key.data, key.size);
     }
@@ -164,8 +199,8 @@ static bool add_mark_locked(struct search_index *index, uint16_t slot, struct by
     ledger_enter(node, ACCOUNT_INDEXING, (int64_t)bytes);
     if (!is_led) {
         slot_set_put(&marks->copied_slots, slot, true);
-    } else if (marks->counts[MARKS_LED] > marks->count_max) {
-        (void)set_crowded_locked(index, true);
+    } else if (marks->counts[mark->queue] > marks->count_max) {
+        (void)set_crowded_locked(index, mark->queue, true);
     }
     return true;
 }
@@ -177,7 +212,7 @@ static bool is_in_use(const struct search *search, struct keyspace *keys, uint16
 }
 
 static void key_will_change(struct key_observer *observer, struct keyspace *keys, uint16_t slot,
-                            struct bytes key, uint64_t hash)
+                            struct bytes key, uint64_t hash, bool deletes)
 {
     struct search *search = (struct search *)observer;
     if (!is_in_use(search, keys, slot)) {
@@ -187,11 +222,11 @@ static void key_will_change(struct key_observer *observer, struct keyspace *keys
     spin_lock(&search->lock);
     for (struct search_index *at = search->observed; at != NULL; at = at->next) {
         if (at->schema->database != database || !schema_covers(at->schema, key) ||
-            slot_set_has(&at->marks.slots, slot) ||
+            (!deletes && slot_set_has(&at->marks.slots, slot)) ||
             has_mark_locked(&at->marks, slot, key, hash, true)) {
             continue;
         }
-        if (!add_mark_locked(at, slot, key, hash)) {
+        if (!add_mark_locked(at, slot, key, hash, deletes)) {
             put_slot_locked(&at->marks, slot, true);
         }
         call_feed_locked(at);
@@ -258,7 +293,7 @@ bool marks_end_locked(struct search_index *index)
         LIST_REMOVE(search->due, index, next_due, previous_due);
     }
     set_prefixes_locked(search);
-    return set_crowded_locked(index, false);
+    return end_crowds_locked(index, SIZE_MAX);
 }
 
 void marks_deinit(struct search_index *index)
@@ -320,6 +355,7 @@ bool marks_have_reached(struct search_index *index, struct marks_goal goal)
     const struct marks *marks = &index->marks;
     spin_lock(&index->search->lock);
     const bool is_left =
+        if_wanted(marks->queues[MARKS_DELETED], goal) != NULL ||
         if_wanted(marks->queues[MARKS_LED], goal) != NULL ||
         (if_wanted(marks->queues[MARKS_COPIED], goal) != NULL &&
          needs_copied_locked(marks, goal)) ||
@@ -328,14 +364,17 @@ bool marks_have_reached(struct search_index *index, struct marks_goal goal)
     return !is_left;
 }
 
-bool marks_have_key(struct search_index *index, uint16_t slot, struct bytes key)
+bool marks_are_crowded(struct search_index *index)
 {
-    const uint64_t hash = key_hash(key);
+    if (!backlog_of_any_index(index->search->node)) {
+        return false;
+    }
     spin_lock(&index->search->lock);
-    const bool has = slot_set_has(&index->marks.slots, slot) ||
-                     has_mark_locked(&index->marks, slot, key, hash, false);
+    const bool is_crowded =
+        index->marks.is_crowded[MARKS_LED] ||
+        (index->marks.is_crowded[MARKS_DELETED] && evict_holds_writes(index->search->node));
     spin_unlock(&index->search->lock);
-    return has;
+    return is_crowded;
 }
 
 unsigned marks_count_slots(struct search_index *index, const struct slot_set *slots)
@@ -362,7 +401,59 @@ void marks_put_slot(struct search_index *index, uint16_t slot, bool is_marked)
 {
     spin_lock(&index->search->lock);
     put_slot_locked(&index->marks, slot, is_marked);
+    for (struct mark_trace *at = index->marks.traces; at != NULL; at = at->next) {
+        slot_set_put(&at->slots, slot, true);
+    }
     spin_unlock(&index->search->lock);
+}
+
+/* ---- traces ---- */
+
+struct mark_trace *marks_begin_trace(struct search_index *index, size_t hit_count)
+{
+    const size_t word_count = 1 + hit_count * TRACE_BITS_PER_HIT / 64;
+    struct mark_trace *trace = calloc(1, sizeof(*trace) + word_count * sizeof(*trace->words));
+    if (trace != NULL) {
+        trace->word_count = word_count;
+        spin_lock(&index->search->lock);
+        LIST_APPEND(index->marks.traces, trace, next, previous);
+        spin_unlock(&index->search->lock);
+    }
+    return trace;
+}
+
+void marks_end_trace(struct search_index *index, struct mark_trace *trace)
+{
+    if (trace != NULL) {
+        spin_lock(&index->search->lock);
+        LIST_REMOVE(index->marks.traces, trace, next, previous);
+        spin_unlock(&index->search->lock);
+        free(trace);
+    }
+}
+
+static size_t trace_word(const struct mark_trace *trace, uint64_t hash)
+{
+    return hash / 64 % trace->word_count;
+}
+
+static void trace_locked(const struct marks *marks, uint64_t hash)
+{
+    for (struct mark_trace *at = marks->traces; at != NULL; at = at->next) {
+        at->words[trace_word(at, hash)] |= UINT64_C(1) << hash % 64;
+    }
+}
+
+bool marks_have_key(struct search_index *index, const struct mark_trace *trace, uint16_t slot,
+                    struct bytes key)
+{
+    const uint64_t hash = key_hash(key);
+    spin_lock(&index->search->lock);
+    const bool has = slot_set_has(&index->marks.slots, slot) || slot_set_has(&trace->slots, slot) ||
+                     (trace->words[trace_word(trace, hash)] >> hash % 64 & 1) != 0 ||
+                     has_mark_locked(&index->marks, slot, key, hash, false);
+    spin_unlock(&index->search->lock);
+    return has;
 }
 
 /* ---- batches ---- */
@@ -378,6 +469,7 @@ static void remove_done_locked(struct search_index *index, struct mark_batch *ba
             batch->passed[mark->queue] = mark;
             continue;
         }
+        trace_locked(marks, mark->by_key.hash);
         LIST_REMOVE(marks->queues[mark->queue], mark, next, previous);
         chains_remove(&marks->by_key, &mark->by_key);
         marks->counts[mark->queue]--;
@@ -396,6 +488,23 @@ static void remove_done_locked(struct search_index *index, struct mark_batch *ba
     }
 }
 
+/* MARK_QUEUES if there is no next mark. */
+static unsigned choose_queue(struct mark *const next[MARK_QUEUES], const size_t taken[MARK_QUEUES])
+{
+    unsigned oldest = MARK_QUEUES;
+    for (unsigned queue = 0; queue < MARK_QUEUES; queue++) {
+        if (next[queue] == NULL) {
+            continue;
+        }
+        if (queue != MARKS_COPIED && taken[queue] < PREFERRED_MAX) {
+            return queue;
+        }
+        oldest =
+            oldest == MARK_QUEUES || next[queue]->number < next[oldest]->number ? queue : oldest;
+    }
+    return oldest;
+}
+
 bool marks_next_batch(struct search_index *index, struct marks_goal goal, struct mark_batch *batch)
 {
     const struct marks *marks = &index->marks;
@@ -407,19 +516,16 @@ bool marks_next_batch(struct search_index *index, struct marks_goal goal, struct
         next[queue] = if_wanted(passed == NULL ? marks->queues[queue] : passed->next, goal);
     }
     next[MARKS_COPIED] = needs_copied_locked(marks, goal) ? next[MARKS_COPIED] : NULL;
-    while (batch->count < MARK_BATCH_MAX) {
-        /* The led marks come first in the batch, since a step may end before the batch does. */
-        const bool takes_copied =
-            next[MARKS_COPIED] != NULL &&
-            (next[MARKS_LED] == NULL || (batch->count >= MARK_BATCH_MAX - COPIED_BATCH_MAX &&
-                                         next[MARKS_COPIED]->number < next[MARKS_LED]->number));
-        struct mark **from = &next[takes_copied ? MARKS_COPIED : MARKS_LED];
-        if (*from == NULL) {
-            break;
-        }
+    if (next[MARKS_DELETED] != NULL && evict_holds_writes(index->search->node)) {
+        next[MARKS_LED] = next[MARKS_COPIED] = NULL; /* their entries would need more memory */
+    }
+    size_t taken[MARK_QUEUES] = {0};
+    for (unsigned queue;
+         batch->count < MARK_BATCH_MAX && (queue = choose_queue(next, taken)) != MARK_QUEUES;
+         taken[queue]++) {
         batch->is_done[batch->count] = false;
-        batch->marks[batch->count++] = *from;
-        *from = if_wanted((*from)->next, goal);
+        batch->marks[batch->count++] = next[queue];
+        next[queue] = if_wanted(next[queue]->next, goal);
     }
     spin_unlock(&index->search->lock);
     return batch->count > 0;
@@ -432,8 +538,7 @@ void marks_end_batch(struct search_index *index, struct mark_batch *batch)
     spin_lock(&index->search->lock);
     remove_done_locked(index, batch);
     marks->count_max = count_max;
-    const bool admits_again =
-        marks->counts[MARKS_LED] <= count_max / 2 && set_crowded_locked(index, false);
+    const bool admits_again = end_crowds_locked(index, count_max / 2);
     spin_unlock(&index->search->lock);
     if (admits_again) {
         workers_look_again(index->search->node);

@@ -5,8 +5,10 @@
  * as it is. Any thread; each function takes search.lock, unless its name ends in _locked.
  *
  * The backlog has two bounds. With some thousand marks the index is *crowded*, and clients' writes
- * to its keys wait (requests/execute/backlog.h). Effects at a replica, eviction and transactions
- * over slots cannot wait, so beyond a size in bytes their whole slots are marked instead.
+ * to its keys wait (requests/execute/backlog.h). Effects at a replica and transactions
+ * over slots cannot wait, so beyond a size in bytes their whole slots are marked instead. A deleted
+ * key is marked even then, since its mark takes less memory than its entry frees. With many such
+ * marks, eviction waits (memory/evict.h).
  */
 #ifndef TORC_NODE_SEARCH_MARKS_H
 #define TORC_NODE_SEARCH_MARKS_H
@@ -55,10 +57,18 @@ void marks_list_as_due_locked(struct search_index *index);
 uint64_t marks_next_number(struct search_index *index);
 /* True if none of these marks is left. */
 bool marks_have_reached(struct search_index *index, struct marks_goal goal);
-/* True if the key or its slot is marked. */
-bool marks_have_key(struct search_index *index, uint16_t slot, struct bytes key);
+/* True if clients' writes wait for the feed. */
+bool marks_are_crowded(struct search_index *index);
 /* How many of these slots are marked as a whole. */
 unsigned marks_count_slots(struct search_index *index, const struct slot_set *slots);
+
+/* A *trace* remembers the marks that the feed removes. With it, a query can unlock the index while
+ * it reads the keys of its hits. Begin it before search_index_leave. NULL if there is no memory. */
+struct mark_trace *marks_begin_trace(struct search_index *index, size_t hit_count);
+void marks_end_trace(struct search_index *index, struct mark_trace *trace); /* NULL is allowed */
+/* False only if the key is as it was indexed when the trace began. Slot lock held. */
+bool marks_have_key(struct search_index *index, const struct mark_trace *trace, uint16_t slot,
+                    struct bytes key);
 
 /* ---- for the feed, which holds the index's lock ---- */
 

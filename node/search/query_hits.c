@@ -1,7 +1,8 @@
 /*
- * query_part_visit_hits. The index stands still during a query, but the keys do not. Starting again
- * whenever a hit has changed might never end. So such a key is put into an index of its own, and is
- * searched there. If hits have changed, the next ones in the order may be needed, and are fetched.
+ * query_part_visit_hits. The index is locked only to find the hits: reading their keys may take
+ * far longer. The keys change meanwhile, and starting again whenever a hit has changed might never
+ * end. So such a key is put into an index of its own, and is searched there. If hits have fallen
+ * back in the order, the next ones may be needed, and are fetched.
  */
 #include "node/search/query_part.h"
 
@@ -12,7 +13,8 @@
 #include "node/replicas/publish.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/search/catalog.h"
-#include "node/search/catch_up.h"
+#include "node/search/marks.h"
+#include "node/search/query_work.h"
 #include "node/store/keys/databases.h"
 #include "replication/copy_lock.h"
 
@@ -22,14 +24,19 @@
 #define STEPS_PER_KEY 32 /* to lock a slot and find a key */
 #define STEPS_PER_CHANGED 256  /* to index a key alone */
 #define LONG_VALUE_SIZE 65536u /* reading a larger value may keep the slot locked for long */
+#define HIT_BYTES 200u         /* while it is chosen and copied */
+#define HITS_MEMORY_SHARE 64u  /* of --memory */
+#define HITS_AT_ONCE_MIN 4096u
+#define HITS_AT_ONCE_MAX 262144u
 
 struct walk {
     struct query_part *part;
     const struct hit_visit *visit;
     struct slot_visit slots;
-    size_t unchanged; /* hits that were visited as the index has them */
     size_t visited;
-    size_t dropped; /* hits whose keys no longer match */
+    size_t placed;            /* visited hits that have not fallen back in the order */
+    size_t dropped;           /* hits of the last search whose keys no longer match */
+    struct mark_trace *trace; /* since the last search; only with reads_keys */
 
     struct hits found[SEARCHES_MAX]; /* all but the last are sorted by key */
     unsigned search_count;
@@ -78,6 +85,12 @@ static int index_alone(struct walk *walk, const struct hit *hit, const struct ob
     return result == TORC_OK ? index_put(walk->scratch, &key, &walk->document) : result;
 }
 
+static bool falls_back(const struct walk *walk, const struct hit *before, const struct hit *now)
+{
+    return (walk->visit->query->has_knn ? hit_compare_nearness(now, before)
+                                        : hit_compare(&walk->visit->order, now, before)) > 0;
+}
+
 /* Slot lock held. */
 static int judge_anew(struct walk *walk, const struct hit *hit, const struct object *object)
 {
@@ -91,6 +104,7 @@ static int judge_anew(struct walk *walk, const struct hit *hit, const struct obj
         result = TORC_OK;
     }
     if (result == TORC_OK && now.count > 0) {
+        walk->placed += !falls_back(walk, hit, &now.items[0]);
         result = visit_hit(walk, &now.items[0], object);
     }
     walk->dropped += now.count == 0;
@@ -132,10 +146,10 @@ static int read_value(struct walk *walk, const struct hit *hit, struct keyspace 
     if (!part->no_touch && (walk->visit->limit != INDEX_ALL_HITS || walk->visit->query->has_knn)) {
         keyspace_touch(keys, object, part->scope.now_ms);
     }
-    if (!search_index_is_current(part->source, (uint16_t)hit->slot, hit->key)) {
+    if (marks_have_key(part->source, walk->trace, (uint16_t)hit->slot, hit->key)) {
         return judge_anew(walk, hit, object);
     }
-    walk->unchanged++;
+    walk->placed++;
     return visit_hit(walk, hit, object);
 }
 
@@ -181,15 +195,9 @@ static int make_room(struct query_part *part)
     if (!thread->is_helper) { /* only a helper can wait for room */
         return ledger_is_under_pressure(&thread->node->ledger) ? TORC_ETOOBIG : TORC_OK;
     }
-    const bool has_room = headroom_await(thread, size - part->reserved, 0);
+    const bool has_room = query_work_await_room(part->bounds, size - part->reserved);
     part->reserved = size;
     return has_room ? TORC_OK : TORC_ENOMEM;
-}
-
-bool query_part_could_hold(const struct query_part *part, size_t size)
-{
-    struct worker *thread = part->call->worker; /* a worker's work runs out before that matters */
-    return !thread->is_helper || headroom_is_possible(thread, size, 0);
 }
 
 /* ---- the hits ---- */
@@ -199,7 +207,7 @@ static int compare_keys(const void *a, const void *b)
     return bytes_compare(((const struct hit *)a)->key, ((const struct hit *)b)->key);
 }
 
-/* A graph of vectors may find other hits each time, so their positions prove nothing. */
+/* The index changes between two searches, so the positions of hits prove nothing. */
 static bool was_found_before(const struct walk *walk, const struct hit *hit)
 {
     for (unsigned i = 0; i + 1 < walk->search_count; i++) {
@@ -211,16 +219,16 @@ static bool was_found_before(const struct walk *walk, const struct hit *hit)
     return false;
 }
 
-static int visit_found(struct walk *walk, const struct hits *hits, size_t wanted)
+static int visit_found(struct walk *walk, const struct hits *hits)
 {
     int result = TORC_OK;
-    for (size_t i = 0; i < hits->count && walk->unchanged < wanted && result == TORC_OK; i++) {
+    for (size_t i = 0; i < hits->count && result == TORC_OK; i++) {
         const struct hit *hit = &hits->items[i];
         if (!work_spend(walk->part->work, walk->visit->reads_keys ? STEPS_PER_KEY : 1)) {
             return TORC_ETOOBIG;
         }
         if (!walk->visit->reads_keys) {
-            walk->unchanged++;
+            walk->placed++;
             result = visit_hit(walk, hit, NULL);
         } else if (!was_found_before(walk, hit)) {
             result = read_key(walk, hit);
@@ -230,7 +238,79 @@ static int visit_found(struct walk *walk, const struct hits *hits, size_t wanted
     return result;
 }
 
-static int visit_enough(struct walk *walk)
+/* Unlocks the index, which has not changed since the hits were found. */
+static int unlock_and_visit(struct walk *walk, const struct hits *hits)
+{
+    struct query_part *part = walk->part;
+    const bool reads = walk->visit->reads_keys && hits->count > 0;
+    walk->trace = reads ? marks_begin_trace(part->source, hits->count) : NULL;
+    query_part_leave_index(part);
+    walk->dropped = 0;
+    const int result = reads && walk->trace == NULL ? TORC_ENOMEM : visit_found(walk, hits);
+    marks_end_trace(part->source, walk->trace);
+    return result;
+}
+
+/* So many hits need no room under --memory. */
+static size_t hits_at_once(const struct query_part *part)
+{
+    const uint64_t limit = ledger_mark(part->call->worker->node, MARK_LIMIT);
+    const uint64_t fitting = limit == 0 ? HITS_AT_ONCE_MAX : limit / HITS_MEMORY_SHARE / HIT_BYTES;
+    return fitting < HITS_AT_ONCE_MIN   ? HITS_AT_ONCE_MIN
+           : fitting > HITS_AT_ONCE_MAX ? HITS_AT_ONCE_MAX
+                                        : (size_t)fitting;
+}
+
+/* Many hits are found in shares. Otherwise a pass over a full cache would evict most of it. */
+static int visit_all(struct walk *walk)
+{
+    struct query_part *part = walk->part;
+    struct index_search search = search_of(walk, walk->visit->query, hits_at_once(part));
+    struct hits *hits = &walk->found[walk->search_count++];
+    int result = index_search(part->index, &search, hits);
+    if (result != TORC_OK || hits->count == hits->total) {
+        return result == TORC_OK ? unlock_and_visit(walk, hits) : result;
+    }
+    search.scope.share_count = (uint32_t)(hits->total / search.limit + 1);
+    search.limit = INDEX_ALL_HITS;
+    for (; search.scope.share < search.scope.share_count && result == TORC_OK;
+         search.scope.share++) {
+        hits_deinit(hits);
+        if (part->index == NULL && !query_part_enter_index(part)) {
+            return TORC_EAGAIN;
+        }
+        result = index_search(part->index, &search, hits);
+        result = result == TORC_OK ? unlock_and_visit(walk, hits) : result;
+    }
+    return result;
+}
+
+/* A large limit is common, and so many matches are not. So room is made only once they are known.
+ */
+static int find_first(struct walk *walk, const struct query *query, size_t count, struct hits *hits)
+{
+    struct query_part *part = walk->part;
+    struct worker *thread = part->call->worker;
+    const size_t at_once = hits_at_once(part);
+    struct index_search search = search_of(walk, query, count < at_once ? count : at_once);
+    const int result = index_search(part->index, &search, hits);
+    const uint64_t needed = hits->total < count ? hits->total : count;
+    if (result != TORC_OK || hits->count >= needed) {
+        return result;
+    }
+    hits_deinit(hits);
+    query_part_leave_index(part); /* eviction waits for the feed */
+    if (!thread->is_helper) {
+        return TORC_ETOOBIG;
+    }
+    if (!query_work_await_room(part->bounds, needed * HIT_BYTES)) {
+        return TORC_ENOMEM;
+    }
+    search.limit = count;
+    return query_part_enter_index(part) ? index_search(part->index, &search, hits) : TORC_EAGAIN;
+}
+
+static int visit_first(struct walk *walk)
 {
     struct query query = *walk->visit->query;
     const size_t wanted = query.has_knn ? query.knn.k : walk->visit->limit;
@@ -238,21 +318,26 @@ static int visit_enough(struct walk *walk)
         assert(walk->search_count < SEARCHES_MAX);
         struct hits *hits = &walk->found[walk->search_count++];
         query.knn.k = asked < UINT32_MAX ? (uint32_t)asked : UINT32_MAX;
-        const struct index_search search = search_of(walk, &query, asked);
-        int result = index_search(walk->part->index, &search, hits);
-        result = result == TORC_OK ? visit_found(walk, hits, wanted) : result;
-        if (result != TORC_OK || walk->unchanged >= wanted || hits->count < asked) {
+        int result = find_first(walk, &query, asked, hits);
+        result = result == TORC_OK ? unlock_and_visit(walk, hits) : result;
+        if (result != TORC_OK || walk->placed >= wanted || hits->count < asked) {
             return result;
         }
         qsort(hits->items, hits->count, sizeof(*hits->items), compare_keys);
+        if (!query_part_enter_index(walk->part)) {
+            return TORC_EAGAIN;
+        }
     }
 }
 
 int query_part_visit_hits(struct query_part *part, const struct hit_visit *visit, uint64_t *total)
 {
     struct walk walk = {.part = part, .visit = visit, .slots.call = part->call};
-    const int result = visit_enough(&walk);
-    *total = visit->query->has_knn ? walk.visited : walk.found[0].total - walk.dropped;
+    const bool has_knn = visit->query->has_knn;
+    const int result =
+        visit->limit == INDEX_ALL_HITS && !has_knn ? visit_all(&walk) : visit_first(&walk);
+    const uint64_t matches = walk.found[walk.search_count - 1].total - walk.dropped;
+    *total = has_knn || matches < walk.visited ? walk.visited : matches;
     for (unsigned i = 0; i < walk.search_count; i++) {
         hits_deinit(&walk.found[i]);
     }

@@ -25,15 +25,16 @@ static const struct cluster_query_type *const types[] = {&aggregate_query, &sear
 
 /* One execution of torc.ft.part. */
 struct run {
+    struct query_part part; /* must be first */
     struct call *call;
     const struct cluster_query_type *type;
     struct part_request request;
     uint64_t began_ms; /* monotonic clock */
+    uint64_t epoch;    /* of the view that gave part.scope */
     void *state;
     struct query_needs needs;
     struct word_statistics statistics;
     struct query_work work;
-    struct query_part part;
     struct buf out, error;
 };
 
@@ -125,6 +126,7 @@ static bool enter_index(struct run *run)
         search_index_enter(call->worker, run->part.source, run->part.scope, &work.work);
     if (result == TORC_OK) {
         run->part.index = run->part.source->entries;
+        run->work.locked = run->part.source;
         return true;
     }
     if (result == TORC_ETOOBIG && call_defer(call, UINT64_MAX)) {
@@ -137,6 +139,32 @@ static bool enter_index(struct run *run)
     return run->part.is_behind;
 }
 
+bool query_part_enter_index(struct query_part *part)
+{
+    struct run *run = (struct run *)part;
+    struct worker *thread = run->call->worker;
+    if (!enter_index(run)) {
+        return false;
+    }
+    /* The index does not change while it is locked, so a newer view does no harm from here on. */
+    if (worker_epoch_is_outdated(thread, run->epoch)) {
+        return await_view(run->call);
+    }
+    if (thread->is_helper && !part->may_wait) {
+        helpers_end_waits(thread);
+    }
+    return served_slots_collect_acks(run->call, part->scope.slots);
+}
+
+void query_part_leave_index(struct query_part *part)
+{
+    if (part->index != NULL) {
+        search_index_leave(part->source);
+        part->index = NULL;
+        ((struct run *)part)->work.locked = NULL;
+    }
+}
+
 /* Brings the index to a state that has all answered writes of this node's slots. */
 static bool catch_up(struct run *run)
 {
@@ -147,18 +175,9 @@ static bool catch_up(struct run *run)
         return await_view(call);
     }
     run->part.scope = (struct index_scope){.slots = slots, .now_ms = call->now_ms};
-    if (!served_slots_await_commits(call, slots) || !enter_index(run)) {
-        return false;
-    }
-    /* From here on the index does not change, so a newer view does no harm. */
-    if (worker_epoch_is_outdated(thread, thread->view->epoch)) {
-        return await_view(call);
-    }
     run->part.may_wait = thread->is_helper && (run->request.flags & PART_IS_REPEATED) != 0;
-    if (thread->is_helper && !run->part.may_wait) {
-        helpers_end_waits(thread);
-    }
-    return served_slots_collect_acks(call, slots);
+    run->epoch = thread->view->epoch;
+    return served_slots_await_commits(call, slots) && query_part_enter_index(&run->part);
 }
 
 static int count_words(struct run *run)
@@ -181,7 +200,7 @@ static bool write_body(struct run *run)
     const int result = (run->request.flags & PART_COUNTS_WORDS) != 0
                            ? count_words(run)
                            : run->type->write_part(run->state, &run->part, &run->out, &run->error);
-    /* A visit of a slot may have deferred the call, or replied. */
+    /* Entering the index or a slot may have deferred the call, or replied. */
     return !call_is_deferred(run->call) && run->call->reply->errors == 0 &&
            check(run, result == TORC_OK && run->out.failed ? TORC_ENOMEM : result);
 }
@@ -212,12 +231,11 @@ void torc_ft_part_command(struct call *call)
     struct run run = {.call = call,
                       .began_ms =
                           thread->is_helper ? helpers_posted_ms(thread) : clock_monotonic_ms()};
-    run.part = (struct query_part){.work = &run.work.work, .call = call, .out = &run.out};
+    run.part = (struct query_part){
+        .work = &run.work.work, .call = call, .out = &run.out, .bounds = &run.work};
     const bool is_written = read_request(&run) && catalog_is_ready(call) && find_index(&run) &&
                             parse(&run) && catch_up(&run) && write_body(&run);
-    if (run.part.index != NULL) {
-        search_index_leave(run.part.source);
-    }
+    query_part_leave_index(&run.part);
     if (is_written) {
         reply_part(&run);
     }

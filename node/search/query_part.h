@@ -16,6 +16,7 @@
 
 struct call;
 struct object;
+struct query_work;
 struct search_index;
 
 /* The index has not caught up in the time that the coordinator has allowed. */
@@ -24,9 +25,10 @@ struct search_index;
 /* All is borrowed until write_part returns. */
 struct query_part {
     const struct schema *schema;
-    const struct index *index; /* NULL if is_behind */
+    const struct index *index; /* NULL if is_behind, and after query_part_visit_hits */
     struct index_scope scope;  /* the slots that this node answers for, and the time */
     struct work *work;
+    struct query_work *bounds;   /* the owner of `work` */
     bool is_behind;              /* see catch_up_ms in cluster_query.h */
     struct search_index *source; /* the owner of `index`; also if is_behind */
 
@@ -53,6 +55,11 @@ struct hit_visit {
     void *context;
 };
 
+/* For query_hits.c. Entering catches up again. False: the call is deferred, or has an error reply.
+ */
+void query_part_leave_index(struct query_part *part);
+bool query_part_enter_index(struct query_part *part) TORC_MUST_USE;
+
 /*
  * Searches the index, and visits at least the first `limit` hits, or the k nearest for a KNN query.
  * A key that has changed since it was indexed is judged by its new value. So the hits come in any
@@ -63,9 +70,5 @@ struct hit_visit {
  */
 int query_part_visit_hits(struct query_part *part, const struct hit_visit *visit,
                           uint64_t *total) TORC_MUST_USE;
-
-/* For a visitor that may write far more than its key holds: false if `size` bytes could never fit
- * into --memory. The visitor then returns TORC_ENOMEM. Does not wait. */
-bool query_part_could_hold(const struct query_part *part, size_t size) TORC_MUST_USE;
 
 #endif

@@ -7,6 +7,7 @@
 #include "node/index/schema/hit_fields.h"
 #include "node/resp/number.h"
 #include "node/search/query_part.h"
+#include "node/search/query_work.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -126,7 +127,7 @@ static int add_named_fields(struct search_state *state, const struct hit *hit,
         }
         /* RETURN can name one large field a thousand times. */
         const size_t size = buf_size(state->out) - state->row.fields_at;
-        if (size > HIT_FIELD_SIZE_MAX || !query_part_could_hold(state->part, size)) {
+        if (size > HIT_FIELD_SIZE_MAX || !query_work_could_hold(state->part->bounds, size)) {
             return size > HIT_FIELD_SIZE_MAX ? TORC_ETOOBIG : TORC_ENOMEM;
         }
     }

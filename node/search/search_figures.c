@@ -18,8 +18,7 @@ static struct pending pending_of(struct search_index *index)
 {
     const struct marks *marks = &index->marks;
     spin_lock(&index->search->lock);
-    const struct pending pending = {marks->counts[MARKS_LED] + marks->counts[MARKS_COPIED],
-                                    marks->slot_count};
+    const struct pending pending = {marks->by_key.count, marks->slot_count};
     spin_unlock(&index->search->lock);
     return pending;
 }

@@ -10,16 +10,21 @@
 
 #include "base/buf.h"
 #include "base/chains.h"
+#include "node/index/entries/index.h"
 #include "node/index/schema/schema.h"
 #include "node/os/spinlock.h"
 #include "ring/slot_set.h"
 
-struct index;
 struct mark;
+struct mark_trace;
 struct search;
 
-/* A query need not wait for the keys of slots that this node only has as a replica. */
-enum mark_queue { MARKS_LED, MARKS_COPIED, MARK_QUEUES };
+enum mark_queue {
+    MARKS_DELETED, /* keys of led slots that were deleted; eviction may be waiting for these */
+    MARKS_LED,     /* other keys of led slots */
+    MARKS_COPIED,  /* keys of replicas, for which a query need not wait */
+    MARK_QUEUES
+};
 
 /* The keys and slots that must be indexed again: see marks.h. */
 struct marks {
@@ -31,8 +36,9 @@ struct marks {
     struct slot_set copied_slots; /* with a mark in MARKS_COPIED, since that queue was empty */
     struct slot_set slots;        /* marked as a whole */
     unsigned slot_count;
-    size_t count_max; /* with more in MARKS_LED, the index is crowded */
-    bool is_crowded;
+    size_t count_max; /* with more marks, a queue of led slots is crowded */
+    bool is_crowded[MARK_QUEUES];
+    struct mark_trace *traces;
 };
 
 enum rebuild_stage {
@@ -59,10 +65,13 @@ struct search_index {
     bool has_graph;        /* a field has HNSW, so only helpers change the entries */
     struct index *entries; /* read them only after search_index_enter */
 
-    /* The feed changes `entries` and `rebuild` while it holds the lock and there are no readers. A
-     * query holds the lock only to check the marks, and to count itself among the readers. */
+    /* The feed changes `entries` and what follows while it holds the lock and there are no readers.
+     * A query holds the lock only to check the marks, and to count itself among the readers. */
     struct spinlock lock;
     struct rebuild rebuild;
+    struct index_compaction compaction;
+    bool keys_go_first;         /* in this step of the feed */
+    _Atomic bool is_compacting; /* worker 0 sets it, and the feed clears it */
     _Atomic unsigned readers;
     _Atomic unsigned waiting;           /* queries that wait on helpers */
     _Atomic size_t memory, entry_count; /* of `entries`; any thread may read them */

@@ -45,6 +45,8 @@ struct search {
     struct search_index *due;      /* those with work for the feed, the longest waiting first */
     struct search_index *unused;   /* without a reference; a helper frees them */
 
+    bool is_compacting; /* worker 0 */
+
     /* any thread */
     _Atomic bool has_work; /* `due` or `unused` is not empty */
     _Atomic bool helper_is_feeding;

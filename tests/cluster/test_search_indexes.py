@@ -332,6 +332,17 @@ def test_writes_wait_for_an_index_that_is_behind(new_cluster):
     assert len(found(node)) == 1500
 
 
+def test_a_write_that_waits_in_vain_is_told_of_the_index(new_cluster):
+    node = new_cluster(1)[0]
+    ok(node, "FT.CREATE", "shop", *vector_schema("HNSW"))
+    assert found(node) == []
+    ok(node, "CONFIG", "SET", "proxy-timeout-ms", 1)
+    replies = pipeline(node, (("HSET", f"doc:{i}", "v", vector(i)) for i in range(3000)))
+    errors = {str(reply) for reply in replies if reply != 1}
+    assert "TRYAGAIN a search index is too far behind" in errors
+    assert all(error.startswith("TRYAGAIN") for error in errors), errors
+
+
 def test_a_transaction_with_more_keys_than_the_backlog_holds_is_indexed(new_cluster):
     node = new_cluster(1, ["--memory", "100m"])[0]
     ok(node, "FT.CREATE", "shop", *SCHEMA)
@@ -355,6 +366,51 @@ def test_a_full_node_evicts_keys_with_their_entries(new_cluster):
     wait_until(lambda: len(found(node)) == node.ask("DBSIZE") == int(figures(node)["search_entries"]))
     assert peak <= memory * 1.1
     assert int(figures(node, "memory")["used_memory"]) > memory / 4  # an empty node takes a third
+
+
+def full_node(new_cluster, memory):
+    """Its index takes three times the memory of its keys."""
+    node = new_cluster(1, ["--memory", memory])[0]
+    ok(node, "FT.CREATE", "shop", *SCHEMA)
+    script = "for i = ARGV[1], ARGV[1] + 499 do redis.call('hset', KEYS[1] .. i, 'colour', i, 'size', i) end"
+    first = 0
+    while figures(node, "stats")["evicted_keys"] == "0":
+        batch = range(first, first + 20_000, 500)
+        assert set(pipeline(node, (("EVAL", script, 1, f"doc:{{{i}}}", i) for i in batch))) == {None}
+        assert found(node, "@colour:{none}") == []  # it waits until the index has its memory
+        first = batch.stop
+    return node
+
+
+def test_no_query_empties_a_full_cache(new_cluster):
+    memory = 96 * MEGABYTE
+    node = full_node(new_cluster, memory)
+    before = node.ask("DBSIZE")
+    counting = "FT.AGGREGATE shop * GROUPBY 0 REDUCE COUNT 0 REDUCE MAX 1 @size".split()
+    assert node.ask("DBSIZE") >= int(pipeline(node, [counting])[0][1][1]) >= node.ask("DBSIZE") > before * 0.8
+    for query in ("FT.SEARCH shop * LIMIT 900000 1", "FT.AGGREGATE shop * LOAD * SORTBY 1 @size"):
+        before = node.ask("DBSIZE")
+        assert str(pipeline(node, [query.split()])[0]).startswith("OOM")
+        assert node.ask("DBSIZE") > before * 0.7
+    assert node.resident_bytes(peak=True) <= memory * 1.1
+
+
+def test_a_lower_limit_evicts_only_its_share_of_indexed_keys(new_cluster):
+    node = full_node(new_cluster, 128 * MEGABYTE)
+    before = node.ask("DBSIZE")
+    ok(node, "CONFIG", "SET", "maxmemory", 96 * MEGABYTE)
+    wait_until(lambda: node.resident_bytes() <= 96 * MEGABYTE * 1.03, 60)
+    assert node.ask("DBSIZE") > before * 0.5  # two thirds would fit
+
+
+def test_the_memory_of_deleted_keys_is_used_before_others_are_evicted(new_cluster):
+    node = full_node(new_cluster, 128 * MEGABYTE)
+    before = node.ask("DBSIZE")
+    deletions = [("DEL", *(f"doc:{{{i // 500 * 500}}}{i}" for i in range(first, first + 2000, 2)))
+                 for first in range(0, before, 2000)]
+    writes = [("SET", f"other:{i}", "x" * 16_000) for i in range(1500)]  # a quarter of the data
+    assert not any(isinstance(reply, Exception) for reply in pipeline(node, deletions + writes))
+    assert node.ask("FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0] > before * 0.35
 
 
 def test_without_eviction_an_index_that_does_not_fit_is_refused(new_cluster):

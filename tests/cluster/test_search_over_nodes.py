@@ -1,11 +1,12 @@
 """How a search reaches all nodes: ports, users, transactions, timeouts and memory. The simulator's workload
 `searches` has the faults."""
 
+import select
 import threading
 
 import pytest
 from persisted import ok
-from torc_cluster import pairs, wait_until
+from torc_cluster import encode, pairs, wait_until
 
 KEYS = 30
 TIMED_OUT = "ERR Timeout limit was reached"
@@ -87,6 +88,34 @@ def test_a_search_ends_at_its_timeout_or_with_its_client(cluster):
         raw.send(b"FT.SEARCH shop " + SLOW_QUERY.encode() + b" TIMEOUT 200\r\nFT.SEARCH shop *\r\n")
     wait_until(lambda: not any("ft." in repr(each.ask("DEBUG", "REQUESTS")) for each in cluster.nodes))
     assert ok(node, "FT.SEARCH", "shop", "w7x7", "NOCONTENT") == [1, b"item:7"]
+
+
+def has_replied(raw):
+    return bool(select.select([raw.socket], [], [], 0)[0])
+
+
+def test_others_are_served_while_an_aggregation_reads_its_keys(new_cluster):
+    node = new_cluster(1)[0]
+    fill(node, 20_000, lambda n: ("rank", n))
+    assert ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0) == [20_000]
+    with node.raw() as slow:
+        slow.send(encode("FT.AGGREGATE", "shop", "*", "FILTER", "@rank" + "+2^3" * 30_000, "TIMEOUT", 0))
+        for n in range(200):
+            ok(node, "HSET", f"item:{n}", "color", "red")
+            assert ok(node, "FT.SEARCH", "shop", "@color:{red}", "LIMIT", 0, 0) == [n + 1]
+        assert not has_replied(slow)
+
+
+def test_a_search_ends_before_the_writes_that_wait_for_it_fail(new_cluster):
+    node = new_cluster(1)[0]
+    fill_with_words(node)
+    with node.raw() as slow, node.client().pipeline(transaction=False) as pipeline:
+        slow.send(encode("FT.SEARCH", "shop", "|".join([SLOW_QUERY] * 6), "TIMEOUT", 0))
+        while not has_replied(slow):
+            for n in range(5000):
+                pipeline.hset(f"item:new{n}", "rank", n)
+            pipeline.execute()
+        assert "has kept writes waiting" in str(slow.reply())
 
 
 def test_hits_match_the_query_while_they_keep_changing(cluster):

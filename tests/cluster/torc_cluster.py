@@ -364,9 +364,9 @@ class Node:
             self._raw = self.raw(direct=True)
         return self._raw
 
-    def resident_bytes(self):
+    def resident_bytes(self, peak=False):
         text = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(re.search(r"^VmRSS:\s+(\d+) kB", text, re.MULTILINE).group(1)) * 1024
+        return int(re.search(rf"^Vm{'HWM' if peak else 'RSS'}:\s+(\d+) kB", text, re.MULTILINE).group(1)) * 1024
 
     def close_clients(self):
         for client in self._clients.values():

@@ -80,7 +80,9 @@ static inline struct tally entry_tally(const struct entry *entry)
 static inline bool entry_is_in_scope(const struct entry *entry, struct index_scope scope)
 {
     return slot_set_has(scope.slots, entry->slot) &&
-           !object_expired_at(entry->expire_at_ms, scope.now_ms);
+           !object_expired_at(entry->expire_at_ms, scope.now_ms) &&
+           (scope.share_count == 0 ||
+            key_hash(entry_name(entry)) % scope.share_count == scope.share);
 }
 
 /* A text is borrowed from the entry. */

@@ -1,6 +1,7 @@
 /*
- * The keys that a search has found, and their order. A node sorts its hits with the same comparison
- * that merges the hits of all nodes, so the answer does not depend on where the keys are. Pure.
+ * The keys that a search has found, and their order. A node chooses its hits with the same
+ * comparison that merges the hits of all nodes, so the answer does not depend on where the keys
+ * are. Pure.
  */
 #ifndef TORC_NODE_INDEX_ENTRIES_HITS_H
 #define TORC_NODE_INDEX_ENTRIES_HITS_H
@@ -15,7 +16,7 @@ enum hit_order_kind {
     HITS_BY_SCORE, /* the highest first; `descending` is ignored */
     HITS_BY_FIELD,
     HITS_BY_DISTANCE,
-    HITS_UNORDERED, /* any hits in any order, which saves sorting them */
+    HITS_UNORDERED, /* any hits in any order, which saves comparing them */
 };
 
 struct hit_order {

@@ -74,12 +74,26 @@ uint64_t index_scan_slot(const struct index *index, unsigned slot, uint64_t curs
 size_t index_scan_stale(const struct index *index, uint64_t now_ms, size_t most,
                         index_visitor *visit, void *context);
 
+/* Where index_compact goes on. Zeroed = at the start. */
+struct index_compaction {
+    size_t part;
+    uint64_t key;
+    uint32_t number;
+};
+
+/* Moves a few blocks out of nearly empty pages, and adds their number to *moved. The index may
+ * change between the calls. False at the end of the index. */
+bool index_compact(struct index *index, struct index_compaction *at, size_t *moved);
+
 /* ---- searching: each function returns 0, TORC_ENOMEM, or TORC_ETOOBIG if `work` stops it ---- */
 
 /* The entries that count: those of these slots that have not expired by that time. */
 struct index_scope {
     const struct slot_set *slots;
     uint64_t now_ms;
+    /* For index_search with a limit above 0. Unless share_count is 0, the keys are divided into so
+     * many shares by their hashes, and only one share counts. */
+    uint32_t share, share_count;
 };
 
 #define INDEX_ALL_HITS SIZE_MAX
@@ -94,8 +108,8 @@ struct index_search {
     struct work *work;
 };
 
-/* Fills `out`, which the caller frees with hits_deinit, also after a failure.
- * TORC_ECORRUPT if the statistics are those of another query.
+/* Fills `out`, which the caller frees with hits_deinit, also after a failure. The hits are not
+ * sorted: the merge does that. TORC_ECORRUPT if the statistics are those of another query.
  *
  * A query with a KNN clause gives its k nearest matches, by distance and then by key, whatever
  * `limit` and `order` are. The caller takes the k nearest of all nodes, and then sorts them:

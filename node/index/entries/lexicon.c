@@ -1,6 +1,7 @@
 #include "node/index/entries/lexicon.h"
 
 #include "base/error.h"
+#include "node/index/vectors/counted.h"
 
 #include <stdalign.h>
 
@@ -150,6 +151,24 @@ void lexicon_release(struct lexicon *lexicon, uint32_t number)
     } else {
         table_give_room(&lexicon->table, hash);
     }
+}
+
+void lexicon_compact(struct lexicon *lexicon, uint32_t number, size_t *moved)
+{
+    struct term *term = lexicon_term(lexicon, number);
+    term->entries.last = counted_compact(&lexicon->postings_memory, term->entries.last, moved);
+    if (!counted_is_sparse(term->object)) {
+        return;
+    }
+    const struct bytes text = term_text(term);
+    const size_t rank = rank_of(lexicon, text);
+    const struct place place = table_place(&lexicon->table, text, key_hash(text));
+    struct object *object = counted_move(&lexicon->table.memory, term->object, moved);
+    term = term_of(object); /* all blocks are aligned alike */
+    term->object = object;
+    place_relocate(place, object);
+    order_relocate(&lexicon->order, rank, object);
+    *numbering_place(&lexicon->numbers, number) = term;
 }
 
 const struct term *lexicon_find(const struct lexicon *lexicon, struct bytes text)

@@ -57,6 +57,8 @@ static inline size_t lexicon_memory(const struct lexicon *lexicon)
 int lexicon_retain(struct lexicon *lexicon, struct bytes text, struct bytes stem,
                    uint32_t *number) TORC_MUST_USE;
 void lexicon_release(struct lexicon *lexicon, uint32_t number);
+/* Moves a term out of a nearly empty page, and adds the number of blocks to *moved. */
+void lexicon_compact(struct lexicon *lexicon, uint32_t number, size_t *moved);
 
 /* Terms and cursors are valid until the lexicon changes. NULL means that there is no term. */
 const struct term *lexicon_find(const struct lexicon *lexicon, struct bytes text);

@@ -119,3 +119,27 @@ void numbering_remove(struct numbering *numbering, uint32_t number)
         numbering->shift = 0;
     }
 }
+
+/* `first` is the lowest number that the node can have. */
+static bool seek_below(const struct numbering_node *node, unsigned shift, uint32_t first,
+                       uint32_t *number)
+{
+    const uint32_t skipped = *number > first ? (*number - first) >> shift : 0;
+    uint64_t left = skipped < NUMBERING_WIDTH ? node->used & UINT64_MAX << skipped : 0;
+    for (; left != 0; left &= left - 1) {
+        const unsigned at = (unsigned)__builtin_ctzll(left);
+        if (shift == 0) {
+            *number = first + at;
+            return true;
+        }
+        if (seek_below(node->children[at], shift - NUMBERING_BITS, first + (at << shift), number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool numbering_seek(const struct numbering *numbering, uint32_t *number)
+{
+    return numbering->root != NULL && seek_below(numbering->root, numbering->shift, 0, number);
+}

@@ -10,6 +10,7 @@
 
 #include "base/attributes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,6 +34,8 @@ void numbering_deinit(struct numbering *numbering, void (*destroy)(void *item));
 /* 0, or TORC_ENOMEM, also beyond 2^30 items. */
 int numbering_add(struct numbering *numbering, void *item, uint32_t *number) TORC_MUST_USE;
 void numbering_remove(struct numbering *numbering, uint32_t number); /* which must be in use */
+/* Raises *number to the lowest number in use that is not less. False if there is none. */
+bool numbering_seek(const struct numbering *numbering, uint32_t *number);
 
 /* Where the item of a number is kept, to read or replace it. The number must be in use. */
 static inline void **numbering_place(const struct numbering *numbering, uint32_t number)

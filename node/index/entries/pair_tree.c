@@ -1,6 +1,7 @@
 #include "node/index/entries/pair_tree.h"
 
 #include "base/error.h"
+#include "node/index/vectors/counted.h"
 #include "node/store/allocate.h"
 #include "node/store/store.h"
 
@@ -216,6 +217,25 @@ bool pair_cursor_enter_next_leaf(struct pair_cursor *cursor)
     seek(cursor, cursor->next_leaf);
     assert(cursor->at < cursor->leaf->count);
     return true;
+}
+
+bool pair_tree_compact(struct pair_tree *tree, struct pair *at, size_t *moved)
+{
+    const struct pair pair = *at;
+    struct pair_node **place = &tree->root;
+    bool has_next = false;
+    for (unsigned height = tree->height;; height--) {
+        *place = counted_compact(&tree->memory, *place, moved);
+        if (height == 0) {
+            return has_next;
+        }
+        const uint32_t child = child_for(as_branch(*place), pair);
+        if (child + 1 < (*place)->count) {
+            *at = pair_at(*place, child + 1);
+            has_next = true;
+        }
+        place = &as_branch(*place)->children[child];
+    }
 }
 
 /* ---- inserting ---- */

@@ -56,6 +56,9 @@ int pair_tree_insert(struct pair_tree *tree, struct pair pair) TORC_MUST_USE;
 bool pair_tree_remove(struct pair_tree *tree, struct pair pair);
 /* How many pairs have their key in the range. Logarithmic time. */
 size_t pair_tree_count(const struct pair_tree *tree, struct key_range range);
+/* Moves the leaf of *at and the branches above it out of nearly empty pages, and sets *at to the
+ * start of the next leaf. False if there is none. */
+bool pair_tree_compact(struct pair_tree *tree, struct pair *at, size_t *moved);
 
 #define PAIR_SEEKS_MAX 32u
 

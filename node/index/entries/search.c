@@ -62,7 +62,7 @@ struct finder {
     /* The vector ranges that yield the query's named distances. NULL for the KNN clause's. */
     const struct query_node *yielding[QUERY_DISTANCES_MAX];
     uint64_t total;
-    struct buf best; /* struct found; while they are chosen, a heap with the worst on top */
+    struct buf best; /* struct found; beyond the limit, a heap with the worst on top */
 };
 
 static void find_yielding(struct finder *finder)
@@ -141,43 +141,27 @@ static void make_heap(struct finder *finder)
     }
 }
 
-/* Heapsort, since qsort could not stop at a timeout. */
-static void sort_heap(struct finder *finder)
-{
-    struct found *heap = PLAN_ITEMS(&finder->best, struct found);
-    for (size_t count = PLAN_COUNT(&finder->best, struct found);
-         count > 1 && finder->plan.error == 0; count--) {
-        const struct found last = heap[count - 1];
-        heap[count - 1] = heap[0];
-        sift_down(finder, last, 0, count - 1);
-    }
-}
-
 static void find_best(struct finder *finder)
 {
     struct search_plan *plan = &finder->plan;
     const size_t limit = finder->search->limit;
-    const bool sorts = finder->search->order.kind != HITS_UNORDERED && limit > 0;
+    const bool chooses = finder->search->order.kind != HITS_UNORDERED && limit > 0;
     struct matches matches = matches_of(plan, plan->query->root);
     for (struct candidate match; next_match(&matches, &match);) {
-        if (++finder->total > limit && !sorts) {
+        if (++finder->total > limit && !chooses) {
             continue;
         }
         const struct found found = describe(finder, match, 0);
         if (finder->total <= limit) {
             plan_append(plan, &finder->best, &found, sizeof(found));
-            if (finder->total == limit && sorts) {
-                make_heap(finder);
-            }
-        } else if (is_worse(finder, PLAN_ITEMS(&finder->best, struct found), &found)) {
-            sift_down(finder, found, 0, limit);
+            continue;
         }
-    }
-    if (sorts) {
-        if (finder->total < limit) {
+        if (finder->total - 1 == limit) {
             make_heap(finder);
         }
-        sort_heap(finder);
+        if (is_worse(finder, PLAN_ITEMS(&finder->best, struct found), &found)) {
+            sift_down(finder, found, 0, limit);
+        }
     }
 }
 

@@ -4,7 +4,9 @@
 #define TORC_NODE_INDEX_VECTORS_COUNTED_H
 
 #include "node/store/allocate.h"
+#include "node/store/table/sparse.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -35,6 +37,31 @@ static inline void counted_release(size_t *memory, void *block)
 {
     *memory -= store_allocated_size(block);
     store_release(block);
+}
+
+/* True if the block is in a nearly empty page. NULL is allowed. */
+static inline bool counted_is_sparse(void *block)
+{
+    return block != NULL && sparse_blocks(&block, 1) != 0;
+}
+
+/* Moves the block to a fuller page, and counts that in *moved. Returns where the block is now. */
+static inline void *counted_move(size_t *memory, void *block, size_t *moved)
+{
+    const size_t before = store_allocated_size(block);
+    void *now = sparse_move(block);
+    if (now == NULL) {
+        return block;
+    }
+    *memory = *memory - before + store_allocated_size(now);
+    ++*moved;
+    return now;
+}
+
+/* Both of the above. */
+static inline void *counted_compact(size_t *memory, void *block, size_t *moved)
+{
+    return counted_is_sparse(block) ? counted_move(memory, block, moved) : block;
 }
 
 #endif

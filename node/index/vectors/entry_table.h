@@ -41,4 +41,10 @@ static inline struct stored_vector *entry_table_first(const struct entry_table *
                : NULL;
 }
 
+/* Where the first vector of an entry is kept, which must have one. */
+static inline struct stored_vector **entry_table_place(struct entry_table *table, uint32_t entry)
+{
+    return &table->pages[entry / ENTRY_PAGE_LENGTH]->first[entry % ENTRY_PAGE_LENGTH];
+}
+
 #endif

@@ -373,7 +373,7 @@ static void release_links(struct graph *graph, struct stored_vector *vertex)
     counted_release(&graph->memory, vertex->upper);
 }
 
-/* A twin of the vertex takes its place. */
+/* A twin or a copy of the vertex takes its place. */
 static void hand_over(struct graph *graph, struct stored_vector *vertex, struct stored_vector *twin)
 {
     twin->is_vertex = true;
@@ -429,4 +429,31 @@ void graph_deinit(struct graph *graph)
         }
     }
     assert(graph->memory == 0);
+}
+
+/* ------------------------------------------------------------------------------- moving */
+
+void graph_replace(struct graph *graph, struct stored_vector *vector, struct stored_vector *copy)
+{
+    const bool is_alone = vector->next_twin == vector;
+    copy->next_twin = is_alone ? copy : vector->next_twin;
+    copy->previous_twin = is_alone ? copy : vector->previous_twin;
+    copy->next_twin->previous_twin = copy;
+    copy->previous_twin->next_twin = copy;
+    if (vector->is_vertex) {
+        hand_over(graph, vector, copy);
+    }
+}
+
+void graph_compact(struct graph *graph, struct stored_vector *vector, size_t *moved)
+{
+    if (!vector->is_vertex) {
+        return;
+    }
+    vector->upper = counted_compact(&graph->memory, vector->upper, moved);
+    for (unsigned layer = 0; layer <= vector->top_layer; layer++) {
+        struct links *links = graph_links(vector, layer);
+        links->out = counted_compact(&graph->memory, links->out, moved);
+        links->in = counted_compact(&graph->memory, links->in, moved);
+    }
 }

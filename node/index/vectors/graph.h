@@ -50,6 +50,11 @@ void graph_remove(struct graph *graph, struct stored_vector *vector);
  * Afterwards only this function and graph_deinit() may be called. */
 void graph_forget(struct graph *graph, struct stored_vector *vector);
 
+/* `copy` has the bytes of the vector's struct, and takes its place in the graph. */
+void graph_replace(struct graph *graph, struct stored_vector *vector, struct stored_vector *copy);
+/* Moves the vector's arrays of links out of nearly empty pages: see counted_compact. */
+void graph_compact(struct graph *graph, struct stored_vector *vector, size_t *moved);
+
 /* NULL if the graph is empty. */
 static inline struct stored_vector *graph_start(const struct graph *graph)
 {

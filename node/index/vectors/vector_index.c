@@ -92,6 +92,39 @@ void vector_index_remove(struct vector_index *index, uint32_t entry)
     }
 }
 
+/* The move frees the old block, so the graph has a stand-in meanwhile. */
+static struct stored_vector *move_vector(struct vector_index *index, struct stored_vector *vector,
+                                         size_t *moved)
+{
+    const bool is_small = vector->components == vector->codes;
+    struct stored_vector stand_in = *vector;
+    if (has_graph(index)) {
+        graph_replace(&index->graph, vector, &stand_in);
+    }
+    vector = counted_move(&index->memory, vector, moved);
+    if (has_graph(index)) {
+        graph_replace(&index->graph, &stand_in, vector);
+    }
+    vector->components = is_small ? vector->codes : vector->components;
+    return vector;
+}
+
+void vector_index_compact(struct vector_index *index, uint32_t entry, size_t *moved)
+{
+    if (entry_table_first(&index->table, entry) == NULL) {
+        return;
+    }
+    for (struct stored_vector **place = entry_table_place(&index->table, entry); *place != NULL;
+         place = &(*place)->next_of_entry) {
+        *place = counted_is_sparse(*place) ? move_vector(index, *place, moved) : *place;
+        struct stored_vector *vector = *place;
+        if (vector->components != vector->codes) {
+            vector->components = counted_compact(&index->memory, vector->components, moved);
+        }
+        graph_compact(&index->graph, vector, moved);
+    }
+}
+
 void vector_index_abandon_graph(struct vector_index *index)
 {
     index->space.options.algorithm = VECTOR_FLAT;

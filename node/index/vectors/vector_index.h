@@ -39,6 +39,8 @@ size_t vector_index_count(const struct vector_index *index);
 TORC_MUST_USE int vector_index_add(struct vector_index *index, uint32_t entry, struct bytes vector);
 /* Removes and frees all vectors of the entry, which may have none. */
 void vector_index_remove(struct vector_index *index, uint32_t entry);
+/* Moves the entry's vectors out of nearly empty pages, and adds the number of blocks to *moved. */
+void vector_index_compact(struct vector_index *index, uint32_t entry, size_t *moved);
 /* Turns an HNSW index into a FLAT index, in constant time. Removals then mend no graph, which makes
  * emptying the index a hundred times faster. */
 void vector_index_abandon_graph(struct vector_index *index);

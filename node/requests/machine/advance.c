@@ -172,6 +172,16 @@ static bool is_locked(struct slot *slot)
     return locked;
 }
 
+static bool is_served(const struct node *node, struct slot *slot)
+{
+    bool served = node_has_lease(node) && slot_try_lock(slot);
+    if (served) {
+        served = slot_serves(slot);
+        slot_unlock(slot);
+    }
+    return served;
+}
+
 static enum backlog_verdict backlog_of(struct node *node, struct slot *slot)
 {
     enum backlog_verdict verdict = BACKLOG_ADMITS;
@@ -199,12 +209,14 @@ static bool give_up(struct request *request)
     if (backlog == BACKLOG_OF_DISK) {
         return fail(request, DISK_BEHIND_ERROR);
     }
-    if (backlog == BACKLOG_ADMITS && request->wait == WAIT_BACKLOG &&
-        backlog_of_any_index(request->worker->node)) {
+    const bool is_reachable = backlog == BACKLOG_ADMITS && is_served(request->worker->node, slot);
+    if (is_reachable && backlog_of_any_index(request->worker->node)) {
         return fail(request, INDEXING_BEHIND_ERROR);
     }
     if (backlog != BACKLOG_ADMITS) {
         snprintf(error, sizeof(error), REPLICA_BEHIND_ERROR, request->slot);
+    } else if (is_reachable) { /* what it has waited for has only just ended */
+        snprintf(error, sizeof(error), "TRYAGAIN slot %u was not ready in time", request->slot);
     } else if (is_locked(slot)) {
         snprintf(error, sizeof(error),
                  "BUSY a script or a transaction still has slot %u; SCRIPT KILL ends a script",

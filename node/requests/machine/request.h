@@ -68,7 +68,7 @@ enum wait_reason {
     WAIT_PAUSE,     /* CLIENT PAUSE WRITE */
     WAIT_EARLIER,   /* an earlier request for its slot, which is held or may be retried */
     WAIT_SLOT,      /* a long command or a transaction has locked the slot */
-    WAIT_BACKLOG,   /* the disk or a replica is too far behind: see execute/backlog.h */
+    WAIT_BACKLOG,   /* the disk, a replica or an index is too far behind: execute/backlog.h */
     WAIT_LEADER,    /* no node serves the slot now, or its primary cannot be reached */
     /* STATE_UNDER_WAY */
     WAIT_PEER,        /* the response of the node to which it was forwarded */

@@ -471,7 +471,7 @@ int keyspace_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
 
 bool keyspace_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
-    keyspace_will_change(keys, key, hash);
+    keyspace_will_delete(keys, key, hash);
     if (keyspace_is_journaled(keys) && journal_delete(keys, key, hash)) {
         return true;
     }

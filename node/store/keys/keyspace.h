@@ -98,7 +98,7 @@ static inline struct object *keyspace_plain_at(struct keyspace *keys, struct pla
 /* Defined in snapshot.c and observer.c. Call them only through the two functions below. */
 void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
 void snapshot_save_all(struct keyspace *keys);
-void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash);
+void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash, bool deletes);
 void keyspace_announce_all(struct keyspace *keys);
 
 /* Call this before a key is changed, created or deleted, and before the journal is told: a running
@@ -107,7 +107,15 @@ void keyspace_announce_all(struct keyspace *keys);
 static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
-        keyspace_announce_key(keys, key, hash);
+        keyspace_announce_key(keys, key, hash, false);
+    }
+}
+
+/* As keyspace_will_change, for keyspace_delete. */
+static inline void keyspace_will_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
+        keyspace_announce_key(keys, key, hash, true);
     }
 }
 

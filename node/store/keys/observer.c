@@ -58,7 +58,7 @@ size_t store_derived_memory(const struct store *store)
 
 /* Not inlined, so that the usual path of keyspace_announce_key saves no registers. */
 static __attribute__((noinline)) void announce(struct keyspace *keys, struct bytes key,
-                                               uint64_t hash)
+                                               uint64_t hash, bool deletes)
 {
     struct key_observer *observer = keyspace_store(keys)->observer;
     if (keys->has_snapshot) {
@@ -70,15 +70,15 @@ static __attribute__((noinline)) void announce(struct keyspace *keys, struct byt
         groups &= LOAD(observer->groups[i][(uint8_t)key.data[i]]);
     }
     if (groups != 0) {
-        observer->key_will_change(observer, keys, keys->slot, key, hash);
+        observer->key_will_change(observer, keys, keys->slot, key, hash, deletes);
     }
 }
 
-void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash)
+void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash, bool deletes)
 {
     if (TORC_UNLIKELY(keys->has_snapshot || key.size == 0 ||
                       LOAD(keyspace_store(keys)->observer->groups[0][(uint8_t)key.data[0]]) != 0)) {
-        announce(keys, key, hash);
+        announce(keys, key, hash, deletes);
     }
 }
 

@@ -27,9 +27,9 @@ void prefix_filter_add(struct prefix_filter *filter, struct bytes prefix);
 
 /* The callbacks run under the slot's lock, on any thread. They must not wait, nor change keys. */
 struct key_observer {
-    /* The key may have one of the prefixes. */
+    /* The key may have one of the prefixes. It may also go although `deletes` is false. */
     void (*key_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot,
-                            struct bytes key, uint64_t hash);
+                            struct bytes key, uint64_t hash, bool deletes);
     /* Any keys may go or come, without a call for each. */
     void (*all_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot);
 

@@ -1,6 +1,6 @@
 /*
  * Finds blocks in pages that are so empty that moving the blocks would free the pages, as far as
- * the allocator can say (jemalloc can). Internal to the store. Any thread.
+ * the allocator can say (jemalloc can). For the store and the search indexes. Any thread.
  */
 #ifndef TORC_NODE_STORE_TABLE_SPARSE_H
 #define TORC_NODE_STORE_TABLE_SPARSE_H

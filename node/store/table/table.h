@@ -154,6 +154,13 @@ static inline struct object *table_exchange(struct table *table, struct place pl
     return old;
 }
 
+/* The object at that place has moved in memory. */
+static inline void place_relocate(struct place place, struct object *object)
+{
+    uint64_t *entry = &segment_entries(place.segment)[place.at];
+    *entry = entry_make(entry_tag(*entry), object);
+}
+
 /* Removes an object and returns it to the caller, who now owns it. Does not free any room in the
  * table. */
 static inline struct object *table_remove(struct table *table, struct place place)

@@ -2,6 +2,7 @@
 #include "base/error.h"
 #include "node/index/results/part_messages.h"
 #include "node/search/catch_up.h"
+#include "node/search/marks.h"
 #include "node/search/served_slots.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
@@ -33,10 +34,12 @@ REPLACE(int, search_index_enter, struct worker *thread, struct search_index *ind
     return TORC_OK;
 }
 
-bool __real_search_index_is_current(struct search_index *index, uint16_t slot, struct bytes key);
-REPLACE(bool, search_index_is_current, struct search_index *index, uint16_t slot, struct bytes key)
+bool __real_marks_have_key(struct search_index *index, const struct mark_trace *trace,
+                           uint16_t slot, struct bytes key);
+REPLACE(bool, marks_have_key, struct search_index *index, const struct mark_trace *trace,
+        uint16_t slot, struct bytes key)
 {
-    return is_planted(STALE_HIT) || __real_search_index_is_current(index, slot, key);
+    return !is_planted(STALE_HIT) && __real_marks_have_key(index, trace, slot, key);
 }
 
 bool __real_served_slots_await_commits(struct call *call, const struct slot_set *slots);

@@ -1,38 +1,6 @@
-/*
- * Moving keys together. The three functions at the top take the place of the library's, which ask
- * jemalloc: here every block is sparse, and every move is to another place.
- */
-#include "node/store/allocate.h"
-#include "node/store/table/sparse.h"
+/* Moving keys together. */
+#include "tests/unit/store/all_sparse.h"
 #include "tests/unit/store/support.h"
-
-static bool moves_fail;
-
-bool sparse_is_known(void)
-{
-    return true;
-}
-
-uint32_t sparse_blocks(void *const *blocks, unsigned count)
-{
-    ck_assert_uint_le(count, SPARSE_BLOCKS_MAX);
-    for (unsigned i = 0; i < count; i++) {
-        require(blocks[i] != NULL);
-    }
-    return count == 32 ? UINT32_MAX : ((uint32_t)1 << count) - 1;
-}
-
-void *sparse_move(void *block)
-{
-    size_t size = store_allocated_size(block);
-    void *moved = moves_fail ? NULL : store_allocate(size);
-    if (moved != NULL) {
-        memcpy(moved, block, size);
-        memset(block, 0xff, size);
-        store_release(block);
-    }
-    return moved;
-}
 
 static struct store *store;
 static struct keyspace *keys;

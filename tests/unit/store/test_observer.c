@@ -8,13 +8,14 @@
 static struct store *store;
 static struct keyspace *keys;
 static struct key_observer observer;
-static unsigned key_calls, all_calls;
+static unsigned key_calls, all_calls, deletions;
 
 static void key_will_change(struct key_observer *self, struct keyspace *changing, uint16_t slot,
-                            struct bytes key, uint64_t hash)
+                            struct bytes key, uint64_t hash, bool deletes)
 {
     ck_assert(self == &observer && changing == keys && slot == SLOT && hash == key_hash(key));
     key_calls++;
+    deletions += deletes;
 }
 
 static void all_will_change(struct key_observer *self, struct keyspace *changing, uint16_t slot)
@@ -58,6 +59,17 @@ static bool write_is_reported(const char *name)
     ck_assert_int_eq(keyspace_set_integer(keys, key, key_hash(key), 1, 0, NULL), TORC_OK);
     return key_calls > before;
 }
+
+START_TEST(a_deletion_is_told_from_a_write)
+{
+    observe((const char *const[]){"doc:", NULL});
+    const struct bytes key = BYTES_LITERAL("doc:1");
+    ck_assert(write_is_reported("doc:1"));
+    ck_assert_uint_eq(deletions, 0);
+    ck_assert(keyspace_delete(keys, key, key_hash(key)));
+    ck_assert_uint_eq(deletions, 1);
+}
+END_TEST
 
 START_TEST(the_filter_passes_all_keys_of_its_prefixes)
 {
@@ -123,6 +135,7 @@ int main(void)
     Suite *suite = suite_create("observer");
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, a_deletion_is_told_from_a_write);
     tcase_add_test(tests, the_filter_passes_all_keys_of_its_prefixes);
     tcase_add_test(tests, observation_ends_with_the_last_prefix);
     tcase_add_test(tests, an_undo_is_reported_too);

@@ -204,6 +204,20 @@ struct object *order_previous(struct order_cursor *cursor)
     return entry;
 }
 
+void order_relocate(struct order *order, size_t rank, struct object *object)
+{
+    struct path path;
+    find_rank(order, rank, false, &path);
+    path.leaf->entries[path.inside] = object;
+    /* The first entry of a leaf is also in the lowest node where the way is not the first child. */
+    for (unsigned level = order->height; path.inside == 0 && level-- > 0;) {
+        if (path.indexes[level] > 0) {
+            path.nodes[level]->firsts[path.indexes[level]] = object;
+            return;
+        }
+    }
+}
+
 /* ---- inserting ---- */
 
 static void leaf_insert(struct order_leaf *leaf, uint32_t at, struct object *object)

@@ -82,6 +82,8 @@ bool order_free_some(struct order *order, struct freeing *freeing);
 int order_insert(struct order *order, size_t rank, struct object *object) TORC_MUST_USE;
 /* Removes and returns the entry with that rank, which must exist. */
 struct object *order_remove(struct order *order, size_t rank);
+/* The entry with that rank has moved in memory, and is now `object`. */
+void order_relocate(struct order *order, size_t rank, struct object *object);
 
 /* How many entries lie before the bound. */
 size_t order_count_before(const struct order *order, const struct zset_bound *bound);

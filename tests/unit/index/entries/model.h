@@ -293,7 +293,7 @@ static inline struct index_scope random_scope(void)
     for (unsigned slot = first; slot < first + 300; slot++) {
         slot_set_put(&model.slots, slot, share == 1 || below(share) == 0);
     }
-    return (struct index_scope){&model.slots, NOW_MS};
+    return (struct index_scope){.slots = &model.slots, .now_ms = NOW_MS};
 }
 
 /* ---- the naive search ---- */

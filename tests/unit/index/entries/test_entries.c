@@ -5,10 +5,12 @@
 #include "tests/unit/index/entries/allocator.h"
 #include "tests/unit/index/entries/model.h"
 #include "tests/unit/seeds.h"
+#include "tests/unit/store/all_sparse.h"
 #include "tests/unit/store/support.h"
 
 static struct index *tested;
 static size_t empty_memory;
+static struct index_compaction compaction;
 
 static void begin(int seed, size_t key_count)
 {
@@ -19,6 +21,7 @@ static void begin(int seed, size_t key_count)
     tested = index_create(&model.schema, (uint64_t)seed);
     require(model.keys != NULL && tested != NULL);
     empty_memory = index_memory(tested);
+    compaction = (struct index_compaction){0};
 }
 
 static void end(void)
@@ -48,6 +51,11 @@ static void change_some(size_t count, unsigned removals_in_ten)
             key->exists = false;
         } else {
             put(key);
+        }
+        size_t moved = 0;
+        for (uint64_t left = below(6); left > 0; left--) {
+            compaction = index_compact(tested, &compaction, &moved) ? compaction
+                                                                    : (struct index_compaction){0};
         }
         allocations_left = SIZE_MAX;
         require(index_memory(tested) == bytes_in_use);
@@ -124,16 +132,17 @@ static void check_hit(const struct index_search *search, const struct hit *hit)
     }
 }
 
-/* The hits are right, distinct and sorted, and no other match comes before the last hit. */
+/* The hits are right and distinct, and no other match comes before the last hit in the order. */
 static void check_hits(const struct index_search *search, const struct hits *hits)
 {
     const bool sorted = model.query.has_knn || search->order.kind != HITS_UNORDERED;
     bool *is_hit = calloc(model.key_count, sizeof(bool));
     require(is_hit != NULL);
+    const struct hit *last = NULL;
     for (size_t i = 0; i < hits->count; i++) {
         const struct hit *hit = &hits->items[i];
         check_hit(search, hit);
-        require(i == 0 || !sorted || compare(search, hit - 1, hit) < 0);
+        last = last == NULL || compare(search, last, hit) < 0 ? hit : last;
         require(!is_hit[key_of(hit->key, hit->slot) - model.keys]);
         is_hit[key_of(hit->key, hit->slot) - model.keys] = true;
     }
@@ -143,8 +152,7 @@ static void check_hits(const struct index_search *search, const struct hits *hit
             continue;
         }
         total++;
-        if (sorted && hits->count > 0 && !is_hit[i]) {
-            const struct hit *last = &hits->items[hits->count - 1];
+        if (sorted && last != NULL && !is_hit[i]) {
             struct hit other = expected_hit(&model.keys[i], search);
             /* Two formulas round in two ways. */
             other.score -= search->statistics != NULL && naive_ranks(model.query.root) ? 1e-9 : 0;
@@ -167,7 +175,8 @@ static void count_in_halves(struct index_scope scope, struct word_statistics *su
         }
         struct word_statistics part;
         struct buf encoded = {0};
-        require(index_count_words(tested, &model.query, (struct index_scope){&slots, scope.now_ms},
+        require(index_count_words(tested, &model.query,
+                                  (struct index_scope){.slots = &slots, .now_ms = scope.now_ms},
                                   &WORK_UNLIMITED, &part) == 0);
         word_statistics_encode(&part, &encoded);
         require(word_statistics_add(sum, buf_bytes(&encoded)) == 0);
@@ -176,6 +185,30 @@ static void count_in_halves(struct index_scope scope, struct word_statistics *su
         word_statistics_deinit(&part);
         buf_deinit(&encoded);
     }
+}
+
+/* Each of the `total` matches is in one share. */
+static void check_shares(struct index_search search, uint64_t total)
+{
+    bool *is_hit = calloc(model.key_count, sizeof(bool));
+    require(is_hit != NULL);
+    search.limit = INDEX_ALL_HITS;
+    search.work = &WORK_UNLIMITED;
+    search.scope.share_count = 3;
+    for (; search.scope.share < search.scope.share_count; search.scope.share++) {
+        struct hits hits;
+        require(index_search(tested, &search, &hits) == 0);
+        for (const struct hit *hit = hits.items; hit != NULL && hit < hits.items + hits.count;
+             hit++) {
+            check_hit(&search, hit);
+            require(!is_hit[key_of(hit->key, hit->slot) - model.keys]);
+            is_hit[key_of(hit->key, hit->slot) - model.keys] = true;
+        }
+        total -= hits.count;
+        hits_deinit(&hits);
+    }
+    require(total == 0);
+    free(is_hit);
 }
 
 static void search_once(void)
@@ -201,6 +234,9 @@ static void search_once(void)
     struct hits hits;
     require(index_search(tested, &search, &hits) == 0);
     check_hits(&search, &hits);
+    if (!model.query.has_knn && below(4) == 0) {
+        check_shares(search, hits.total);
+    }
     hits_deinit(&hits);
 
     /* A search that is refused its work, at any point, gives no part of an answer. */
@@ -346,8 +382,10 @@ static int64_t steps_for_tag(const char *tag, uint64_t total)
     struct work work = WORK_UNLIMITED;
     struct hits hits;
     slot_set_put(&model.slots, 0, true);
-    const struct index_search search = {
-        .query = &model.query, .scope = {&model.slots, NOW_MS}, .limit = 10, .work = &work};
+    const struct index_search search = {.query = &model.query,
+                                        .scope = {.slots = &model.slots, .now_ms = NOW_MS},
+                                        .limit = 10,
+                                        .work = &work};
     ck_assert_int_eq(index_search(tested, &search, &hits), 0);
     ck_assert_uint_eq(hits.total, total);
     hits_deinit(&hits);
@@ -366,6 +404,27 @@ START_TEST(a_search_costs_what_its_rarest_clause_costs)
 }
 END_TEST
 
+START_TEST(a_compaction_moves_each_entry_term_and_vector)
+{
+    static char tags[6000][24];
+    begin(0, 12000);
+    for (size_t i = 0; i < model.key_count / 2; i++) {
+        snprintf(tags[i], sizeof(tags[i]), "%zu", i);
+        put_tagged(&model.keys[2 * i], tags[i]);
+    }
+    size_t moved = 0;
+    while (index_compact(tested, &compaction, &moved)) {
+    }
+    ck_assert_uint_gt(moved, 4 * 6000 + 2 * 6000 / 63); /* with postings, and two trees' leaves */
+    for (size_t i = 0; i < model.key_count / 2; i++) {
+        (void)steps_for_tag(tags[i], 1);
+        require(index_remove(tested, 0, model.keys[2 * i].key.name));
+    }
+    ck_assert_uint_eq(index_memory(tested), empty_memory);
+    end();
+}
+END_TEST
+
 START_TEST(a_key_that_is_put_again_allocates_only_its_entry)
 {
     begin(0, 1);
@@ -376,9 +435,10 @@ START_TEST(a_key_that_is_put_again_allocates_only_its_entry)
     ck_assert(model.keys->exists);
     struct index_counts counts;
     slot_set_put(&model.slots, 0, true);
-    ck_assert_int_eq(index_count_scope(tested, (struct index_scope){&model.slots, NOW_MS},
-                                       &WORK_UNLIMITED, &counts),
-                     0);
+    ck_assert_int_eq(
+        index_count_scope(tested, (struct index_scope){.slots = &model.slots, .now_ms = NOW_MS},
+                          &WORK_UNLIMITED, &counts),
+        0);
     ck_assert_uint_eq(counts.records, 3);
     end();
 }
@@ -400,8 +460,9 @@ START_TEST(a_graph_heeds_a_broad_filter)
     tag->tag.text = bytes_of("common");
     model.query.root = tag;
     slot_set_put(&model.slots, 0, true);
-    const struct index_search search = {
-        .query = &model.query, .scope = {&model.slots, NOW_MS}, .work = &WORK_UNLIMITED};
+    const struct index_search search = {.query = &model.query,
+                                        .scope = {.slots = &model.slots, .now_ms = NOW_MS},
+                                        .work = &WORK_UNLIMITED};
     struct hits hits;
     ck_assert_int_eq(index_search(tested, &search, &hits), 0);
     ck_assert_uint_eq(hits.count, 50);
@@ -436,6 +497,7 @@ int main(void)
     tcase_add_loop_test(tests, an_index_answers_as_the_naive_search, 0,
                         rounds == NULL ? SEEDS(12) : atoi(rounds));
     tcase_add_test(tests, a_search_costs_what_its_rarest_clause_costs);
+    tcase_add_test(tests, a_compaction_moves_each_entry_term_and_vector);
     tcase_add_test(tests, a_key_that_is_put_again_allocates_only_its_entry);
     tcase_add_test(tests, a_graph_heeds_a_broad_filter);
     tcase_add_loop_test(tests, missing_values_come_last_and_ties_go_by_key, 0, 2);

@@ -5,6 +5,7 @@
 #include "node/index/entries/pair_tree.h"
 #include "node/index/entries/postings.h"
 #include "tests/unit/index/entries/allocator.h"
+#include "tests/unit/store/all_sparse.h"
 #include "tests/unit/store/support.h"
 
 #define ITEM_COUNT 40000u /* enough for two levels of branches */
@@ -65,6 +66,11 @@ START_TEST(a_tree_has_its_pairs_in_order)
             const uint32_t step = way == 0 ? i : way == 1 ? count - i : below(count);
             set_pair(&tree, (first + step) % ITEM_COUNT, wanted);
         }
+        size_t moved = 0;
+        allocations_left = SIZE_MAX;
+        for (struct pair at = {0}; pair_tree_compact(&tree, &at, &moved);) {
+        }
+        require(moved >= (tree.height + 1) * tree.count / PAIR_NODE_MAX);
         const uint32_t keys = ITEM_COUNT / NUMBERS_PER_KEY;
         check_range(&tree, (struct key_range){0, PAIR_KEY_MAX});
         check_range(&tree, (struct key_range){below(keys), below(keys)});
@@ -103,6 +109,12 @@ START_TEST(a_numbering_gives_the_lowest_free_number)
             }
         }
         require(numbering.memory == bytes_in_use);
+        uint32_t next = UINT32_MAX;
+        for (uint32_t from = ITEM_COUNT; from-- > 0;) {
+            next = present[from] ? from : next;
+            number = from;
+            require(numbering_seek(&numbering, &number) ? number == next : next == UINT32_MAX);
+        }
     }
     for (uint32_t number = 0; number < ITEM_COUNT; number++) {
         if (present[number]) {

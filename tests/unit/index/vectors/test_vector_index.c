@@ -7,6 +7,7 @@
 #include "node/index/vectors/vector_index.h"
 #include "node/index/vectors/vector_index_state.h"
 #include "node/store/allocate.h"
+#include "tests/unit/store/all_sparse.h"
 
 #include <check.h>
 #include <float.h>
@@ -573,6 +574,32 @@ START_TEST(equal_vectors_are_all_found_and_trap_no_search)
 }
 END_TEST
 
+START_TEST(vectors_and_their_links_can_be_moved)
+{
+    struct vector_options chosen = graph_options(VECTOR_L2, _i % 2 == 0 ? 5 : 40);
+    chosen.algorithm = _i < 2 ? VECTOR_HNSW : VECTOR_FLAT;
+    begin(chosen, _i);
+    fill(1500);
+    for (uint32_t entry = 0; entry < 1500; entry += 3) {
+        add(entry, points[below(30)][0]); /* a second vector, which is a twin */
+    }
+    size_t moved = 0;
+    for (uint32_t entry = 0; entry < ENTRIES_MAX; entry++) {
+        moves_fail = below(10) == 0;
+        vector_index_compact(vectors, entry, &moved);
+    }
+    moves_fail = false;
+    REQUIRE(moved > 1500);
+    check_graph();
+    REQUIRE(recall_of((struct vector_search){.k = K}, 20) > 0.95);
+    for (uint32_t entry = 0; entry < 1500; entry += 2) {
+        take_out(entry);
+    }
+    check_graph();
+    end();
+}
+END_TEST
+
 START_TEST(an_entry_with_several_vectors_is_found_once)
 {
     begin(graph_options(VECTOR_L2, 5), 4);
@@ -728,6 +755,7 @@ int main(void)
     tcase_add_test(tests, the_graph_stays_good_while_it_shrinks);
     tcase_add_test(tests, the_graph_finds_k_entries_behind_any_filter);
     tcase_add_test(tests, equal_vectors_are_all_found_and_trap_no_search);
+    tcase_add_loop_test(tests, vectors_and_their_links_can_be_moved, 0, 4);
     tcase_add_test(tests, an_entry_with_several_vectors_is_found_once);
     tcase_add_test(tests, the_links_to_one_vertex_are_limited);
     tcase_add_test(tests, pruned_vertices_stay_within_reach);

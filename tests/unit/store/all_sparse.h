@@ -1,0 +1,44 @@
+/*
+ * Takes the place of node/store/table/sparse.h, which asks jemalloc: here every block is sparse,
+ * and every move is to another place.
+ */
+#ifndef TORC_TESTS_UNIT_STORE_ALL_SPARSE_H
+#define TORC_TESTS_UNIT_STORE_ALL_SPARSE_H
+
+#include "node/store/allocate.h"
+#include "node/store/table/sparse.h"
+
+#include <assert.h>
+#include <string.h>
+
+static bool moves_fail;
+
+/* NOLINTBEGIN(misc-definitions-in-headers): each test is a program of one file */
+bool sparse_is_known(void)
+{
+    return true;
+}
+
+uint32_t sparse_blocks(void *const *blocks, unsigned count)
+{
+    assert(count <= SPARSE_BLOCKS_MAX);
+    for (unsigned i = 0; i < count; i++) {
+        assert(blocks[i] != NULL);
+    }
+    return count == 32 ? UINT32_MAX : ((uint32_t)1 << count) - 1;
+}
+
+void *sparse_move(void *block)
+{
+    size_t size = store_allocated_size(block);
+    void *moved = moves_fail ? NULL : store_allocate(size);
+    if (moved != NULL) {
+        memcpy(moved, block, size);
+        memset(block, 0xff, size);
+        store_release(block);
+    }
+    return moved;
+}
+/* NOLINTEND(misc-definitions-in-headers) */
+
+#endif
