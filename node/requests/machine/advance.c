@@ -254,6 +254,15 @@ static bool end_empty(struct request *request)
     return replied(request, STATE_EXECUTED);
 }
 
+/* Ends a blocking command that is in no queue. Only its slot knows whether an earlier attempt has
+ * taken a value, so a retry must not reply that nothing came. */
+static bool end_unblocked(struct request *request)
+{
+    return request_repeat_epoch(request) != 0 && request->blocked->reason != UNBLOCK_SILENTLY
+               ? fail_uncertain(request, UNANSWERED)
+               : end_empty(request);
+}
+
 /* ---- STATE_READY: who executes it ---- */
 
 static bool send_to_peer(struct request *request, struct peer *peer)
@@ -565,7 +574,7 @@ static inline bool step_ready(struct request *request)
     }
     if (TORC_UNLIKELY(blocked != NULL)) {
         if (!blocked->gone && blocked->reason != UNBLOCK_NONE) {
-            return end_empty(request);
+            return end_unblocked(request);
         }
         if (request->connection != NULL && !blocked->gone && follow_groups(request)) {
             return blocked->has_looked && is_out_of_time(blocked) ? end_empty(request)

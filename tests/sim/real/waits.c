@@ -271,3 +271,48 @@ void waits_of_a_crowd(struct client *client)
     }
     scenario_end_load(client);
 }
+
+/* ---- a reply that is lost ---- */
+
+#define CONNECTIONS_MAX 32 /* between two nodes */
+
+/* A pop has taken its job, and is unblocked before its retry has asked the slot. It once replied
+ * that nothing had come. With a pause, the primary holds the retry; without, the client's node. */
+void waits_unblocked_after_a_lost_reply(struct client *client)
+{
+    struct client waiter;
+    struct client unblocker;
+    struct route *back = network_route(host_at(0), host_at(2));
+    const bool pauses = chance(0.5);
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CLUSTER FAILOVER")); /* node 0 leads all slots */
+    fiber_sleep(LEASE);
+    connect_waiter(&waiter, 2);
+    connect_waiter(&unblocker, 2);
+    const int64_t id = must(&waiter, client_call(&waiter, "CLIENT ID"))->number;
+    push(&waiter, 0);
+
+    back->delay = LEASE / 3;
+    client_queue(&waiter, "BLPOP wait:0 0");
+    client_listen(&waiter, SETTLED);
+    if (pauses) {
+        must(client, client_call(client, "CLIENT PAUSE 1000 WRITE"));
+    }
+    for (unsigned i = 0; i < CONNECTIONS_MAX; i++) {
+        network_reset_one(host_at(2), host_at(0));
+    }
+    fiber_sleep(pauses ? 2 * LEASE : MS);
+    client_queue(&unblocker, "CLIENT UNBLOCK %lld", (long long)id);
+    client_send(&unblocker);
+
+    const struct reply *reply = client_read(&waiter);
+    back->delay = 0;
+    const bool got_nothing = outcome_of(&waiter, reply) == OUTCOME_DONE && reply->count == 0;
+    client_close(&waiter);
+    client_close(&unblocker);
+    healing_await(client);
+    if (got_nothing && must(client, client_call(client, "LLEN wait:0"))->number == 0) {
+        fail("waits", "a pop has taken a job, and replies that there was none");
+    }
+    scenario_end_load(client);
+}

@@ -1,4 +1,4 @@
-/* Scripted scenarios of clients that wait for so many keys that each node has several. */
+/* Scripted scenarios of blocked clients. Most wait for so many keys that each node has several. */
 #ifndef TORC_TESTS_SIM_REAL_WAITS_H
 #define TORC_TESTS_SIM_REAL_WAITS_H
 
@@ -9,5 +9,6 @@ void waits_while_slots_move(struct client *client);
 void waits_for_a_burst_of_jobs(struct client *client);
 void waits_beside_a_stalled_waiter(struct client *client);
 void waits_of_a_crowd(struct client *client);
+void waits_unblocked_after_a_lost_reply(struct client *client);
 
 #endif
