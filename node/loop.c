@@ -731,7 +731,8 @@ static void close_everything(struct worker *worker)
     blocking_collect(worker); /* there is no client left to answer */
     async_replies_collect(worker);
     helpers_collect(worker);
-    requests_abandon(worker); /* among them are those of the coordinators */
+    requests_abandon(worker);      /* among them are those of the coordinators */
+    async_replies_collect(worker); /* a request that has just ended may have given one */
     group_steps_stop(worker);
     coordinators_destroy(worker);
     pop_queues_destroy(worker);

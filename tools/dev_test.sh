@@ -166,10 +166,12 @@ run_sanitized_units() {
 # shellcheck disable=SC2207 # lists of files
 run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
-    # A sanitizer replaces jemalloc, so no node knows its resident size. Two tests depend on that.
+    # A sanitizer replaces jemalloc, so no node knows its resident size. Some tests depend on that.
+    local sized='a_loop_of_commands_ends_when_memory_is_full or past_the_limit_an_error'
+    sized+=' or keys_with_their_entries or a_full_cache or share_of_indexed_keys or an_index_that_does_not_fit'
     local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
-        tests/cluster/test_{differential_compressed,differential_memcached,json_model}.py
-        -k 'not a_loop_of_commands_ends_when_memory_is_full and not past_the_limit_an_error')
+        tests/cluster/test_{differential_compressed,differential_memcached,json_model,search_*}.py
+        -k "not ($sized)")
     run_steady nodes-asan debug "$ANY" "${tests[@]}"
     run_failover failover-asan debug "$ANY" "${tests[@]}"
     TORC_TEST_OPTIONS+=' --io poll'
