@@ -363,7 +363,8 @@ def test_a_full_node_evicts_keys_with_their_entries(new_cluster):
     for first in range(30_000, 60_000, 2000):
         add_vectors(node, range(first, first + 2000))
         peak = max(peak, node.resident_bytes())
-    wait_until(lambda: len(found(node)) == node.ask("DBSIZE") == int(figures(node)["search_entries"]))
+    counting = "FT.SEARCH shop * LIMIT 0 0".split()  # a list of all keys would not fit
+    wait_until(lambda: ok(node, *counting)[0] == node.ask("DBSIZE") == int(figures(node)["search_entries"]))
     assert peak <= memory * 1.1
     assert int(figures(node, "memory")["used_memory"]) > memory / 4  # an empty node takes a third
 

@@ -5,6 +5,7 @@
 #include "node/os/data_file.h"
 #include "node/persistence/files/segment_room.h"
 #include "replication/disk/disk_log.h"
+#include "tests/sim/real/scenario.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -315,6 +316,15 @@ bool disks_have_misbehaved(void)
     bool any = false;
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
         any = any || disks[i].fault_count > 0 || disks[i].seems_to_hang;
+    }
+    return any;
+}
+
+bool any_disk_syncs_slowly(void)
+{
+    bool any = false;
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        any = any || disks[i].sync_time_max > MS;
     }
     return any;
 }

@@ -23,6 +23,8 @@ void disk_set_capacity(const struct host *host, uint64_t bytes);
 /* The host's writer is frozen, which looks like a disk that hangs. */
 void disk_note_frozen_writer(const struct host *host);
 bool disks_have_misbehaved(void);
+/* Such a disk writes about 4 MB a second, so a load without pauses leaves it seconds behind. */
+bool any_disk_syncs_slowly(void);
 
 /* Flips a bit in the part of a file that is marked as synced. Later damage looks like a torn end.
  * False: there is none. */

@@ -1,6 +1,7 @@
 #include "tests/sim/real/groups.h"
 
 #include "ring/slot.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 
@@ -58,7 +59,8 @@ static void queue_addition(struct client *client, const struct group *group)
 static bool is_undone(const struct reply *reply)
 {
     return reply != NULL && strstr(reply->text, "no key has moved") != NULL &&
-           (!scenario.is_calm || scenario.memory_is_limited);
+           (!scenario.is_calm || scenario.memory_is_limited ||
+            (any_disk_syncs_slowly() && strstr(reply->text, "too slow") != NULL));
 }
 
 static void change(struct client *client)

@@ -433,6 +433,7 @@ void searches_after_a_failover(struct client *client)
     write_counters(client);
     client_connect_to(client, host_at((victim + 1) % NODES));
     client_connect_to(&searcher, host_at((victim + (unsigned)draw(1, 2)) % NODES));
+    fibers_init(0); /* or a preempted helper may add 20 ms to each round of the search */
     host_kill(host_at(victim), chance(0.5));
     client_queue(&searcher, "FT.SEARCH found counted");
     client_send(&searcher);
