@@ -155,12 +155,19 @@ bool walk_is_promising(const struct node *node, enum walk_goal goal, int fill)
 }
 
 /* False: no round is due. `present` is set first, so that walk_need never sees a gap. */
-static bool begin_round(struct walk *walk)
+static bool begin_round(struct compression *shared, enum walk_goal goal)
 {
+    struct walk *walk = &shared->walks[goal];
     atomic_store(&walk->present, atomic_load(&walk->next));
     atomic_store(&walk->present, atomic_exchange(&walk->next, NEED_NONE));
     atomic_store(&walk->missed_bytes, 0);
-    return LOAD(walk->present) != NEED_NONE;
+    const bool is_due = LOAD(walk->present) != NEED_NONE;
+    if (is_due && goal != WALK_EXPAND) {
+        spin_lock(&shared->lock);
+        kinds_recount(&shared->kinds);
+        spin_unlock(&shared->lock);
+    }
+    return is_due;
 }
 
 static void end_round(const struct node *node, struct walk *walk)
@@ -191,7 +198,8 @@ int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned s
         return 0;
     }
     int64_t freed = 0;
-    for (; steps > 0 && freed < wanted && (LOAD(walk->present) != NEED_NONE || begin_round(walk));
+    for (; steps > 0 && freed < wanted &&
+           (LOAD(walk->present) != NEED_NONE || begin_round(shared, goal));
          steps--) {
         if (walk_find_slot(node, &walk->place)) {
             const int64_t more = step(compressor, walk, goal);

@@ -172,6 +172,7 @@ void kinds_retire_unused(struct kinds *kinds)
         if (is_too_few(kind->dictionary, bytes) &&
             !is_too_few(kind->dictionary, kind->peak_bytes / 4)) {
             set_dictionary(kinds, kind, NULL);
+            kind->watched = (struct kind_tally){0};
         }
     }
 }
@@ -254,6 +255,15 @@ void kinds_watch(struct kinds *kinds, unsigned kind, struct kind_tally tally)
     if (watched->dictionary == NULL || !compression_pays(1000, permille) ||
         permille > watched->expected_permille + watched->expected_permille / 4 + 10) {
         set_stage(kinds, watched, KIND_SAMPLING);
+    }
+}
+
+void kinds_recount(struct kinds *kinds)
+{
+    for (struct kind *kind = kinds->kinds; kind < kinds->kinds + KINDS; kind++) {
+        if (kind->dictionary == NULL && kind->failures == 0) {
+            kind->watched = (struct kind_tally){0};
+        }
     }
 }
 

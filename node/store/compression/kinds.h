@@ -52,6 +52,9 @@ struct kinds {
 /* No value and no thread may use a dictionary any more. */
 void kinds_deinit(struct kinds *kinds);
 void kinds_watch(struct kinds *kinds, unsigned kind, struct kind_tally tally);
+/* Call it before all plain values are watched again. Otherwise a few values would add up, and get a
+ * dictionary that takes more than it saves. */
+void kinds_recount(struct kinds *kinds);
 /* Does nothing unless the kind is SAMPLING. */
 void kinds_sample(struct kinds *kinds, unsigned kind, struct bytes value);
 /* Gives a kind that has no dictionary this one, which is moved. NULL is allowed. */

@@ -212,6 +212,16 @@ START_TEST(what_does_not_shrink_is_tried_ever_more_seldom)
 }
 END_TEST
 
+START_TEST(a_few_values_that_are_seen_again_and_again_get_no_dictionary)
+{
+    for (unsigned round = 0; round < 20; round++) {
+        kinds_recount(&kinds);
+        ck_assert_uint_eq(offer(record, 1, UINT64_C(2) * DICTIONARY_SIZE).trainings, 0);
+    }
+    (void)trained(1);
+}
+END_TEST
+
 START_TEST(a_training_that_began_before_a_flush_leaves_nothing)
 {
     struct kind_training training;
@@ -319,6 +329,7 @@ int main(void)
     tcase_add_test(tests, a_dictionary_stays_until_the_values_change);
     tcase_add_test(tests, a_dictionary_goes_when_its_values_have_gone);
     tcase_add_test(tests, what_does_not_shrink_is_tried_ever_more_seldom);
+    tcase_add_test(tests, a_few_values_that_are_seen_again_and_again_get_no_dictionary);
     tcase_add_test(tests, a_training_that_began_before_a_flush_leaves_nothing);
     tcase_add_test(tests, compressing_changes_only_the_memory);
     tcase_add_test(tests, a_value_is_counted_once_for_each_key_that_has_it);
