@@ -354,12 +354,15 @@ def test_a_crash_during_a_change_of_groups_gives_each_key_once(new_cluster, targ
         raw.send(b"TORC.GROUP ADD jobs PREFIXES job:\r\n")
         wait_until(lambda: f"step {step}" in node.log(), 30)
         kill_all(cluster)
+    # A node uses a view before it saves it, so the state file may lack the last groups.
+    saved_epoch = int.from_bytes((node.state_dir / "node.state").read_bytes()[40:48], "little")
+    has_last_view = f"view {saved_epoch + 1}:" not in node.log()
     for has_state in with_and_without_state(cluster):
         path = tmp_path / "saved.rdb"
         code, text = export(path, "--replace", node)
         assert code == (OUTDATED if "doubtful" in text else COMPLETE) and "5000 keys," in text, text
         assert ok(load(target, path), "MGET", *values) == list(values.values())
-        assert "doubtful" not in text or not has_state
+        assert "doubtful" not in text or not (has_state and has_last_view)
 
 
 @failover
