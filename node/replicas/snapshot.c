@@ -37,6 +37,9 @@
 #define TOO_SLOW                                                                                   \
     "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
     "written"
+#define ELEMENT_TOO_LARGE                                                                          \
+    "a single field or element is too large for the free memory: raise --memory, or delete its "   \
+    "key"
 #define TOO_LARGE "a large value that was not saved yet has been evicted or changed"
 
 /* Where the survey continues. */
@@ -200,6 +203,9 @@ static enum piece_result save_piece(struct slot_snapshot *part, struct big_value
                          &piece);
     }
     const bool is_last = rdb_record_continue(&value->writer, object, PIECE_BYTES, &piece);
+    if (buf_size(&piece) > (size_t)2 * PIECE_BYTES && piece.capacity > room_of(part->node)) {
+        stop(part->node, part->cut, ELEMENT_TOO_LARGE);
+    }
     if (!lock_running(part->node, part->cut)) {
         buf_deinit(&piece);
         return PIECE_FAILED;

@@ -235,6 +235,21 @@ def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, c
 
 
 @pytest.mark.slow
+def test_a_full_node_names_a_field_that_is_too_large_to_export(new_cluster, tmp_path):
+    cluster = new_cluster(1, ["--memory", "128m", "--eviction", "lru"])
+    with cluster[0].raw() as raw:
+        for batch in range(40):
+            ask(raw, *(("SET", f"{batch}:{i}", bytes(30_000)) for i in range(100)))
+        ask(raw, ("HSET", "large", "field", bytes(12 << 20)))
+        for batch in range(40, 50):
+            ask(raw, *(("SET", f"{batch}:{i}", bytes(30_000)) for i in range(100)))
+        code, _, errors = run(cluster, "export", tmp_path / "full.rdb")
+        assert code == UNFINISHED and "a single field or element is too large" in errors, errors
+        ask(raw, "CONFIG SET maxmemory 192mb")
+    well(cluster, "export", tmp_path / "full.rdb")
+
+
+@pytest.mark.slow
 def test_reading_what_has_expired_of_a_large_value_ends_no_export(new_cluster, control_program, tmp_path):
     node = new_cluster(1)[0]
     tag = key_for(lambda slot: slot > 16300)  # so that the export stalls before it reaches these keys

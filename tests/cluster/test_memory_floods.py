@@ -13,6 +13,7 @@ from torc_cluster import encode, parse_info, wait_until
 
 MEMORY = 128 * MEGABYTE
 SIZES = [100, 3000, 60_000, 700_000, 4 * MEGABYTE]  # without eviction, a reply must fit into 4 % of --memory
+FIELD_MAX = 3 * MEGABYTE // 2  # a full node cannot export a larger one
 CLIENTS = 9
 # While a node is lost. OOM is for large values that cross, or for `--eviction none`.
 ERRORS = {"OOM", "CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "EXECABORT"}
@@ -30,7 +31,7 @@ def random_batch(rng):
     for _ in range(max(1, min(100, 300_000 // size))):
         key, value = f"{size}:{rng.randrange(MEMORY // size)}", b"x" * rng.randint(size // 2, size)
         batch += rng.choices([
-            [("SET", key, value)], [("GET", key)], [("HSET", f"hash:{key}", "field", value)],
+            [("SET", key, value)], [("GET", key)], [("HSET", f"hash:{key}", "field", value[:FIELD_MAX])],
             [("MULTI",), ("SET", key, value), ("SET", f"beside:{key}", 1), ("EXEC",)],
         ], weights=[10, 4, 2, 1])[0]
     return batch
