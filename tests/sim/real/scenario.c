@@ -217,6 +217,9 @@ void scenario_end_load(struct client *client)
         groups_await_steady(client);
     }
     fiber_sleep(scenario.is_calm ? 100 * MS : LEASE); /* for messages that are under way */
+    if (scenario.persist == PERSIST_ALWAYS && disks_have_misbehaved()) {
+        fiber_sleep(SECOND - LEASE); /* a node looks once a second whether its disk has room */
+    }
     scenario.phase = PHASE_CHECKING;
     join_actors(true);
     trace("checking");
