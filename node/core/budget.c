@@ -337,6 +337,15 @@ static enum room_verdict without_room(const struct books *books, const struct bu
                : VERDICT_REFUSE;
 }
 
+/* True if the waiter has begun a copy that cannot be refused, such as a peer's response, and only
+ * copies are passing. Their room becomes free only when they go on. */
+static bool awaits_only_itself(const struct books *books, const struct budget_waiter *waiter)
+{
+    const int64_t others = passing(books) + books->freeing - books->balance[ACCOUNT_COPIES];
+    return waiter->need.account == ACCOUNT_COPIES && waiter->need.certain && waiter->grows &&
+           others <= margin(books, MARK_OVER);
+}
+
 /* A review under way. */
 struct pass {
     struct review review;
@@ -412,7 +421,8 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
         return without_room(books, waiter, lack - evictable, ahead);
     }
     if (evictable <= margin(books, MARK_OVER) &&
-        budget_taken(books) + added <= mark(books, MARK_FULL) + error) {
+        (budget_taken(books) + added <= mark(books, MARK_FULL) + error ||
+         awaits_only_itself(books, waiter))) {
         return VERDICT_GRANT;
     }
     const int64_t bytes = lack + mark(books, MARK_FULL) - mark(books, MARK_BUSY);

@@ -192,6 +192,19 @@ START_TEST(requests_that_grow_do_not_all_wait_for_each_other)
 }
 END_TEST
 
+START_TEST(half_of_a_response_does_not_wait_for_its_own_room)
+{
+    const bool others_pass = _i == 1;
+    struct budget_waiter waiter = {.need = reply(0), .grows = true};
+    books.may_evict = waiter.need.is_local = false;
+    books.balance[ACCOUNT_COPIES] = 100 * MB;
+    books.balance[ACCOUNT_CLIENT_REQUESTS] = others_pass ? 20 * MB : 0;
+    budget_enqueue(&queues, &waiter);
+    (void)plan_at(0);
+    ck_assert((waiter.verdict == VERDICT_GRANT) == !others_pass);
+}
+END_TEST
+
 START_TEST(buffers_wait_for_each_other_and_cost_no_key)
 {
     struct budget_waiter waiters[3];
@@ -422,6 +435,7 @@ int main(void)
     tcase_add_test(tests, pages_that_were_not_returned_yet_are_no_reason_to_refuse);
     tcase_add_loop_test(tests, a_door_serves_in_order_within_its_bound, 0, 2);
     tcase_add_test(tests, requests_that_grow_do_not_all_wait_for_each_other);
+    tcase_add_loop_test(tests, half_of_a_response_does_not_wait_for_its_own_room, 0, 2);
     tcase_add_test(tests, buffers_wait_for_each_other_and_cost_no_key);
     tcase_add_loop_test(tests, one_buffer_gets_through_whatever_fills_the_node, 0, 2);
     tcase_add_loop_test(tests, a_backlog_costs_no_key, 0, ACCOUNTS - ACCOUNT_SNAPSHOT);
