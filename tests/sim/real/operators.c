@@ -70,6 +70,9 @@ static void read_late(struct client *client, unsigned key)
 static void write_large(struct client *client)
 {
     static unsigned count;
+    while (scenario.is_setting_up && scenario.memory_is_limited) {
+        fiber_sleep(10 * MS); /* or the other workloads' first keys may be refused */
+    }
     const unsigned key = draw_index(4);
     if (++count > LARGE_WRITES_MAX) {
         (void)outcome_of(client, client_call(client, "DEL padding:%u", key));

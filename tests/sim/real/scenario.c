@@ -232,6 +232,7 @@ static void work(struct client *client)
     if (scenario.has_groups && chance(0.4)) {
         groups_add_the_rest(client);
     }
+    scenario.is_setting_up = true;
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
         chosen[i] = chance(workloads[i]->share) ||
                     (scenario.disks_fail_together && workloads[i] == &exports_workload);
@@ -240,6 +241,7 @@ static void work(struct client *client)
             workloads[i]->start(client);
         }
     }
+    scenario.is_setting_up = false;
     if (scenario.has_groups) {
         groups_start();
     }

@@ -30,6 +30,7 @@ struct scenario {
     uint64_t wall_skew_max;
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */
+    bool is_setting_up; /* workloads are writing their first keys */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
     const char *eviction; /* with a limit; NULL = the seed chooses. Only a script sets it */
     enum persist_mode persist;
