@@ -1,4 +1,5 @@
 /* Subscribers to what the transactions of lists.h publish, and to their keyspace events. */
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/lists.h"
 
 #include <stdlib.h>
@@ -79,7 +80,11 @@ static void check_one(const struct subscription *subscription, enum kind kind,
                       const struct transaction *transaction)
 {
     const bool has_come = subscription->places[kind][transaction->number] != 0;
-    if (has_come && !lists_may_have_run(transaction)) {
+    /* A script may publish, and then get MISCONF for its first write. */
+    const bool may_be_partial = kind == KIND_MESSAGE && transaction->form >= FORM_SCRIPT &&
+                                transaction->span.outcome == OUTCOME_UNKNOWN &&
+                                scenario.persist == PERSIST_ALWAYS && disks_have_misbehaved();
+    if (has_come && !may_be_partial && !lists_may_have_run(transaction)) {
         fail("messages", "%s gets the %s of %u, which had no effect", subscription->name,
              kind_names[kind], transaction->number);
     }
