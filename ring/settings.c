@@ -182,6 +182,33 @@ bool settings_find(const struct settings *settings, struct bytes name, struct by
     return false;
 }
 
+/* The number of settings whose names, cut to the prefix's size, compare below `order` with it. */
+static size_t count_before(const struct settings *settings, struct bytes prefix, int order)
+{
+    size_t low = 0;
+    for (size_t high = settings->count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        struct bytes name = settings->items[middle].name;
+        name.size = name.size < prefix.size ? name.size : prefix.size;
+        if (bytes_compare(name, prefix) < order) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+struct setting_range settings_with_prefix(const struct settings *settings, struct bytes prefix)
+{
+    if (settings == NULL || settings->count == 0) {
+        return (struct setting_range){0};
+    }
+    const size_t first = count_before(settings, prefix, 0);
+    return (struct setting_range){settings->items + first,
+                                  count_before(settings, prefix, 1) - first};
+}
+
 enum settings_memory settings_remember(const struct settings *settings, uint64_t id, uint64_t since)
 {
     for (size_t i = 0; i < settings->remembered_count; i++) {

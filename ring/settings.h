@@ -64,6 +64,15 @@ void settings_release(const struct settings *settings); /* NULL is allowed */
 /* False: the set has no such name. *value is borrowed from the set. */
 bool settings_find(const struct settings *settings, struct bytes name, struct bytes *value);
 
+/* Sorted by name, and borrowed from their set. */
+struct setting_range {
+    const struct setting *items;
+    size_t count;
+};
+
+/* The settings whose names begin with the prefix. `settings` may be NULL. Logarithmic time. */
+struct setting_range settings_with_prefix(const struct settings *settings, struct bytes prefix);
+
 /*
  * Makes the set that follows from `before` by these edits: all of them, or on an error none. `id`
  * is the change's own. *out has one reference. TORC_EINVAL: no edits, an empty or too long name, or

@@ -156,7 +156,8 @@ static bool user_exists(const struct draft *draft, struct bytes name)
 void draft_set_user(struct draft *draft, struct bytes name, const struct bytes *rules, size_t count)
 {
     const bool default_is_stored = stored_user_find(draft->settings, USER_DEFAULT).size > 0;
-    const size_t users = setting_range(draft->settings, SETTING_USER).count + !default_is_stored;
+    const size_t users =
+        settings_with_prefix(draft->settings, bytes_of(SETTING_USER)).count + !default_is_stored;
     if (!user_exists(draft, name) && users >= USERS_MAX) {
         fail_over_limit(draft, USERS_MAX, "users");
     }
@@ -188,7 +189,7 @@ bool draft_delete_user(struct draft *draft, struct bytes name)
 bool draft_set_limit(struct draft *draft, bool of_user, struct bytes name, struct bucket_rate rate)
 {
     const char *prefix = of_user ? SETTING_USER_LIMIT : SETTING_PREFIX_LIMIT;
-    const struct setting_range range = setting_range(draft->settings, prefix);
+    const struct setting_range range = settings_with_prefix(draft->settings, bytes_of(prefix));
     struct buf value = {0};
     bool existed = false;
     for (size_t i = 0; i < range.count && !existed; i++) {
@@ -248,7 +249,7 @@ bool draft_load(struct draft *draft, const struct user_file *file)
             draft->error = located;
         }
     }
-    const struct setting_range old = setting_range(draft->settings, SETTING_USER);
+    const struct setting_range old = settings_with_prefix(draft->settings, bytes_of(SETTING_USER));
     for (size_t i = 0; i < old.count; i++) {
         const struct bytes name = word_after(old.items[i].name, strlen(SETTING_USER));
         if (!bytes_equal(name, USER_DEFAULT)) {

@@ -6,17 +6,6 @@
 
 #include <stdlib.h>
 
-struct setting_range setting_range(const struct settings *settings, const char *prefix)
-{
-    struct setting_range range = {0};
-    for (size_t i = settings->count; i-- > 0;) {
-        if (bytes_begin_with(settings->items[i].name, bytes_of(prefix))) {
-            range = (struct setting_range){&settings->items[i], range.count + 1};
-        }
-    }
-    return range;
-}
-
 /* ---- users ---- */
 
 struct bytes stored_user_find(const struct settings *settings, struct bytes name)
@@ -87,7 +76,8 @@ static bool add_user(struct policy *policy, const struct catalog *catalog,
 static bool read_users(struct policy *policy, const struct catalog *catalog,
                        const struct policy *before)
 {
-    const struct setting_range range = setting_range(policy->settings, SETTING_USER);
+    const struct setting_range range =
+        settings_with_prefix(policy->settings, bytes_of(SETTING_USER));
     policy->users = calloc(range.count + 1, sizeof(struct user *));
     if (policy->users == NULL || !add_user(policy, catalog, before, USER_DEFAULT)) {
         return false;
@@ -121,7 +111,7 @@ static bool read_limits(struct limits *limits, const struct settings *settings, 
                         const struct limits *before)
 {
     const char *prefix = of_user ? SETTING_USER_LIMIT : SETTING_PREFIX_LIMIT;
-    const struct setting_range range = setting_range(settings, prefix);
+    const struct setting_range range = settings_with_prefix(settings, bytes_of(prefix));
     limits->items = calloc(range.count + 1, sizeof(struct limit));
     for (size_t i = 0; i < range.count && limits->items != NULL; i++) {
         struct reader in;
@@ -230,8 +220,8 @@ void policy_release(struct policy *policy)
 static bool same_range(const struct policy *policy, const struct settings *settings,
                        const char *prefix)
 {
-    const struct setting_range a = setting_range(policy->settings, prefix);
-    const struct setting_range b = setting_range(settings, prefix);
+    const struct setting_range a = settings_with_prefix(policy->settings, bytes_of(prefix));
+    const struct setting_range b = settings_with_prefix(settings, bytes_of(prefix));
     bool same = a.count == b.count;
     for (size_t i = 0; i < a.count && same; i++) {
         same = bytes_equal(a.items[i].name, b.items[i].name) &&

@@ -35,13 +35,6 @@ struct policy {
     struct limits user_limits, prefix_limits;
 };
 
-/* The settings whose names begin with a prefix; borrowed from the set. */
-struct setting_range {
-    const struct setting *items;
-    size_t count;
-};
-struct setting_range setting_range(const struct settings *settings, const char *prefix);
-
 /* Unchanged users, and the token buckets of unchanged limits, come from `before`, which may be
  * NULL. NULL without memory. */
 struct policy *policy_create(const struct catalog *catalog, const struct settings *settings,

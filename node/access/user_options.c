@@ -166,7 +166,8 @@ static void record(struct draft *draft, const struct node *node, struct password
 static void forget_removed_nodes(struct draft *draft, struct node *node)
 {
     const struct view *view = node_view(node);
-    const struct setting_range range = setting_range(draft->settings, SETTING_OPTIONS);
+    const struct setting_range range =
+        settings_with_prefix(draft->settings, bytes_of(SETTING_OPTIONS));
     for (size_t i = 0; i < range.count && view != NULL; i++) {
         const struct bytes name = word_after(range.items[i].name, strlen(SETTING_OPTIONS));
         struct node_id id;

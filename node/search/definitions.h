@@ -8,7 +8,7 @@
 #define TORC_NODE_SEARCH_DEFINITIONS_H
 
 #include "node/index/schema/schema.h"
-#include "node/requests/commands/setting_range.h"
+#include "ring/settings.h"
 
 /* Of the whole cluster. A write to an indexed key compares the key with each index's prefixes. */
 #define INDEXES_MAX 1024

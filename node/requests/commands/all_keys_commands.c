@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
-#include "node/requests/commands/setting_range.h"
+#include "node/requests/commands/setting_removal.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/slot_visit.h"

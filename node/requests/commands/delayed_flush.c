@@ -214,17 +214,16 @@ static struct pending_flush find_earliest(struct node *node)
 {
     const struct bytes prefix = BYTES_LITERAL(SETTING_FLUSH);
     const struct settings *settings = node_settings(node);
+    const struct setting_range flushes = settings_with_prefix(settings, prefix);
     struct pending_flush earliest = {0};
-    for (size_t i = 0; settings != NULL && i < settings->count; i++) {
-        const struct setting *at = &settings->items[i];
+    for (size_t i = 0; i < flushes.count; i++) {
+        const struct setting *at = &flushes.items[i];
         uint64_t database, due_ms;
-        if (bytes_begin_with(at->name, prefix) && parse_uint64(at->value, &due_ms) &&
+        if (parse_uint64(at->value, &due_ms) &&
             parse_uint64((struct bytes){at->name.data + prefix.size, at->name.size - prefix.size},
                          &database) &&
             database < DATABASES_MAX && (earliest.due_ms == 0 || due_ms < earliest.due_ms)) {
             earliest = (struct pending_flush){due_ms, (uint16_t)database};
-        } else if (at->name.data[0] > prefix.data[0]) {
-            break; /* the names are sorted, and those of users and libraries come later */
         }
     }
     settings_release(settings);

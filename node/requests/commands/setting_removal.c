@@ -1,4 +1,4 @@
-#include "node/requests/commands/setting_range.h"
+#include "node/requests/commands/setting_removal.h"
 
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -7,33 +7,6 @@
 #include <stdlib.h>
 
 #define WAIT_NS 500000
-
-/* The number of settings whose names, cut to the prefix's size, compare below `order` with it. */
-static size_t count_before(const struct settings *settings, struct bytes prefix, int order)
-{
-    size_t low = 0;
-    for (size_t high = settings->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        struct bytes name = settings->items[middle].name;
-        name.size = name.size < prefix.size ? name.size : prefix.size;
-        if (bytes_compare(name, prefix) < order) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-struct setting_range settings_with_prefix(const struct settings *settings, struct bytes prefix)
-{
-    if (settings == NULL || settings->count == 0) {
-        return (struct setting_range){0};
-    }
-    const size_t first = count_before(settings, prefix, 0);
-    return (struct setting_range){settings->items + first,
-                                  count_before(settings, prefix, 1) - first};
-}
 
 static void forget(struct node *node, struct shared_change *change)
 {
