@@ -76,14 +76,6 @@ void schema_release(const struct schema *schema)
     free(shared);
 }
 
-size_t schema_memory(const struct schema *schema)
-{
-    const size_t own_stop_words = schema->has_own_stop_words ? schema->stop_word_count : 0;
-    return sizeof(*schema) + schema->encoded.size + schema->folded_stop_words.capacity +
-           schema->field_count * sizeof(struct schema_field) +
-           (schema->prefix_count + own_stop_words) * sizeof(struct bytes);
-}
-
 /* ---- from the encoded form ---- */
 
 /* Parses the next group as the schema's head, or else as a field. `arguments` is scratch memory. */

@@ -95,8 +95,7 @@ int schema_alter(const struct schema *before, const struct bytes *argv, size_t a
 int schema_decode(struct bytes encoded, struct schema **out) TORC_MUST_USE;
 
 struct schema *schema_retain(const struct schema *schema);
-void schema_release(const struct schema *schema);  /* NULL is allowed */
-size_t schema_memory(const struct schema *schema); /* bytes, roughly */
+void schema_release(const struct schema *schema); /* NULL is allowed */
 
 /* True if the key has one of the prefixes. The caller checks the database. */
 static inline bool schema_covers(const struct schema *schema, struct bytes key)

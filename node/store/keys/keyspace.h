@@ -95,7 +95,7 @@ static inline struct object *keyspace_plain_at(struct keyspace *keys, struct pla
                : object;
 }
 
-/* Defined in snapshot.c and observer.c. Call them only through the two functions below. */
+/* Defined in snapshot.c and observer.c. Call them only through the functions below. */
 void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
 void snapshot_save_all(struct keyspace *keys);
 void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash, bool deletes);
