@@ -41,6 +41,11 @@ static size_t mark_bytes(size_t key_size)
 
 /* ---- the bounds ---- */
 
+static bool has_crowded_queue(const struct marks *marks)
+{
+    return marks->is_crowded[MARKS_LED] || marks->is_crowded[MARKS_DELETED];
+}
+
 /* True if the queue has stopped being crowded. */
 static bool set_crowded_locked(struct search_index *index, enum mark_queue queue, bool is_crowded)
 {
@@ -49,10 +54,13 @@ static bool set_crowded_locked(struct search_index *index, enum mark_queue queue
         return false;
     }
     const uint32_t change = is_crowded ? 1 : UINT32_MAX;
+    const bool had_crowded_queue = has_crowded_queue(&index->marks);
     index->marks.is_crowded[queue] = is_crowded;
     atomic_fetch_add(&node->freeing_indexes, queue == MARKS_DELETED ? change : 0);
-    atomic_fetch_add(&node->crowded_indexes, change);
-    atomic_fetch_add(&node->crowded_queues, change);
+    if (has_crowded_queue(&index->marks) != had_crowded_queue) {
+        atomic_fetch_add(&node->crowded_indexes, change);
+        atomic_fetch_add(&node->crowded_queues, change);
+    }
     return !is_crowded;
 }
 
