@@ -26,6 +26,7 @@ def pod():
     """In a namespace, so that no question for its name leaves the machine."""
     options = ["--announce", POD, "--http-hosts", "proxy.example,Cache.Example."]
     with Network(1) as network, network.namespaces[0], Cluster(1, options) as cluster:
+        wait_until(lambda: http_get(cluster[0], "/readyz", None)[0] == 200)
         yield cluster[0]
 
 

@@ -10,6 +10,7 @@ import urllib.request
 import pytest
 import redis
 
+from persisted import probe
 from seeds import random_bytes
 from torc_cluster import BENCH, PATIENCE, encode, key_for, raise_file_limit, wait_until
 
@@ -88,6 +89,7 @@ def test_health_checks_are_answered_beside_many_clients(new_cluster):
     """Descriptors from 1024 on: the node's soft limit is raised, and no part of it uses select()."""
     raise_file_limit()
     node = new_cluster(1)[0]
+    wait_until(lambda: probe(node, "/readyz")[0] == 200)  # up to 0.1 s after it serves its slots
     with contextlib.ExitStack() as stack:
         for _ in range(1200):
             stack.enter_context(node.raw())
