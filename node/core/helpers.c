@@ -16,7 +16,7 @@
 struct helpers {
     struct worker **workers; /* constant */
     unsigned started;
-    uint64_t posted_ms[HELPERS]; /* each helper its own; of the task that it runs */
+    const struct task *running[HELPERS]; /* each helper its own; NULL between tasks */
     pthread_mutex_t lock;
     pthread_cond_t posted;
     pthread_cond_t returned;    /* a shared task has run */
@@ -45,7 +45,14 @@ static unsigned index_of(const struct worker *helper)
 
 uint64_t helpers_posted_ms(const struct worker *helper)
 {
-    return helper->node->helpers->posted_ms[index_of(helper)];
+    return helper->node->helpers->running[index_of(helper)]->posted_ms;
+}
+
+bool helpers_task_is_abandoned(const struct worker *helper)
+{
+    const struct helpers *helpers = helper->is_helper ? helper->node->helpers : NULL;
+    const struct task *task = helpers == NULL ? NULL : helpers->running[index_of(helper)];
+    return task != NULL && task->is_abandoned != NULL && atomic_load(task->is_abandoned);
 }
 
 void helpers_sleep(struct worker *helper, long duration_ns)
@@ -162,7 +169,7 @@ static void *help(void *context)
         bool stopping = helpers->stopping;
         bool endless = task->endless;
         helpers->busy[index] = task->slot;
-        helpers->posted_ms[index] = task->posted_ms;
+        helpers->running[index] = task;
         if (task->waits) {
             helpers->waiting[task->in_transaction] = self;
         }
@@ -178,6 +185,7 @@ static void *help(void *context)
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
         task->run(task, self, stopping);
+        helpers->running[index] = NULL;
         headroom_end(self);
         value_notes_tidy(self);
         worker_trim_arguments(self);

@@ -28,6 +28,8 @@ struct task {
     bool in_transaction;
     bool endless; /* may never end (a script, or waits for one); such tasks leave one helper free */
     bool refusable; /* see helpers_refuse */
+    /* Set only if the task writes nothing: see helpers_task_is_abandoned. Borrowed until `done`. */
+    const _Atomic bool *is_abandoned;
     /* `stopping`: the node is stopping, so do not begin long work. */
     void (*run)(struct task *task, struct worker *helper, bool stopping);
     void (*done)(struct task *task); /* takes the task over */
@@ -67,6 +69,9 @@ void helpers_take_back(const struct worker *helper, struct task *task);
 void helpers_end_waits(const struct worker *helper);
 /* For a helper: when its task was posted; monotonic clock. */
 uint64_t helpers_posted_ms(const struct worker *helper);
+/* True once nobody waits for the read that this helper runs. The read should then stop, and may
+ * reply anything. Never true for a task that may write, nor on a worker. */
+bool helpers_task_is_abandoned(const struct worker *helper);
 /* Has the worker call task->done in the next round of its loop, without a helper, so that other
  * clients are served first. A caller on another thread must wake the worker. */
 void helpers_yield(struct worker *worker, struct task *task);
