@@ -91,14 +91,14 @@ def read_table() -> dict[str, Command]:
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
         summary = "".join(re.findall(r'"([^"]*)"', summary))
-        refused = handler == "refused_command"
+        refused = handler in ("refused_command", "cluster_unsupported_command")
         commands[name.upper().replace("|", " ")] = Command(
             scope_of(name, route, flags, handler),
             re.sub("^Refused[:,] ", "", summary).rstrip(".") if refused else summary,
             any(flag in flags for flag in internal), handler == "NULL", refused)
     for name, reason in REFUSED_ROW.findall(source):
         commands["CLUSTER " + name.upper()] = Command(Scope.PLAIN, reason.rstrip("."), refused=True)
-    written = len(re.findall(r'\{"[a-z]|PLACED_BY_HAND\("', source))
+    written = len(re.findall(r'^    (?:\{"[a-z]|PLACED_BY_HAND\(")', source, re.MULTILINE))
     if written != len(commands):
         sys.exit(f"make_compatibility: {written} rows in the command table, {len(commands)} understood")
     return commands

@@ -23,7 +23,6 @@ int access_create(struct node *node)
     pthread_mutex_init(&access->lock, NULL);
     pthread_mutex_init(&access->file_lock, NULL);
     denial_log_init(&access->denials);
-    catalog_init(&access->catalog, node->commands);
     if (getrandom(&access->seed, sizeof(access->seed), 0) != (ssize_t)sizeof(access->seed)) {
         return TORC_EIO;
     }
@@ -31,7 +30,7 @@ int access_create(struct node *node)
     if (result != TORC_OK) {
         return result;
     }
-    access->policy = policy_create(&access->catalog, access->options.users, NULL);
+    access->policy = policy_create(node->commands, access->options.users, NULL);
     return access->policy == NULL ? TORC_ENOMEM : TORC_OK;
 }
 
@@ -116,7 +115,7 @@ static bool install(struct node *node, const struct settings *settings)
     if (policy_matches(before, settings)) {
         return true;
     }
-    struct policy *policy = policy_create(&access->catalog, settings, before);
+    struct policy *policy = policy_create(node->commands, settings, before);
     if (policy == NULL) {
         return false;
     }

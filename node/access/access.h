@@ -23,7 +23,6 @@ struct node;
 
 struct access {
     /* constant after start */
-    struct catalog catalog;
     uint64_t seed; /* random: chooses among failed_logins */
 
     /* control thread */

@@ -19,16 +19,16 @@ static bool check_rules(struct login *login, const struct invocation *request, b
                         struct reply_writer *writer)
 {
     struct node *node = login->worker->node;
-    const struct verdict verdict = permit_request(login->user, &node->access->catalog, request);
+    const struct verdict verdict = permit_request(login->user, request);
     if (TORC_LIKELY(verdict.denial == DENIED_NOTHING)) {
         return true;
     }
     const struct denied_client client = {
         .context = at_exec || session_in_multi(login->session) ? "multi" : "toplevel",
         .session = login->session};
-    const char *code = at_exec || command_is_among(request->command, "exec") ? EXEC_DENIED
-                       : verdict.denial == DENIED_SORT                       ? "ERR"
-                                                                             : "NOPERM";
+    const char *code = at_exec || strcmp(request->command->name, "exec") == 0 ? EXEC_DENIED
+                       : verdict.denial == DENIED_SORT                        ? "ERR"
+                                                                              : "NOPERM";
     denials_add_request(node, &client, login->user, request, verdict);
     verdict_reply(verdict, login->user, request, code, writer);
     return false;
@@ -39,7 +39,7 @@ static bool check_limits(struct login *login, const struct invocation *request,
 {
     struct access *access = login->worker->node->access;
     if ((login->limit == NULL && login->policy->prefix_limits.count == 0) ||
-        access->catalog.entries[request->command->number].unlimited) {
+        command_has(request->command, TRAIT_UNLIMITED)) {
         return true;
     }
     uint64_t wait_ns = 0;
@@ -61,7 +61,7 @@ static bool check_provisional(struct login *login, const struct command *command
                               struct reply_writer *writer)
 {
     const struct access *access = login->worker->node->access;
-    if (access->catalog.entries[command->number].diagnostic) {
+    if (command_has(command, TRAIT_DIAGNOSTIC)) {
         return true;
     }
     if (login->state == LOGIN_ASSUMED && !atomic_load(&access->expects_users)) {
@@ -145,8 +145,7 @@ static bool may_keep_waiting(struct connection *connection, const struct user *u
     }
     struct invocation invocation = {.command = request->command, .database = request->database};
     invocation.argv = request_arguments(request, connection->worker, &invocation.argc);
-    return permit_request(user, &connection->worker->node->access->catalog, &invocation).denial ==
-           DENIED_NOTHING;
+    return permit_request(user, &invocation).denial == DENIED_NOTHING;
 }
 
 static bool review(struct connection *connection)
@@ -161,7 +160,7 @@ static bool review(struct connection *connection)
         /* A client that deletes its own user still gets the reply. */
         session_end(session);
         return connection->blocked != NULL &&
-               command_is_among(atomic_load(&session->last_command), "acl|deluser acl|load");
+               command_has(atomic_load(&session->last_command), TRAIT_DROPS_USERS);
     }
     const struct user *user = login_restricted_user(session);
     return user == NULL || !login->user_changed || connection->blocked == NULL ||

@@ -175,9 +175,9 @@ void acl_getuser_command(struct call *call)
 
 static void dry_run(struct call *call, const struct user *user)
 {
-    const struct catalog *catalog = &access_of(call)->catalog;
-    struct invocation request = {command_find(catalog->table, call->argv[3]), call->argv + 3,
-                                 call->argc - 3, call->database};
+    const struct command_table *table = worker_node(call->worker)->commands;
+    struct invocation request = {command_find(table, call->argv[3]), call->argv + 3, call->argc - 3,
+                                 call->database};
     if (request.command != NULL && request.argc > 1) {
         request.command = command_resolve(request.command, request.argv, request.argc);
     }
@@ -190,7 +190,7 @@ static void dry_run(struct call *call, const struct user *user)
         reply_wrong_arity(call->reply, request.command);
         return;
     }
-    const struct verdict verdict = permit_request(user, catalog, &request);
+    const struct verdict verdict = permit_request(user, &request);
     if (verdict.denial == DENIED_NOTHING) {
         reply_ok(call->reply);
     } else {
@@ -215,14 +215,14 @@ void acl_dryrun_command(struct call *call)
 
 /* ---- the rest ---- */
 
-static void reply_category(struct reply_writer *reply, const struct catalog *catalog,
+static void reply_category(struct reply_writer *reply, const struct command_table *table,
                            unsigned category)
 {
     const char *names[COMMANDS_MAX];
     size_t count = 0;
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
-        if ((catalog->entries[i].categories & category) != 0) {
-            names[count++] = command_of_number(catalog->table, i)->name;
+        if (category_has(category, table, i)) {
+            names[count++] = command_of_number(table, i)->name;
         }
     }
     reply_array(reply, count);
@@ -245,7 +245,8 @@ void acl_cat_command(struct call *call)
         reply_error(call->reply, "ERR Unknown category '%.*s'", word_shown(call->argv[2]),
                     call->argv[2].data);
     } else {
-        reply_category(call->reply, &access_of(call)->catalog, category_find(call->argv[2]));
+        reply_category(call->reply, worker_node(call->worker)->commands,
+                       category_find(call->argv[2]));
     }
 }
 

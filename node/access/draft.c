@@ -98,10 +98,9 @@ static void put_encoded(struct draft *draft, const char *prefix, struct bytes na
 static struct user *begin_user(struct draft *draft, struct bytes name)
 {
     const char *fault = user_name_fault(name);
-    struct user *user =
-        fault != NULL || draft_failed(draft)
-            ? NULL
-            : stored_user_read(draft->catalog, draft->settings, name, draft->new_id);
+    struct user *user = fault != NULL || draft_failed(draft)
+                            ? NULL
+                            : stored_user_read(draft->table, draft->settings, name, draft->new_id);
     if (user == NULL) {
         fail(draft, fault != NULL ? fault : "out of memory");
     }
@@ -110,7 +109,7 @@ static struct user *begin_user(struct draft *draft, struct bytes name)
 
 static void apply(struct draft *draft, struct user *user, const struct bytes *rules, size_t count)
 {
-    const struct rule_reader reader = {draft->catalog, false};
+    const struct rule_reader reader = {draft->table, false};
     if (!draft_failed(draft)) {
         (void)!user_apply(user, &reader, rules, count, &draft->error);
     }
@@ -227,7 +226,7 @@ static void load_line(struct draft *draft, const struct user_file *file, struct 
     } else if (draft->count > USERS_MAX) {
         fail_over_limit(draft, USERS_MAX, "users");
     }
-    const struct rule_reader reader = {draft->catalog, false};
+    const struct rule_reader reader = {draft->table, false};
     struct user *user = begin_user(draft, name);
     apply(draft, user, &BYTES_LITERAL("reset"), 1);
     if (user != NULL && user_apply_text(user, &reader, line, &draft->error) && user->nopass &&

@@ -10,7 +10,7 @@
 
 struct draft {
     /* The caller sets these four and zeroes the rest. */
-    const struct catalog *catalog;
+    const struct command_table *table;
     const struct settings *settings; /* borrowed */
     uint64_t new_id;                 /* for users that the change creates */
     bool has_older_nodes;            /* the cluster lacks FEATURE_DATABASE_RULES */

@@ -53,18 +53,16 @@ static bool has_channel(const struct selector *selector, struct bytes name, bool
     return selector->all_channels;
 }
 
-static struct verdict check_keys(const struct selector *selector, const struct catalog_entry *entry,
-                                 const struct invocation *request)
+static struct verdict check_keys(const struct selector *selector, const struct invocation *request)
 {
     const struct command *command = request->command;
     const size_t end = command_keys_end(command, request->argv, request->argc);
-    unsigned access =
-        key_access_narrow(entry->first_key_access, command, request->argv, request->argc);
+    unsigned access = key_access_narrow(command->access, command, request->argv, request->argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         if (!has_key(selector, request->argv[i], access)) {
             return (struct verdict){DENIED_KEY, i};
         }
-        access = entry->other_key_access;
+        access = command->access_rest;
     }
     return (struct verdict){0};
 }
@@ -93,9 +91,10 @@ static bool names_database(enum database_use use, const struct invocation *reque
 }
 
 /* An argument that is not a database number is left to the command, which refuses it. */
-static struct verdict check_databases(const struct database_set *set, enum database_use use,
+static struct verdict check_databases(const struct database_set *set,
                                       const struct invocation *request)
 {
+    const enum database_use use = (enum database_use)request->command->databases;
     if (!set->limited || use == USES_NO_DATABASE) {
         return (struct verdict){0};
     }
@@ -112,39 +111,37 @@ static struct verdict check_databases(const struct database_set *set, enum datab
 }
 
 static struct verdict check_selector(const struct selector *selector,
-                                     const struct catalog_entry *entry,
                                      const struct invocation *request)
 {
-    struct verdict verdict = check_databases(&selector->databases, entry->databases, request);
+    const enum argument_use use = (enum argument_use)request->command->arguments;
+    struct verdict verdict = check_databases(&selector->databases, request);
     if (verdict.denial != DENIED_NOTHING) {
         return verdict;
     }
     if (!has_command(selector, request)) {
         return (struct verdict){DENIED_COMMAND, 0};
     }
-    verdict = selector->all_keys ? (struct verdict){0} : check_keys(selector, entry, request);
-    if (verdict.denial != DENIED_NOTHING || entry->use == USES_KEYS_ONLY) {
+    verdict = selector->all_keys ? (struct verdict){0} : check_keys(selector, request);
+    if (verdict.denial != DENIED_NOTHING || use == USES_KEYS_ONLY) {
         return verdict;
     }
-    if (entry->use == USES_KEY_PATTERNS) {
+    if (use == USES_KEY_PATTERNS) {
         return reads_all_keys(selector) ? verdict : check_sort(request);
     }
-    const size_t end = entry->use == USES_ONE_CHANNEL && request->argc > 2 ? 2 : request->argc;
+    const size_t end = use == USES_ONE_CHANNEL && request->argc > 2 ? 2 : request->argc;
     for (size_t i = 1; i < end; i++) {
-        if (!has_channel(selector, request->argv[i], entry->use == USES_CHANNEL_PATTERNS)) {
+        if (!has_channel(selector, request->argv[i], use == USES_CHANNEL_PATTERNS)) {
             return (struct verdict){DENIED_CHANNEL, i};
         }
     }
     return verdict;
 }
 
-struct verdict permit_request(const struct user *user, const struct catalog *catalog,
-                              const struct invocation *request)
+struct verdict permit_request(const struct user *user, const struct invocation *request)
 {
-    const struct catalog_entry *entry = &catalog->entries[request->command->number];
     struct verdict closest = {DENIED_DATABASE, 0};
     for (size_t i = 0; i < user->selector_count; i++) {
-        const struct verdict verdict = check_selector(&user->selectors[i], entry, request);
+        const struct verdict verdict = check_selector(&user->selectors[i], request);
         if (verdict.denial == DENIED_NOTHING) {
             return verdict;
         }
@@ -156,11 +153,11 @@ struct verdict permit_request(const struct user *user, const struct catalog *cat
     return closest;
 }
 
-bool permit_command(const struct user *user, const struct catalog *catalog, const char *name)
+bool permit_command(const struct user *user, const struct command_table *table, const char *name)
 {
     const struct bytes word = bytes_of(name);
-    const struct invocation request = {command_find_public(catalog->table, word), &word, 1, 0};
-    return permit_request(user, catalog, &request).denial == DENIED_NOTHING;
+    const struct invocation request = {command_find_public(table, word), &word, 1, 0};
+    return permit_request(user, &request).denial == DENIED_NOTHING;
 }
 
 bool permit_lacks_command(const struct user *user, const struct command *command)
@@ -213,15 +210,13 @@ static bool has_prefix(const struct selector *selector, struct bytes prefix, uns
     return selector->all_keys;
 }
 
-bool permit_prefixes(const struct user *user, const struct catalog *catalog,
-                     const struct invocation *request, const struct bytes *prefixes, size_t count,
-                     unsigned needed)
+bool permit_prefixes(const struct user *user, const struct invocation *request,
+                     const struct bytes *prefixes, size_t count, unsigned needed)
 {
-    const struct catalog_entry *entry = &catalog->entries[request->command->number];
     bool permitted = false;
     for (size_t i = 0; i < user->selector_count && !permitted; i++) {
         const struct selector *selector = &user->selectors[i];
-        permitted = check_selector(selector, entry, request).denial == DENIED_NOTHING;
+        permitted = check_selector(selector, request).denial == DENIED_NOTHING;
         for (size_t j = 0; j < count && permitted; j++) {
             permitted = has_prefix(selector, prefixes[j], needed);
         }

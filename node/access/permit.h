@@ -34,10 +34,9 @@ struct verdict {
     size_t index;
 };
 
-struct verdict permit_request(const struct user *user, const struct catalog *catalog,
-                              const struct invocation *request);
+struct verdict permit_request(const struct user *user, const struct invocation *request);
 /* For a command of the table that needs no arguments. */
-bool permit_command(const struct user *user, const struct catalog *catalog, const char *name);
+bool permit_command(const struct user *user, const struct command_table *table, const char *name);
 /* True if the user may not run the command with any arguments. */
 bool permit_lacks_command(const struct user *user, const struct command *command);
 /* A pattern is permitted only if a rule has exactly the same pattern. */
@@ -46,9 +45,8 @@ bool permit_channel(const struct user *user, struct bytes name, bool is_pattern)
 bool permit_all_reads(const struct user *user);
 /* True if one selector permits the request, and also every key that begins with one of the
  * prefixes. `needed`: of enum key_permission. */
-bool permit_prefixes(const struct user *user, const struct catalog *catalog,
-                     const struct invocation *request, const struct bytes *prefixes, size_t count,
-                     unsigned needed);
+bool permit_prefixes(const struct user *user, const struct invocation *request,
+                     const struct bytes *prefixes, size_t count, unsigned needed);
 /* True if no request of the user needs a check. */
 bool permit_everything(const struct user *user);
 

@@ -20,7 +20,7 @@ struct bytes stored_user_find(const struct settings *settings, struct bytes name
     return value;
 }
 
-struct user *stored_user_read(const struct catalog *catalog, const struct settings *settings,
+struct user *stored_user_read(const struct command_table *table, const struct settings *settings,
                               struct bytes name, uint64_t new_id)
 {
     const struct bytes value = stored_user_find(settings, name);
@@ -33,7 +33,7 @@ struct user *stored_user_read(const struct catalog *catalog, const struct settin
         id = read_u64(&in);
         rules = read_bytes32(&in, USER_RULES_SIZE_MAX);
     }
-    const struct rule_reader reader = {catalog, true};
+    const struct rule_reader reader = {table, true};
     struct buf error = {0};
     struct user *user = user_create(name, id);
     if (user != NULL && !user_apply_text(user, &reader, rules, &error)) {
@@ -62,31 +62,31 @@ struct user *policy_user(const struct policy *policy, struct bytes name)
     return found == NULL ? NULL : *found;
 }
 
-static bool add_user(struct policy *policy, const struct catalog *catalog,
+static bool add_user(struct policy *policy, const struct command_table *table,
                      const struct policy *before, struct bytes name)
 {
     struct user *user = before == NULL ? NULL : policy_user(before, name);
     const bool same = user != NULL && bytes_equal(stored_user_find(before->settings, name),
                                                   stored_user_find(policy->settings, name));
-    user = same ? user_retain(user) : stored_user_read(catalog, policy->settings, name, 0);
+    user = same ? user_retain(user) : stored_user_read(table, policy->settings, name, 0);
     policy->users[policy->user_count++] = user;
     return user != NULL;
 }
 
-static bool read_users(struct policy *policy, const struct catalog *catalog,
+static bool read_users(struct policy *policy, const struct command_table *table,
                        const struct policy *before)
 {
     const struct setting_range range =
         settings_with_prefix(policy->settings, bytes_of(SETTING_USER));
     policy->users = calloc(range.count + 1, sizeof(struct user *));
-    if (policy->users == NULL || !add_user(policy, catalog, before, USER_DEFAULT)) {
+    if (policy->users == NULL || !add_user(policy, table, before, USER_DEFAULT)) {
         return false;
     }
     policy->default_user = policy->users[0];
     for (size_t i = 0; i < range.count; i++) {
         const struct bytes name = word_after(range.items[i].name, strlen(SETTING_USER));
         if (user_name_fault(name) == NULL && !bytes_equal(name, USER_DEFAULT) &&
-            !add_user(policy, catalog, before, name)) {
+            !add_user(policy, table, before, name)) {
             return false;
         }
     }
@@ -176,7 +176,7 @@ struct limit *policy_charge(const struct policy *policy, struct limit *own,
 
 /* ---- creating and destroying ---- */
 
-struct policy *policy_create(const struct catalog *catalog, const struct settings *settings,
+struct policy *policy_create(const struct command_table *table, const struct settings *settings,
                              const struct policy *before)
 {
     struct policy *policy = calloc(1, sizeof(*policy));
@@ -185,7 +185,7 @@ struct policy *policy_create(const struct catalog *catalog, const struct setting
     }
     atomic_init(&policy->references, 1);
     policy->settings = settings_retain(settings);
-    if (!read_users(policy, catalog, before) ||
+    if (!read_users(policy, table, before) ||
         !read_limits(&policy->user_limits, settings, true,
                      before == NULL ? NULL : &before->user_limits) ||
         !read_limits(&policy->prefix_limits, settings, false,

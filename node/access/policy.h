@@ -37,7 +37,7 @@ struct policy {
 
 /* Unchanged users, and the token buckets of unchanged limits, come from `before`, which may be
  * NULL. NULL without memory. */
-struct policy *policy_create(const struct catalog *catalog, const struct settings *settings,
+struct policy *policy_create(const struct command_table *table, const struct settings *settings,
                              const struct policy *before);
 struct policy *policy_retain(struct policy *policy);
 void policy_release(struct policy *policy); /* NULL is allowed */
@@ -57,7 +57,7 @@ struct limit *policy_charge(const struct policy *policy, struct limit *own,
 /* Builds the user that the settings have under this name. If they have none, the result is the open
  * default user, or a new user with `new_id`. A user whose rules cannot be read may do nothing. NULL
  * without memory. */
-struct user *stored_user_read(const struct catalog *catalog, const struct settings *settings,
+struct user *stored_user_read(const struct command_table *table, const struct settings *settings,
                               struct bytes name, uint64_t new_id);
 /* The value of the user's setting; size 0 if there is none. */
 struct bytes stored_user_find(const struct settings *settings, struct bytes name);

@@ -59,7 +59,7 @@ void script_access_deinit(struct script_access *access)
 
 static struct verdict judge(const struct script_access *access, const struct invocation *request)
 {
-    return permit_request(access->user, &access->node->access->catalog, request);
+    return permit_request(access->user, request);
 }
 
 bool script_access_permits(const struct script_access *access, const struct invocation *request)

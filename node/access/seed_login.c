@@ -7,25 +7,25 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 
-static bool may_ask(const struct user *user, const struct catalog *catalog)
+static bool may_ask(const struct user *user, const struct command_table *table)
 {
-    return user->enabled && user->passwords.count > 0 && permit_command(user, catalog, "info") &&
-           permit_command(user, catalog, "torc.view");
+    return user->enabled && user->passwords.count > 0 && permit_command(user, table, "info") &&
+           permit_command(user, table, "torc.view");
 }
 
-const struct user *seed_login_user(const struct policy *policy, const struct catalog *catalog)
+const struct user *seed_login_user(const struct policy *policy, const struct command_table *table)
 {
-    const struct user *user = may_ask(policy->default_user, catalog) ? policy->default_user : NULL;
+    const struct user *user = may_ask(policy->default_user, table) ? policy->default_user : NULL;
     for (size_t i = 0; i < policy->user_count && user == NULL; i++) {
-        user = may_ask(policy->users[i], catalog) ? policy->users[i] : NULL;
+        user = may_ask(policy->users[i], table) ? policy->users[i] : NULL;
     }
     return user;
 }
 
 bool seed_login_permits(const struct invocation *request)
 {
-    return command_is_among(request->command, "torc.view") ||
-           (command_is_among(request->command, "info") && request->argc == 2 &&
+    return strcmp(request->command->name, "torc.view") == 0 ||
+           (strcmp(request->command->name, "info") == 0 && request->argc == 2 &&
             bytes_equal_nocase(request->argv[1], "torc"));
 }
 
@@ -44,7 +44,7 @@ void torc_seed_command(struct call *call)
     }
     memcpy(identity.hash.digits, call->argv[2].data, sizeof(identity.hash));
     login->is_node = identity_check(node, login->policy, &identity) == IDENTITY_RIGHT &&
-                     may_ask(policy_user(login->policy, identity.name), &node->access->catalog);
+                     may_ask(policy_user(login->policy, identity.name), node->commands);
     if (login->is_node) {
         reply_ok(call->reply);
     } else {

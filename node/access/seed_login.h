@@ -9,10 +9,10 @@
 
 #include "node/access/policy.h"
 
-struct catalog;
+struct command_table;
 
 /* The user whose password a node should prove; borrowed from the policy. NULL if there is none. */
-const struct user *seed_login_user(const struct policy *policy, const struct catalog *catalog);
+const struct user *seed_login_user(const struct policy *policy, const struct command_table *table);
 /* True for the questions of a node to its seeds. */
 bool seed_login_permits(const struct invocation *request);
 

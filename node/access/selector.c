@@ -57,25 +57,25 @@ static void set_command(struct selector *selector, const struct command *command
     }
 }
 
-static const char *set_category(struct selector *selector, const struct catalog *catalog,
+static const char *set_category(struct selector *selector, const struct command_table *table,
                                 struct bytes name, bool allowed)
 {
     const unsigned category = category_find(name);
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
-        if ((catalog->entries[i].categories & category) != 0) {
-            set_command(selector, command_of_number(catalog->table, i), allowed);
+        if (category_has(category, table, i)) {
+            set_command(selector, command_of_number(table, i), allowed);
         }
     }
     return category == 0 ? unknown_name : NULL;
 }
 
 /* "select|1": a command without subcommands, with this first argument only. */
-static const char *allow_first_argument(struct selector *selector, const struct catalog *catalog,
-                                        struct bytes name)
+static const char *allow_first_argument(struct selector *selector,
+                                        const struct command_table *table, struct bytes name)
 {
     const char *bar = memrchr(name.data, '|', name.size);
     const struct bytes before = {name.data, bar == NULL ? 0 : (size_t)(bar - name.data)};
-    const struct command *command = command_find_public(catalog->table, before);
+    const struct command *command = command_find_public(table, before);
     if (command == NULL) {
         return unknown_name;
     }
@@ -115,14 +115,14 @@ static const char *apply_command_rule(struct selector *selector, const struct ru
     for (size_t i = 0; i < name.size; i++) {
         lower[i] = (char)tolower((unsigned char)rule.data[i + 1]);
     }
-    const struct command *command = command_find_public(reader->catalog->table, name);
+    const struct command *command = command_find_public(reader->table, name);
     const char *fault = NULL;
     if (command != NULL) {
         set_command(selector, command, allowed);
     } else if (lower[0] == '@') {
-        fault = set_category(selector, reader->catalog, word_after(name, 1), allowed);
+        fault = set_category(selector, reader->table, word_after(name, 1), allowed);
     } else {
-        fault = allowed ? allow_first_argument(selector, reader->catalog, name) : unknown_name;
+        fault = allowed ? allow_first_argument(selector, reader->table, name) : unknown_name;
     }
     const bool accepted =
         fault == NULL || (fault == unknown_name && (reader->stored || is_foreign(name)));

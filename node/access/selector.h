@@ -7,9 +7,9 @@
 #define TORC_NODE_ACCESS_SELECTOR_H
 
 #include "base/buf.h"
-#include "node/access/catalog.h"
 #include "node/access/database_set.h"
 #include "node/access/words.h"
+#include "node/commands/command.h"
 
 enum key_permission { MAY_READ = 1, MAY_WRITE = 2 };
 
@@ -26,7 +26,7 @@ struct selector {
 };
 
 struct rule_reader {
-    const struct catalog *catalog;
+    const struct command_table *table;
     bool stored; /* a newer release may have written the rules: keep unknown command names */
 };
 

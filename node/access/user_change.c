@@ -44,7 +44,7 @@ static void draft_and_post(struct worker *helper, struct shared_change *change,
     }
     struct reply_writer reply = {.out = &change->reply->bytes, .protocol = 2};
     struct call call = {.argv = argv, .argc = order->argc, .reply = &reply, .worker = helper};
-    struct draft draft = {.catalog = &helper->node->access->catalog,
+    struct draft draft = {.table = helper->node->commands,
                           .settings = settings,
                           .new_id = settings->change_count + 1,
                           .has_older_nodes = !node_may_use(helper->node, FEATURE_DATABASE_RULES)};

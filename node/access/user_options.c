@@ -212,7 +212,7 @@ void user_options_load(struct draft *draft, const struct node *node)
 
 void user_options_save(struct draft *draft, const struct node *node)
 {
-    struct policy *policy = policy_create(draft->catalog, draft->settings, NULL);
+    struct policy *policy = policy_create(draft->table, draft->settings, NULL);
     struct buf text = {.failed = policy == NULL};
     for (size_t i = 0; policy != NULL && i < policy->user_count; i++) {
         user_file_line(policy->users[i], &text);
@@ -244,7 +244,7 @@ int user_options_init(struct user_options *options, const struct node *node)
         return options->users == NULL ? TORC_ENOMEM : TORC_OK;
     }
     struct settings *none = options->users;
-    struct draft draft = {.catalog = &node->access->catalog, .settings = none};
+    struct draft draft = {.table = node->commands, .settings = none};
     read_password(&draft, node, &options->password);
     const bool outdated_copy = config->aclfile[0] != '\0' && !draft_failed(&draft) &&
                                read_users(&draft, node, &options->file);
@@ -294,7 +294,7 @@ static void drop_change(struct node *node, struct shared_change *change)
 static void post(const struct user_options *options, struct node *node,
                  const struct settings *settings, bool imports)
 {
-    struct draft draft = {.catalog = &node->access->catalog, .settings = settings};
+    struct draft draft = {.table = node->commands, .settings = settings};
     if (imports) {
         import(&draft, options);
     }
@@ -313,7 +313,7 @@ static void post(const struct user_options *options, struct node *node,
 static void settle(struct user_options *options, struct node *node, const struct settings *settings)
 {
     const struct password_hash hash = password_hash(buf_bytes(&options->password));
-    struct user *user = stored_user_read(&node->access->catalog, settings, USER_DEFAULT, 0);
+    struct user *user = stored_user_read(node->commands, settings, USER_DEFAULT, 0);
     options->settled = true;
     if (user != NULL && buf_size(&options->password) > 0 &&
         (user->nopass || !user_accepts(user, &hash))) {

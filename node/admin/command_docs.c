@@ -1,17 +1,15 @@
 #include "node/admin/command_syntax.h"
-#include "node/admin/command_traits.h"
 #include "node/admin/routing_hints.h"
 #include "node/commands/call.h"
 
 #include "node/commands/categories.h"
-#include "node/commands/command.h"
+#include "node/commands/command_info.h"
 #include "node/commands/handlers.h"
 #include "node/commands/key_access.h"
 #include "node/commands/modules.h"
 #include "node/core/node.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
-#include "node/sentinel/sentinel.h"
 
 #include <stdio.h>
 
@@ -24,7 +22,8 @@ static const struct command_table *table_of(const struct call *call)
 static bool is_hidden(const struct call *call, const struct command *command)
 {
     return (command->flags & COMMAND_INTERNAL) != 0 ||
-           (call->session != NULL && call->session->is_sentinel && !sentinel_has_command(command));
+           (call->session != NULL && call->session->is_sentinel &&
+            command->sentinel == SENTINEL_LACKS);
 }
 
 /* NULL if the command is unknown or hidden. */
@@ -144,7 +143,7 @@ static void reply_key_range(struct reply_writer *reply, const struct command *co
 
 static void reply_counted_keys(struct reply_writer *reply, const struct command *command, int index)
 {
-    reply_key_search(reply, key_access_rest(command), index);
+    reply_key_search(reply, command->access_rest, index);
     reply_search(reply, "find_keys", "keynum", 3);
     reply_named_integer(reply, "keynumidx", 0);
     reply_named_integer(reply, "firstkey", 1);
@@ -158,7 +157,7 @@ static void reply_keys_after(struct reply_writer *reply, const struct command *c
     const bool streams = (command->flags & COMMAND_KEY_STREAMS) != 0;
     reply_map(reply, 3);
     reply_bulk_text(reply, "flags");
-    reply_key_access(reply, key_access_rest(command));
+    reply_key_access(reply, command->access_rest);
     reply_search(reply, "begin_search", "keyword", 2);
     reply_bulk_text(reply, "keyword");
     reply_bulk_text(reply, word);
@@ -182,15 +181,15 @@ static void reply_keys_of_options(struct reply_writer *reply, const struct comma
 {
     const bool stores = (command->flags & COMMAND_KEY_STORE) != 0;
     reply_set(reply, stores ? 3 : 2);
-    reply_key_range(reply, command, key_access_first(command), 0, 0);
+    reply_key_range(reply, command, command->access, 0, 0);
     if ((command->flags & COMMAND_KEY_PATTERNS) == 0) {
         reply_keys_after(reply, command, "STORE", -command->arity);
         reply_keys_after(reply, command, "STOREDIST", -command->arity);
         return;
     }
-    reply_unknown_keys(reply, key_access_first(command));
+    reply_unknown_keys(reply, command->access);
     if (stores) {
-        reply_unknown_keys(reply, key_access_rest(command)); /* a pattern may be the word STORE */
+        reply_unknown_keys(reply, command->access_rest); /* a pattern may be the word STORE */
     }
 }
 
@@ -211,8 +210,8 @@ static void reply_key_specifications(struct reply_writer *reply, const struct co
     }
     const int last =
         command->last_key >= 0 ? command->last_key - command->first_key : command->last_key;
-    const unsigned access = key_access_first(command);
-    const unsigned rest = key_access_rest(command);
+    const unsigned access = command->access;
+    const unsigned rest = command->access_rest;
     if ((command->flags & COMMAND_KEY_TARGET) != 0) {
         reply_set(reply, 2);
         reply_key_range(reply, command, access, 0, 0);
@@ -247,7 +246,7 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
     reply_integer(reply, told ? command->first_key : 0);
     reply_integer(reply, target ? command->first_key : told ? command->last_key : 0);
     reply_integer(reply, told ? command->key_step : 0);
-    reply_categories(reply, categories_of(command));
+    reply_categories(reply, command->categories);
     command_reply_tips(reply, command);
     reply_key_specifications(reply, command);
     reply_array(reply, subcommands);
@@ -349,7 +348,7 @@ static bool passes(const struct command *command, enum list_filter filter, struc
     case FILTER_NONE: return true;
     case FILTER_MODULE: return module_has_command(value, command);
     case FILTER_PATTERN: return glob_match(value, bytes_of(command->name), true);
-    case FILTER_CATEGORY: return (categories_of(command) & category_find(value)) != 0;
+    case FILTER_CATEGORY: return (command->categories & category_find(value)) != 0;
     }
     return false;
 }
@@ -457,8 +456,7 @@ static void reply_keys(struct call *call, bool with_flags)
         }
         reply_bulk(call->reply, call->argv[2 + i]);
         if (with_flags) {
-            const unsigned access =
-                i == first ? key_access_first(command) : key_access_rest(command);
+            const unsigned access = i == first ? command->access : command->access_rest;
             reply_key_access(call->reply,
                              key_access_narrow(access, command, call->argv + 2, call->argc - 2));
         }

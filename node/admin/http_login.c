@@ -30,7 +30,7 @@ static bool shows_no_keys(const char *path)
 static struct http_refusal check_user(const struct node *node, const struct user *user,
                                       const char *path)
 {
-    if (!permit_command(user, &node->access->catalog, "info")) {
+    if (!permit_command(user, node->commands, "info")) {
         return (struct http_refusal){MHD_HTTP_FORBIDDEN, "the user needs the permission +info\n"};
     }
     if (!shows_no_keys(path) && !permit_all_reads(user)) {

@@ -45,7 +45,7 @@ void info_write_advice(struct buf *out, struct node *node)
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
         const struct command *command = info_find_used(node, i, &total);
         if (command != NULL &&
-            command_is_among(command, "eval eval_ro evalsha evalsha_ro exec fcall fcall_ro")) {
+            (command->flags & (COMMAND_BATCH | COMMAND_INTERNAL)) == COMMAND_BATCH) {
             calls += total.calls;
         }
     }

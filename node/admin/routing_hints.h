@@ -13,7 +13,7 @@
 static inline struct command command_as_routed(const struct command *command)
 {
     struct command shown = *command;
-    if (key_access_first(command) == KEY_NOT_KEY) {
+    if (command->access == KEY_NOT_KEY) {
         shown.first_key = 1;
         shown.last_key = (command->flags & COMMAND_SUBSCRIBED) != 0 ? -1 : 1;
         shown.key_step = 1;

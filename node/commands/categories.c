@@ -4,33 +4,6 @@
 
 #include <assert.h>
 
-enum category {
-    KEYSPACE = 1 << 0,
-    READ = 1 << 1,
-    WRITE = 1 << 2,
-    SET = 1 << 3,
-    SORTED_SET = 1 << 4,
-    LIST = 1 << 5,
-    HASH = 1 << 6,
-    STRING = 1 << 7,
-    BITMAP = 1 << 8,
-    HYPERLOGLOG = 1 << 9,
-    GEO = 1 << 10,
-    STREAM = 1 << 11,
-    PUBSUB = 1 << 12,
-    ADMIN = 1 << 13,
-    FAST = 1 << 14,
-    SLOW = 1 << 15,
-    BLOCKING = 1 << 16,
-    DANGEROUS = 1 << 17,
-    CONNECTION = 1 << 18,
-    TRANSACTION = 1 << 19,
-    SCRIPTING = 1 << 20,
-    JSON = 1 << 21,
-    BLOOM = 1 << 22,
-    SEARCH = 1 << 23,
-};
-
 static const char *const names[CATEGORY_COUNT] = {
     "keyspace",   "read",        "write",     "set",         "sortedset", "list",
     "hash",       "string",      "bitmap",    "hyperloglog", "geo",       "stream",
@@ -38,44 +11,25 @@ static const char *const names[CATEGORY_COUNT] = {
     "connection", "transaction", "scripting", "json",        "bloom",     "search"};
 
 static const unsigned of_group[] = {
-    [GROUP_STRING] = STRING,
-    [GROUP_LIST] = LIST,
-    [GROUP_HASH] = HASH,
-    [GROUP_SET] = SET,
-    [GROUP_SORTED_SET] = SORTED_SET,
-    [GROUP_STREAM] = STREAM,
-    [GROUP_BITMAP] = BITMAP,
-    [GROUP_HYPERLOGLOG] = HYPERLOGLOG,
-    [GROUP_GEO] = GEO,
-    [GROUP_JSON] = JSON,
-    [GROUP_BLOOM] = BLOOM,
-    [GROUP_SEARCH] = SEARCH,
-    [GROUP_GENERIC] = KEYSPACE,
-    [GROUP_CONNECTION] = CONNECTION,
-    [GROUP_PUBSUB] = PUBSUB,
-    [GROUP_TRANSACTIONS] = TRANSACTION,
-    [GROUP_SCRIPTING] = SCRIPTING,
+    [GROUP_STRING] = ACL_STRING,
+    [GROUP_LIST] = ACL_LIST,
+    [GROUP_HASH] = ACL_HASH,
+    [GROUP_SET] = ACL_SET,
+    [GROUP_SORTED_SET] = ACL_SORTED_SET,
+    [GROUP_STREAM] = ACL_STREAM,
+    [GROUP_BITMAP] = ACL_BITMAP,
+    [GROUP_HYPERLOGLOG] = ACL_HYPERLOGLOG,
+    [GROUP_GEO] = ACL_GEO,
+    [GROUP_JSON] = ACL_JSON,
+    [GROUP_BLOOM] = ACL_BLOOM,
+    [GROUP_SEARCH] = ACL_SEARCH,
+    [GROUP_GENERIC] = ACL_KEYSPACE,
+    [GROUP_CONNECTION] = ACL_CONNECTION,
+    [GROUP_PUBSUB] = ACL_PUBSUB,
+    [GROUP_TRANSACTIONS] = ACL_TRANSACTION,
+    [GROUP_SCRIPTING] = ACL_SCRIPTING,
     [GROUP_SERVER] = 0,
     [GROUP_CLUSTER] = 0,
-};
-
-static const struct {
-    const char *commands;
-    unsigned added, removed;
-} exceptions[] = {
-    {"info item.stats keys migrate restore", DANGEROUS, 0},
-    {"flushall flushdb item.flush restore-asking swapdb", KEYSPACE | DANGEROUS, 0},
-    {"dbsize", KEYSPACE, 0},
-    {"debug|help lastsave role", ADMIN | DANGEROUS, 0},
-    {"sort sort_ro", SET | SORTED_SET | LIST | DANGEROUS, KEYSPACE},
-    {"asking readonly readwrite torc.view command command|count command|docs command|getkeys "
-     "command|getkeysandflags command|help command|info command|list",
-     CONNECTION, 0},
-    {"wait waitaof", CONNECTION | BLOCKING, KEYSPACE},
-    {DEFINING_COMMANDS, WRITE, 0},
-    {"eval_ro evalsha_ro fcall_ro cluster|countkeysinslot cluster|getkeysinslot", 0, READ},
-    {"debug|object", 0, READ},
-    {"pubsub|help", 0, PUBSUB},
 };
 
 const char *category_name(unsigned index)
@@ -94,19 +48,32 @@ unsigned category_find(struct bytes name)
     return 0;
 }
 
-unsigned categories_of(const struct command *command)
+bool category_has(unsigned category, const struct command_table *table, size_t number)
 {
-    const unsigned flags = command->flags;
-    unsigned categories = command->handler == NULL ? 0 : of_group[command->group];
-    categories |= (flags & COMMAND_WRITE) != 0 ? WRITE : 0;
-    categories |= (flags & COMMAND_READONLY) != 0 ? READ : 0;
-    categories |= (flags & COMMAND_ADMIN) != 0 ? ADMIN | DANGEROUS : 0;
-    categories |= (flags & (COMMAND_BLOCKING | COMMAND_KEY_STREAMS)) != 0 ? BLOCKING : 0;
-    categories |= (flags & COMMAND_FAST) != 0 ? FAST : SLOW;
-    for (size_t i = 0; i < sizeof(exceptions) / sizeof(exceptions[0]); i++) {
-        if (command_is_among(command, exceptions[i].commands)) {
-            categories = (categories | exceptions[i].added) & ~exceptions[i].removed;
-        }
+    const struct command *command = command_of_number(table, number);
+    return command != NULL && command->number == number &&
+           (command->flags & COMMAND_INTERNAL) == 0 && (command->categories & category) != 0;
+}
+
+unsigned categories_of(const struct command *row)
+{
+    const unsigned flags = row->flags;
+    /* A change of indexes or libraries counts as a write. */
+    const bool writes = (flags & COMMAND_WRITE) != 0 ||
+                        ((flags & COMMAND_SPREADS) != 0 && row->group != GROUP_PUBSUB);
+    const bool reads = (flags & COMMAND_READONLY) != 0;
+    unsigned categories = row->categories;
+    if (categories == 0 && row->handler != NULL) {
+        /* Key patterns cannot limit a command that names no keys. */
+        const bool is_unlimited = (reads || writes) && !command_has_keys(row);
+        categories = of_group[row->group] | (is_unlimited ? ACL_DANGEROUS : 0);
     }
-    return categories;
+    /* As in Redis, +@read permits neither scripts nor the commands of operators. */
+    const bool is_plain =
+        (flags & (COMMAND_SCRIPT | COMMAND_ADMIN)) == 0 && row->group != GROUP_CLUSTER;
+    categories |= reads && is_plain ? ACL_READ : 0;
+    categories |= writes ? ACL_WRITE : 0;
+    categories |= (flags & COMMAND_ADMIN) != 0 ? ACL_ADMIN | ACL_DANGEROUS : 0;
+    categories |= (flags & (COMMAND_BLOCKING | COMMAND_KEY_STREAMS)) != 0 ? ACL_BLOCKING : 0;
+    return categories | ((flags & COMMAND_FAST) != 0 ? ACL_FAST : ACL_SLOW);
 }

@@ -1,7 +1,7 @@
 #include "node/commands/command.h"
 
 #include "node/commands/key_options.h"
-#include "node/commands/rank.h"
+#include "node/commands/row_defaults.h"
 #include "node/commands/stream_read_options.h"
 
 #include "base/attributes.h"
@@ -126,13 +126,15 @@ static size_t list_length(const struct command *list)
 }
 
 /* Appends a list with its end. Returns where it begins. */
-static struct command *copy_rows(struct command_table *table, const struct command *list)
+static struct command *copy_rows(struct command_table *table, const struct command *list,
+                                 const struct command *container)
 {
     size_t first = table->row_count;
     table->row_count += list_length(list) + 1;
     for (size_t i = first; i < table->row_count; i++) {
         table->rows[i] = list[i - first];
         table->rows[i].number = (uint16_t)i;
+        row_fill_defaults(&table->rows[i], container);
     }
     return table->rows + first;
 }
@@ -220,7 +222,7 @@ struct command_table *command_table_create(const struct command *const *families
     }
     table->rows = copy;
     for (size_t i = 0; families[i] != NULL; i++) {
-        copy_rows(table, families[i]);
+        copy_rows(table, families[i], NULL);
         table->row_count--; /* the families form one list, with one end */
     }
     table->row_count++;
@@ -228,7 +230,7 @@ struct command_table *command_table_create(const struct command *const *families
         struct command *command = &table->rows[table->count];
         assert(table->count < INDEX_SIZE / 2);
         if (command->subcommands != NULL) {
-            command->subcommands = copy_rows(table, command->subcommands);
+            command->subcommands = copy_rows(table, command->subcommands, command);
         } else if ((command->flags & COMMAND_KEY_STREAMS) != 0) {
             command->subcommands = make_forms(table, command);
         }
@@ -237,7 +239,7 @@ struct command_table *command_table_create(const struct command *const *families
     number_parts(table);
     make_option_forms(table);
     for (size_t i = 0; i < rows + option_forms; i++) {
-        copy[i].rank = copy[i].name == NULL ? RANK_FENCE : (uint8_t)rank_of_row(&copy[i]);
+        copy[i].rank = copy[i].name == NULL ? RANK_FENCE : (uint8_t)row_rank(&copy[i]);
     }
     return table;
 }
@@ -319,18 +321,6 @@ const struct command *command_find_public(const struct command_table *table, str
         command = command_subcommand_count(command) == 0 ? NULL : command_resolve(command, argv, 2);
     }
     return command == NULL || (command->flags & COMMAND_INTERNAL) != 0 ? NULL : command;
-}
-
-bool command_is_among(const struct command *command, const char *names)
-{
-    const char *name = command->name;
-    const size_t size = strlen(name);
-    for (const char *at = strstr(names, name); at != NULL; at = strstr(at + 1, name)) {
-        if ((at == names || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Of a command that says itself how many keys it has: `first` is the first that is counted. */

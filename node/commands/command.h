@@ -1,7 +1,7 @@
 /*
  * What the table says about each command: its name, how many arguments it takes, where its keys
- * are, which nodes execute it, and its handler. COMMAND, COMMAND DOCS and the documentation come
- * from it. Constant after start; any thread.
+ * are, which nodes execute it, its handler, and every property that another module asks for.
+ * COMMAND, access rules and the documentation come from it. Constant after start; any thread.
  */
 #ifndef TORC_NODE_COMMANDS_COMMAND_H
 #define TORC_NODE_COMMANDS_COMMAND_H
@@ -100,6 +100,80 @@ enum command_rank {
     RANK_FENCE,     /* waits for all earlier commands, and holds up all later commands */
 };
 
+enum command_trait {
+    TRAIT_UNORDERED = 1 << 0,   /* needs nothing that an earlier command could change: RANK_READ */
+    TRAIT_TIMELESS = 1 << 1,    /* a write whose result does not depend on the time */
+    TRAIT_CONSUMES = 1 << 2,    /* never holds a large value twice: see base/consume.h */
+    TRAIT_DIAGNOSTIC = 1 << 3,  /* reveals no data, and changes nothing shared */
+    TRAIT_UNLIMITED = 1 << 4,   /* rate limits do not count it */
+    TRAIT_DROPS_USERS = 1 << 5, /* a client whose own user it deletes still gets the reply */
+    TRAIT_BATCHED = 1 << 6,     /* internal, and nodes add it to a batch themselves */
+    TRAIT_MOVES_VALUE = 1 << 7, /* LMOVE: from its first list to its second */
+    TRAIT_POPS_FIRST = 1 << 8,  /* BLPOP: from the first of its keys that has values */
+    TRAIT_ALL_KEYS = 1 << 9,    /* its handler asks all slots, so it waits while keys move */
+    TRAIT_NO_MULTI = 1 << 10,   /* refused between MULTI and EXEC */
+    TRAIT_ENDS_MULTI = 1 << 11, /* EXEC and DISCARD */
+};
+
+/* Where a command is executed if it is part of a transaction or of a script. A command that changes
+ * a node or a client has no scope: it could not be undone when the transaction begins again. */
+enum command_scope {
+    SCOPE_NONE,        /* refused in a script; in MULTI, run after the commit: late_commands.h */
+    SCOPE_SLOT,        /* in the slots of its keys; anywhere if it has none */
+    SCOPE_NODE,        /* on the script's node; in MULTI, after the commit */
+    SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
+    SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
+};
+
+/* What a command without a scope changes, or what a command with a scope depends on. In MULTI the
+ * second must not overtake the first: see transactions/local_commands.c. */
+enum command_state {
+    STATE_NONE,
+    STATE_KEYSPACE, /* which keys the client sees; every command depends on it */
+    STATE_TRACKING, /* every command depends on it */
+    STATE_FUNCTIONS,
+    STATE_SCRIPTS,
+    STATE_SUBSCRIPTIONS,
+};
+
+/* Which arguments access rules check, besides the keys. */
+enum argument_use {
+    USES_KEYS_ONLY = 1,
+    USES_ONE_CHANNEL,      /* the first argument */
+    USES_CHANNELS,         /* all arguments */
+    USES_CHANNEL_PATTERNS, /* all arguments */
+    USES_KEY_PATTERNS,     /* SORT: BY and GET read keys that the request does not name */
+};
+
+/* Which databases access rules check. */
+enum database_use {
+    USES_NO_DATABASE,
+    USES_SELECTED,          /* the one that the client has selected */
+    USES_SELECTED_AND_LAST, /* MOVE: also that of the last argument */
+    USES_SELECTED_AND_DB,   /* COPY: also that of the option DB */
+    USES_NAMED,             /* SELECT, SWAPDB: those of all arguments */
+    USES_ALL_DATABASES,
+};
+
+/* What the Sentinel port does with a command. */
+enum sentinel_use {
+    SENTINEL_LACKS,
+    SENTINEL_REFUSES, /* it would affect the data servers */
+    SENTINEL_IGNORES, /* replies OK: a sentinel has no keys to track */
+    SENTINEL_SERVES,
+    SENTINEL_ALWAYS_SERVES, /* also without a lease, so that operators can ask what is wrong */
+};
+
+/* Logs and monitors hide the `count` words after each `keyword`. Without a keyword, they hide all
+ * but the first `count`. */
+struct command_secret {
+    const char *keyword;
+    size_t count; /* 0 ends a list */
+};
+
+/* A row gives the fields up to `complexity` by position, and the others by name. A field that it
+ * leaves out is zero, which stands for the cautious value that the field's comment gives. The table
+ * fills that value in: see row_defaults.h. */
 struct command {
     const char *name; /* lower case; a subcommand is "client|list" */
     int arity;        /* > 0: exactly; < 0: at least -arity; includes the name */
@@ -121,7 +195,29 @@ struct command {
     const struct reply_merge *merge;
     uint16_t level;  /* the feature level that the cluster needs before a node forwards it */
     uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
-    uint8_t rank;    /* given by the table: enum command_rank, if its keys need no transaction */
+    /* enum command_rank, if its keys need no transaction. 0: that of a read, or of a write to its
+     * group's type; else RANK_FENCE. */
+    uint8_t rank;
+    uint8_t scope;   /* enum command_scope of a command without keys. 0: no script may call it */
+    uint16_t traits; /* enum command_trait. 0: no exemption, and no short cut */
+
+    /* GET and SET read none of the following, unless the user has rules or events are on. */
+
+    /* enum category: in the place of its group's; ACL_FAST or ACL_SLOW for none. The flags add
+     * theirs. 0: its group's, and also @dangerous if it reads or writes, but names no keys. */
+    uint32_t categories;
+    uint32_t info; /* enum command_info. 0: clients are promised nothing */
+    /* enum key_access, of the first key. 0: it reads the value, and updates it unless READONLY. */
+    uint16_t access;
+    uint16_t access_rest; /* of the other keys. 0: as the first */
+    uint8_t arguments;    /* enum argument_use. 0: in GROUP_PUBSUB, each is a channel */
+    uint8_t databases;    /* enum database_use. 0: the selected one, if it reads or writes */
+    /* enum sentinel_use. 0: unknown there. If its container is known: served, unless ADMIN. */
+    uint8_t sentinel;
+    uint8_t state;             /* enum command_state. 0: it changes and needs none of them */
+    const char *event;         /* the keyspace event of its effects; "" = none. NULL: its name */
+    const char *replica_error; /* the replica port refuses it so. NULL: only if it writes */
+    const struct command_secret *secrets; /* NULL if no argument can be a password */
 };
 
 #define COMMANDS_MAX 1024 /* with subcommands; a worker has counters for each */
@@ -145,11 +241,30 @@ const struct command *command_resolve(const struct command *command, const struc
                                       size_t argc);
 /* Finds a command, or a subcommand as "client|list". NULL if clients have none of that name. */
 const struct command *command_find_public(const struct command_table *table, struct bytes name);
-/* True if the command's name is in a list that spaces separate. */
-bool command_is_among(const struct command *command, const char *names);
 /* The command or subcommand with this number; NULL if there is none. */
 const struct command *command_of_number(const struct command_table *table, size_t number);
 size_t command_subcommand_count(const struct command *command);
+static inline bool command_has(const struct command *command, enum command_trait trait)
+{
+    return (command->traits & trait) != 0;
+}
+static inline bool command_moves_value(const struct command *command)
+{
+    return command_has(command, TRAIT_MOVES_VALUE);
+}
+static inline bool command_consumes_value(const struct command *command)
+{
+    return command_has(command, TRAIT_CONSUMES);
+}
+/* Also true for an XREAD whose keys were not found: it replies what is wrong with its options. */
+static inline bool command_has_keys(const struct command *command)
+{
+    return command->first_key > 0 || (command->flags & COMMAND_KEY_STREAMS) != 0;
+}
+static inline enum command_scope command_scope(const struct command *command)
+{
+    return command_has_keys(command) ? SCOPE_SLOT : (enum command_scope)command->scope;
+}
 /* True if every node executes a part of the command, for the slots that it serves. */
 static inline bool command_is_node_wide(const struct command *command)
 {

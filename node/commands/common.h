@@ -43,9 +43,6 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
  * call_defer: nothing was replied. */
 bool reply_string_or_defer(struct call *call, const struct object *object);
 
-/* True for SET and its variants, which never hold a large value twice: see base/consume.h. */
-bool command_consumes_value(const struct command *command);
-
 /* As call_defer, for a handler that is about to copy `count` of the members of a container: these
  * may be few and large. */
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total);

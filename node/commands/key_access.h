@@ -24,9 +24,6 @@ enum key_access {
     KEY_NOT_KEY = 1 << 9,  /* alone: the argument only routes the command */
 };
 
-/* Of the first key, or of the others. */
-unsigned key_access_first(const struct command *command);
-unsigned key_access_rest(const struct command *command);
 /* Resolves KEY_VARIABLE in `access`: what the command does with these arguments. */
 unsigned key_access_narrow(unsigned access, const struct command *command, const struct bytes *argv,
                            size_t argc);

@@ -1,6 +1,7 @@
 #include "node/commands/key_events.h"
 
 #include "node/commands/call.h"
+#include "node/commands/categories.h"
 #include "node/commands/command.h"
 #include "node/commands/key_watch.h"
 #include "node/commands/messages.h"
@@ -39,58 +40,6 @@ void key_event_add(const struct key_events *events, unsigned database, enum even
 
 /* ---- commands ---- */
 
-/* Commands whose event has another name than they have themselves; NULL: they have none. */
-static const struct {
-    const char *command, *event;
-} renamed[] = {
-    {"bitfield", "setbit"},
-    {"bitop", "set"},
-    {"copy", "copy_to"},
-    {"decr", "incrby"},
-    {"decrby", "incrby"},
-    {"geoadd", "zadd"},
-    {"georadius", "georadiusstore"},
-    {"georadiusbymember", "georadiusstore"},
-    {"getset", "set"},
-    {"hmset", "hset"},
-    {"hsetex", "hset"},
-    {"hsetnx", "hset"},
-    {"incr", "incrby"},
-    {"json.forget", "json.del"},
-    {"lpushx", "lpush"},
-    {"msetex", "set"},
-    {"msetnx", "set"},
-    {"pfcount", NULL},
-    {"pfdebug", NULL},
-    {"pfmerge", "pfadd"},
-    {"psetex", "set"},
-    {"rename", "rename_to"},
-    {"renamenx", "rename_to"},
-    {"restore-asking", "restore"},
-    {"rpushx", "rpush"},
-    {"setex", "set"},
-    {"setnx", "set"},
-    {"sort", "sortstore"},
-    {"torc.bfinsert", "bf.add"},
-    {"torc.deliver", NULL},
-    {"torc.duplicate", NULL},
-    {"torc.forget", NULL},
-    {"torc.hexpired", "hexpired"},
-    {"torc.jsonedit", "json.set"},
-    {"torc.release", NULL},
-    {"torc.remember", NULL},
-    {"torc.swapslot", NULL},
-    {"torc.xtrim", "xtrim"},
-    {"xack", NULL},
-    {"xcfgset", NULL},
-    {"xgroup|create", "xgroup-create"},
-    {"xgroup|createconsumer", "xgroup-createconsumer"},
-    {"xgroup|delconsumer", "xgroup-delconsumer"},
-    {"xgroup|destroy", "xgroup-destroy"},
-    {"xgroup|setid", "xgroup-setid"},
-    {"zincrby", "zincr"},
-};
-
 static enum event_class class_of(const struct command *command)
 {
     switch (command->group) {
@@ -105,7 +54,7 @@ static enum event_class class_of(const struct command *command)
     case GROUP_STREAM: return EVENT_STREAM;
     case GROUP_JSON:
     case GROUP_BLOOM: return EVENT_MODULE;
-    default: return strcmp(command->name, "sort") == 0 ? EVENT_LIST : EVENT_GENERIC;
+    default: return (command->categories & ACL_LIST) != 0 ? EVENT_LIST : EVENT_GENERIC; /* SORT */
     }
 }
 
@@ -152,19 +101,8 @@ static bool has_word(const struct call *call, size_t skipped, const char *lower)
     return i < call->argc;
 }
 
-static const char *event_of_command(const char *name)
-{
-    for (size_t i = 0; i < sizeof(renamed) / sizeof(renamed[0]); i++) {
-        if (strcmp(renamed[i].command, name) == 0) {
-            return renamed[i].event;
-        }
-    }
-    return name;
-}
-
 static const char *event_of(const struct call *call, const struct bytes *effect)
 {
-    const char *name = call->command->name;
     if (call->command->group == GROUP_LIST && (is(effect[0], "lpop") || is(effect[0], "rpop"))) {
         return is(effect[0], "lpop") ? "lpop" : "rpop";
     }
@@ -174,10 +112,10 @@ static const char *event_of(const struct call *call, const struct bytes *effect)
     if (is(effect[0], "hpexpireat")) {
         return "hexpire";
     }
-    if (strcmp(name, "zadd") == 0 && has_word(call, 2, "incr")) {
+    if (strcmp(call->command->name, "zadd") == 0 && has_word(call, 2, "incr")) {
         return "zincr";
     }
-    return event_of_command(name);
+    return call->command->event;
 }
 
 /* Commands with two keys, of which each has an event of its own. True if it is one. */
@@ -238,12 +176,11 @@ static bool add_common(const struct call *call, size_t argc, const struct bytes 
 static void add_written_back(const struct call *call, const struct bytes *argv)
 {
     const struct command *origin = call->events->origin;
-    const char *event = event_of_command(origin->name);
     if (is(argv[0], "del")) {
         const bool renames = strncmp(origin->name, "rename", strlen("rename")) == 0;
         key_event_of(call, EVENT_GENERIC, renames ? "rename_from" : "del", argv[1]);
-    } else if (event != NULL) {
-        key_event_of(call, class_of(origin), event, argv[1]);
+    } else if (origin->event[0] != '\0') {
+        key_event_of(call, class_of(origin), origin->event, argv[1]);
     }
 }
 
@@ -258,7 +195,7 @@ void key_event_effect(const struct call *call, size_t argc, const struct bytes *
     }
     const struct command *command = call->command;
     const char *event = event_of(call, argv);
-    if (event == NULL || add_common(call, argc, argv)) {
+    if (event[0] == '\0' || add_common(call, argc, argv)) {
         return;
     }
     const struct bytes key =

@@ -34,13 +34,6 @@ static __attribute__((noinline)) bool store_large(struct call *call, struct byte
     return true;
 }
 
-bool command_consumes_value(const struct command *command)
-{
-    command_handler *handler = command->handler;
-    return handler == set_command || handler == setex_command || handler == psetex_command ||
-           handler == setnx_command || handler == getset_command;
-}
-
 /* Sets the first key, notes the access and tells the replicas. False without memory. */
 static bool store_string(struct call *call, struct bytes value, uint64_t expire_at_ms)
 {

@@ -11,48 +11,16 @@
 #define QUOTING_BYTES 3 /* a space and two quotes */
 #define MORE_BYTES "... (%zu more bytes)"
 #define MORE_WORDS "... (%zu more arguments)"
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* ---- passwords ---- */
-
-/* The `count` words after each `keyword` are secret. Without a keyword, all but the first
- * `count`. */
-static const struct secret {
-    const char *command;
-    const char *keyword;
-    size_t count;
-} secrets[] = {
-    {"auth", NULL, 1},
-    {"torc.seed", NULL, 2},
-    {"acl|setuser", NULL, 2},
-    {"acl|dryrun", NULL, 4},
-    {"hello", "auth", 2},
-    {"migrate", "auth", 1},
-    {"migrate", "auth2", 2},
-    {"config|set", "requirepass", 1},
-    {"config|set", "masterauth", 1},
-    {"config|set", "primaryauth", 1},
-    {"config|set", "tls-key-file-pass", 1},
-    {"config|set", "tls-client-key-file-pass", 1},
-};
-
-static bool may_have_secrets(const struct command *command)
-{
-    for (size_t i = 0; i < COUNT(secrets); i++) {
-        if (command->name[0] == secrets[i].command[0] &&
-            strcmp(command->name, secrets[i].command) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static struct bytes word_as_sent(const struct shown_command *shown, size_t index)
 {
     return index < shown->head_count ? shown->head[index] : shown->rest[index - shown->head_count];
 }
 
-static bool covers(const struct secret *secret, const struct shown_command *shown, size_t index)
+static bool covers(const struct command_secret *secret, const struct shown_command *shown,
+                   size_t index)
 {
     if (secret->keyword == NULL) {
         return index >= secret->count;
@@ -67,9 +35,9 @@ static bool covers(const struct secret *secret, const struct shown_command *show
 
 static struct bytes word_at(const struct shown_command *shown, size_t index)
 {
-    for (size_t i = 0; shown->has_secrets && i < COUNT(secrets); i++) {
-        if (strcmp(shown->command->name, secrets[i].command) == 0 &&
-            covers(&secrets[i], shown, index)) {
+    const struct command_secret *secrets = shown->command->secrets;
+    for (size_t i = 0; secrets != NULL && secrets[i].count != 0; i++) {
+        if (covers(&secrets[i], shown, index)) {
             return BYTES_LITERAL("(redacted)");
         }
     }
@@ -123,8 +91,7 @@ bool shown_command_init(struct shown_command *shown, const struct command *comma
                                     .head = {argv[0]},
                                     .head_count = 1,
                                     .rest = argv + 1,
-                                    .rest_count = argc - 1,
-                                    .has_secrets = may_have_secrets(command)};
+                                    .rest_count = argc - 1};
     if ((command->flags & COMMAND_INTERNAL) == 0) {
         return true;
     }

@@ -20,7 +20,6 @@ struct shown_command {
     size_t head_count;
     const struct bytes *rest;
     size_t rest_count;
-    bool has_secrets;
 };
 
 /* `argc` must be valid for the command. False: it is an internal command, and is not shown. */

@@ -1,7 +1,7 @@
 #include "node/scripts/called_script.h"
 
 #include "base/limits.h"
-#include "node/commands/command.h"
+#include "node/commands/command_info.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/min_replicas.h"
@@ -29,10 +29,9 @@ static const struct command *find_command(const struct called_script *called,
 static bool may_be_called(const struct call *call, const struct command *command)
 {
     if (command->first_key == 0) {
-        const enum command_scope scope = command_scope_in_script(command);
-        return scope == SCOPE_SLOT
-                   ? command->group != GROUP_TRANSACTIONS
-                   : scope != SCOPE_NONE && node_may_use(call->worker->node, FEATURE_SCOPES);
+        const enum command_scope scope = command_scope(command);
+        return scope != SCOPE_NONE && (command->info & INFO_NOSCRIPT) == 0 &&
+               (scope == SCOPE_SLOT || node_may_use(call->worker->node, FEATURE_SCOPES));
     }
     const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
     return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == 0 && !is_debug &&

@@ -13,8 +13,8 @@ bool search_permits(struct call *call, const struct schema *schema, unsigned nee
     struct node *node = worker_node(call->worker);
     const struct user *user = login_restricted_user(call->session);
     const struct invocation request = {call->command, call->argv, call->argc, call->database};
-    if (user == NULL || permit_prefixes(user, &node->access->catalog, &request, schema->prefixes,
-                                        schema->prefix_count, needed)) {
+    if (user == NULL ||
+        permit_prefixes(user, &request, schema->prefixes, schema->prefix_count, needed)) {
         return true;
     }
     const struct denied_client client = {.context = "toplevel", .session = call->session};

@@ -128,19 +128,7 @@ static const char *find_fault(const struct node *node, const struct command *com
     if ((command->flags & COMMAND_READONLY) != 0) {
         return NULL;
     }
-    if ((command->flags & COMMAND_WRITE) != 0 || command_is_among(command, DEFINING_COMMANDS)) {
-        return CALL_READONLY_ERROR;
-    }
-    if (command_is_among(command, "wait")) {
-        return "ERR WAIT cannot be used with replica instances.";
-    }
-    if (command_is_among(command, "waitaof")) {
-        return "ERR WAITAOF cannot be used with replica instances.";
-    }
-    /* The client port accepts REPLICAOF NO ONE, but here OK would promise writes. */
-    return command_is_among(command, "replicaof slaveof")
-               ? "ERR the replica port is always a replica; write to the client port"
-               : NULL;
+    return (command->categories & ACL_WRITE) != 0 ? CALL_READONLY_ERROR : command->replica_error;
 }
 
 static enum filtered before(struct connection *connection, const struct prepared *prepared,

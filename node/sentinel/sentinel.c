@@ -137,34 +137,23 @@ static void began(struct worker *worker, struct session *session)
     }
 }
 
-bool sentinel_has_command(const struct command *command)
-{
-    const char *name = command->name;
-    return command_is_among(command, "acl auth client command echo hello info ping psubscribe "
-                                     "publish punsubscribe quit reset role sentinel shutdown "
-                                     "subscribe unsubscribe") ||
-           strncmp(name, "acl|", 4) == 0 || strncmp(name, "client|", 7) == 0 ||
-           strncmp(name, "command|", 8) == 0 || strncmp(name, "sentinel|", 9) == 0;
-}
-
 /* Answers the commands that mean something else to a sentinel than to a node. */
 static bool answer(struct connection *connection, const struct prepared *prepared,
                    struct reply_writer *writer)
 {
     const struct command *command = prepared->command;
-    if (!sentinel_has_command(command)) {
+    if (command->sentinel == SENTINEL_LACKS) {
         reply_unknown_command(writer, prepared->argv, prepared->request.count);
-    } else if (command_is_among(command, "client|maint_notifications")) {
+    } else if (strcmp(command->name, "client|maint_notifications") == 0) {
         /* MOVING would send the client to a client port. */
         reply_unknown_subcommand(
             writer, command_find(connection->worker->node->commands, prepared->argv[0]),
             prepared->argv, prepared->request.count);
-    } else if (command_is_among(command, "client|caching client|tracking")) {
-        reply_ok(writer); /* a sentinel has no keys to track */
-    } else if (command_is_among(command, "publish")) {
+    } else if (command->sentinel == SENTINEL_IGNORES) {
+        reply_ok(writer);
+    } else if (strcmp(command->name, "publish") == 0) {
         reply_error(writer, "ERR Only HELLO messages are accepted by Sentinel instances.");
-    } else if (command_is_among(command, "acl|deluser acl|load acl|save acl|setuser client|kill "
-                                         "client|pause client|unblock client|unpause shutdown")) {
+    } else if (command->sentinel == SENTINEL_REFUSES) {
         /* Whoever sends these to a sentinel does not expect them to affect the data servers. */
         reply_error(writer, "ERR '%s' would affect more than the sentinel; use the client port",
                     command->name);
@@ -183,7 +172,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     /* An error reply would keep some clients from trying the next sentinel. Operators and probes
      * can still ask what is wrong. */
     if ((!connection->worker->has_lease || worker_view(connection->worker) == NULL) &&
-        !command_is_among(prepared->command, "auth info sentinel|ckquorum")) {
+        prepared->command->sentinel != SENTINEL_ALWAYS_SERVES) {
         session_end(&connection->session);
         return FILTER_ANSWERED;
     }

@@ -63,9 +63,6 @@ const struct view_node *sentinel_master_in(const struct view *view, const struct
 /* Regularly, on each worker: disconnects the clients of a node that is cut off. */
 void sentinel_tick(struct worker *worker, uint64_t now_ms);
 
-/* True if the Sentinel port has this command, or the command of which it is a subcommand. */
-bool sentinel_has_command(const struct command *command);
-
 /* Refuses the commands that a sentinel does not have, and answers subscriptions. */
 extern const struct session_filter sentinel_filter;
 

@@ -108,8 +108,8 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
                          struct reply_writer *writer)
 {
     struct session *session = &connection->session;
-    const bool adds = command_is_among(prepared->command, "subscribe psubscribe");
-    if (!adds && !command_is_among(prepared->command, "unsubscribe punsubscribe")) {
+    const struct command *command = prepared->command;
+    if (command->group != GROUP_PUBSUB || (command->flags & COMMAND_SUBSCRIBED) == 0) {
         return false;
     }
     if (session->sentinel_subscriber == NULL) {
@@ -121,7 +121,8 @@ bool subscribers_execute(struct connection *connection, const struct prepared *p
         subscribers_note_told(session, worker_view(connection->worker));
         atomic_fetch_or(&session->modes, SESSION_SUBSCRIBED);
     }
-    const bool is_pattern = prepared->command->name[0] == 'p';
+    const bool adds = command->arguments != USES_KEYS_ONLY; /* anybody may unsubscribe */
+    const bool is_pattern = command->name[0] == 'p';
     (adds ? subscribe : unsubscribe)(session->sentinel_subscriber, prepared, is_pattern, writer);
     if (session->sentinel_subscriber->count == 0) {
         subscribers_forget(session);

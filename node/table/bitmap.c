@@ -10,7 +10,7 @@ const struct command bitmap_rows[] = {
      "Reads, sets and increments integers of any width in a string.", "3.2.0", O_N_FIELDS,
      .syntax = "key [(GET encoding offset:int | [OVERFLOW (WRAP | SAT | FAIL)] (SET encoding "
                "offset:int value:int | INCRBY encoding offset:int increment:int)) ...]",
-     .level = 1},
+     .level = 1, .access = UPDATES | KEY_ACCESS | KEY_VARIABLE, .event = "setbit"},
     {"bitfield_ro", -2, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_BITMAP, bitfield_command,
      "Reads integers of any width from a string.", "6.0.0", O_N_FIELDS,
      .syntax = "key [(GET encoding offset:int) ...]", .level = 1},
@@ -18,7 +18,7 @@ const struct command bitmap_rows[] = {
      "Combines strings bit by bit and stores the result.", "2.6.0",
      "O(N*K) where N is the size of the longest string and K the number of keys.",
      .syntax = "(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key key ...",
-     .level = 1},
+     .level = 1, STORES, .event = "set"},
     {"bitpos", -3, READ, ROUTE_SLOT, ONE_KEY, GROUP_BITMAP, bitpos_command,
      "Finds the first bit that is 1, or 0, in a string.", "2.8.7",
      "O(N) where N is the size of the range.",

@@ -44,6 +44,6 @@ const struct command bloom_rows[] = {
      .syntax = "key iterator:int", .level = 3},
     {"torc.bfinsert", 3, WRITE | COMMAND_INTERNAL, ROUTE_SLOT, ONE_KEY, GROUP_BLOOM,
      torc_bfinsert_command, "Inserts the hashes of new items into a Bloom filter.", "8.0.0",
-     "O(N) where N is the number of hashes.", NULL, .level = 3},
+     "O(N) where N is the number of hashes.", .level = 3, .event = "bf.add"},
     {0},
 };

@@ -4,10 +4,10 @@
 
 const struct command export_rows[] = {
     {"replconf", -1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, replconf_command,
-     "Says what SYNC is to send.", "3.0.0", "O(1)", NULL},
+     "Says what SYNC is to send.", "3.0.0", "O(1)", .info = NOSCRIPT | STALE | INFO_ALLOW_BUSY},
     {"sync", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, sync_command,
      "Sends the whole cluster at one moment as an RDB file, as for redis-cli --rdb.", "1.0.0",
-     O_N_KEYS, NULL},
+     O_N_KEYS, .traits = TRAIT_NO_MULTI, .info = NOSCRIPT | INFO_NO_ASYNC_LOADING | INFO_NO_MULTI},
     {"torc.export.begin", 6, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      torc_export_begin_command, "Prepares this node's part of an export.", "7.2.0", "O(1)", NULL,
      .level = 2},

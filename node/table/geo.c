@@ -14,7 +14,8 @@
 const struct command geo_rows[] = {
     {"geoadd", -5, GROW, ROUTE_SLOT, ONE_KEY, GROUP_GEO, geoadd_command,
      "Adds members with their positions to a sorted set.", "3.2.0", O_LOG_EACH,
-     .syntax = "key [NX | XX] [CH] (longitude:double latitude:double member) ...", .level = 1},
+     .syntax = "key [NX | XX] [CH] (longitude:double latitude:double member) ...", .level = 1,
+     .access = UPDATES, .event = "zadd"},
     {"geodist", -4, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, geodist_command,
      "Returns the distance between two members.", "3.2.0", "O(1)",
      .syntax = "key member1 member2 [M | KM | FT | MI]", .level = 1},
@@ -29,7 +30,7 @@ const struct command geo_rows[] = {
      .syntax =
          "key longitude:double latitude:double radius:double (M | KM | FT | MI) [WITHCOORD] "
          "[WITHDIST] [WITHHASH] [COUNT count:int [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-     .level = 1},
+     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore"},
     {"georadius_ro", -6, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, georadius_command,
      "Returns the members within a distance of a point.", "3.2.10", O_AREA,
      .syntax = "key longitude:double latitude:double radius:double (M | KM | FT | MI) [WITHCOORD] "
@@ -40,7 +41,7 @@ const struct command geo_rows[] = {
      "3.2.0", O_AREA,
      .syntax = "key member radius:double (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count:int [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-     .level = 1},
+     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore"},
     {"georadiusbymember_ro", -5, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, georadiusbymember_command,
      "Returns the members within a distance of a member.", "3.2.10", O_AREA,
      .syntax = "key member radius:double (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
@@ -51,6 +52,6 @@ const struct command geo_rows[] = {
      .syntax = "key " AREA "[WITHCOORD] [WITHDIST] [WITHHASH]", .level = 1},
     {"geosearchstore", -8, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_GEO, geosearchstore_command,
      "Stores the members in a circle, a box or a polygon.", "6.2.0", O_AREA,
-     .syntax = "destination:key source:key " AREA "[STOREDIST]", .level = 1},
+     .syntax = "destination:key source:key " AREA "[STOREDIST]", .level = 1, STORES},
     {0},
 };

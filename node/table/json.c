@@ -9,7 +9,7 @@
 
 static const struct command debug_subcommands[] = {
     {"json.debug|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_JSON, json_debug_help_command,
-     "Lists the subcommands.", "8.0.0", "O(1)", NULL, .level = 3},
+     "Lists the subcommands.", "8.0.0", "O(1)", .level = 3, AS_HELP},
     {"json.debug|memory", -3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_JSON,
      json_debug_memory_command, "Returns the bytes that JSON values take in memory.", "8.0.0",
      O_PATH, .syntax = "key [path]", .level = 3},
@@ -44,7 +44,7 @@ const struct command json_rows[] = {
      "Deletes JSON values, or the key.", "8.0.0", O_VALUES, .syntax = "key [path]", .level = 3},
     {"json.forget", -2, WRITE, ROUTE_SLOT, ONE_KEY, GROUP_JSON, json_del_command,
      "Deletes JSON values, or the key; JSON.DEL by another name.", "8.0.0", O_VALUES,
-     .syntax = "key [path]", .level = 3},
+     .syntax = "key [path]", .level = 3, .event = "json.del"},
     {"json.get", -2, READ, ROUTE_SLOT, ONE_KEY, GROUP_JSON, json_get_command,
      "Returns JSON values as text.", "8.0.0", O_VALUES,
      .syntax = "key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]", .level = 3},
@@ -87,9 +87,9 @@ const struct command json_rows[] = {
      "Returns the types of JSON values.", "8.0.0", O_PATH, .syntax = "key [path]", .level = 3},
     {"torc.jsoncheck", -4, GROW | COMMAND_INTERNAL, ROUTE_SLOT, KEY_PATH_VALUE_TRIPLES, GROUP_JSON,
      torc_jsoncheck_command, "Replies as JSON.MSET would, and changes nothing.", "8.0.0", O_VALUES,
-     NULL, .level = 3},
+     .level = 3, .traits = TRAIT_BATCHED},
     {"torc.jsonedit", 3, WRITE | COMMAND_INTERNAL, ROUTE_SLOT, ONE_KEY, GROUP_JSON,
      torc_jsonedit_command, "Applies encoded edits to a JSON document.", "8.0.0",
-     "O(N) where N is the size of the edits.", NULL, .level = 3},
+     "O(N) where N is the size of the edits.", .level = 3, .event = "json.set"},
     {0},
 };

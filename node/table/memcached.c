@@ -5,13 +5,14 @@
 const struct command memcached_rows[] = {
     {"item.flush", 2, WRITE, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, item_flush_command,
      "Deletes all keys of the database, now or later: memcached's flush_all.", "7.0.0", O_N_KEYS,
-     .syntax = "time:int", .level = 3},
+     .syntax = "time:int", .level = 3, .traits = TRAIT_ALL_KEYS,
+     .categories = ACL_KEYSPACE | ACL_DANGEROUS},
     {"item.noop", 1, FAST | LOADING | NO_AUTH, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      item_noop_command,
      "Does nothing: stands for a request that the memcached port answers itself.", "7.0.0", "O(1)",
-     .level = 3},
+     .level = 3, .traits = TRAIT_UNORDERED},
     {"item.stats", -1, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, item_stats_command,
      "Returns the figures of this node as memcached's stats does.", "7.0.0", O_N_CLIENTS,
-     .syntax = "[group]", .level = 3},
+     .syntax = "[group]", .level = 3, .traits = TRAIT_DIAGNOSTIC, .categories = ACL_DANGEROUS},
     {0},
 };

@@ -4,17 +4,21 @@
 
 static const struct command hotkeys_subcommands[] = {
     {"hotkeys|get", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
-     "Returns the keys that used the most CPU time or network bytes.", "8.6.0", O_N_NODES, NULL},
+     "Returns the keys that used the most CPU time or network bytes.", "8.6.0", O_N_NODES,
+     .info = NOSCRIPT | TIP_ANY_OUTPUT | TIP_TO_SPECIAL | TIP_SPECIAL},
     {"hotkeys|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, server_help_command,
-     "Lists the subcommands.", "8.6.0", "O(1)", NULL},
+     "Lists the subcommands.", "8.6.0", "O(1)", AS_HELP},
     {"hotkeys|reset", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
-     "Drops the results of the last tracking session.", "8.6.0", O_N_NODES, NULL},
+     "Drops the results of the last tracking session.", "8.6.0", O_N_NODES,
+     .info = NOSCRIPT | TIP_TO_SPECIAL},
     {"hotkeys|start", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
      "Starts tracking CPU time or network bytes by key.", "8.6.0", O_N_NODES,
      .syntax = "METRICS count:int [CPU] [NET] [COUNT k:int] [DURATION seconds:int] [SAMPLE "
-               "ratio:int] [SLOTS count:int slot:int ...]"},
+               "ratio:int] [SLOTS count:int slot:int ...]",
+     .info = NOSCRIPT | TIP_TO_SPECIAL},
     {"hotkeys|stop", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
-     "Stops tracking and keeps the results.", "8.6.0", O_N_NODES, NULL},
+     "Stops tracking and keeps the results.", "8.6.0", O_N_NODES,
+     .info = NOSCRIPT | TIP_TO_SPECIAL},
     {0},
 };
 

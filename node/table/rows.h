@@ -2,7 +2,9 @@
 #ifndef TORC_NODE_TABLE_ROWS_H
 #define TORC_NODE_TABLE_ROWS_H
 
-#include "node/commands/command.h"
+#include "node/commands/categories.h"
+#include "node/commands/command_info.h"
+#include "node/commands/key_access.h"
 #include "node/requests/fanout/reply_merge.h"
 
 #define COMMAND_FAMILIES(X)                                                                        \
@@ -38,7 +40,7 @@
 #define DECLARE_ROWS(family) extern const struct command family##_rows[];
 COMMAND_FAMILIES(DECLARE_ROWS)
 
-/* The rows have no number: command_table_create gives them one. */
+/* A row names only the fields whose default does not fit: see struct command. */
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"
 
 #define READ COMMAND_READONLY
@@ -71,6 +73,37 @@ COMMAND_FAMILIES(DECLARE_ROWS)
 #define COUNTED_BEHIND_TIMEOUT 3, -1, 1
 #define KEYS_BEFORE_TIMEOUT 1, -2, 1
 #define TARGET_AND_COUNTED 1, -1, 1 /* with COMMAND_KEY_TARGET too */
+
+/* For .access and .access_rest, as in Redis 7.4. */
+#define PEEKS KEY_READ_ONLY /* at the type or size */
+#define READS (KEY_READ_ONLY | KEY_ACCESS)
+#define INSERTS (KEY_READ_WRITE | KEY_INSERT)
+#define UPDATES (KEY_READ_WRITE | KEY_UPDATE)
+#define DELETES (KEY_READ_WRITE | KEY_DELETE) /* a part of the value */
+#define TAKES (DELETES | KEY_ACCESS)
+#define CREATES (KEY_OVERWRITE | KEY_INSERT)
+#define REPLACES (KEY_OVERWRITE | KEY_UPDATE)
+#define REMOVES (KEY_REMOVE | KEY_DELETE) /* the key */
+
+#define STORES .access = REPLACES, .access_rest = READS
+#define MOVES_VALUE .access = TAKES, .access_rest = INSERTS, .traits = TRAIT_MOVES_VALUE
+#define POPS_FIRST .access = TAKES, .traits = TRAIT_POPS_FIRST
+#define AS_HELP .scope = SCOPE_NODE, .traits = TRAIT_UNORDERED, .info = INFO_STALE
+#define SECRETS(...)                                                                               \
+    .secrets = (const struct command_secret[])                                                     \
+    {                                                                                              \
+        __VA_ARGS__,                                                                               \
+        {                                                                                          \
+            0                                                                                      \
+        }                                                                                          \
+    }
+#define NO_EVENT .event = ""
+
+/* For .info. */
+#define NOSCRIPT INFO_NOSCRIPT
+#define STALE INFO_STALE
+#define ON_NODES (TIP_TO_NODES | TIP_ALL_OK)
+#define ON_SHARDS (TIP_TO_SHARDS | TIP_ALL_OK)
 
 #define O_N_ARGUMENTS "O(N) where N is the number of keys given."
 #define O_N_KEYS "O(N) where N is the number of keys of the cluster."

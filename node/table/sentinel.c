@@ -5,7 +5,7 @@
 static const struct command sentinel_subcommands[] = {
     {"sentinel|ckquorum", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      sentinel_ckquorum_command, "Checks that this node reaches a majority of the voters.", "2.8.4",
-     O_N_NODES, .syntax = "master-name", .level = 3},
+     O_N_NODES, .syntax = "master-name", .level = 3, .sentinel = SENTINEL_ALWAYS_SERVES},
     {"sentinel|config", -4, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, sentinel_config_command,
      "Returns the parameters of the sentinel; SET is refused.", "6.2.0", "O(1)",
      .syntax = "GET parameter ...", .level = 3},
@@ -25,7 +25,7 @@ static const struct command sentinel_subcommands[] = {
      sentinel_get_master_addr_command, "Returns the address of the node that the client is to use.",
      "8.0.0", O_N_NODES, .syntax = "primary-name", .level = 3},
     {"sentinel|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, server_help_command,
-     "Lists the subcommands.", "6.2.0", "O(1)", NULL},
+     "Lists the subcommands.", "6.2.0", "O(1)", AS_HELP},
     {"sentinel|info-cache", -2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      sentinel_info_cache_command, "Returns the port and role of the master and its replicas.",
      "3.2.0", O_N_NODES, .syntax = "[master-name ...]", .level = 3},
@@ -80,6 +80,7 @@ static const struct command sentinel_subcommands[] = {
 
 const struct command sentinel_rows[] = {
     {"sentinel", -2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, NULL,
-     "Commands of the Sentinel port.", "2.8.4", O_SUBCOMMAND, sentinel_subcommands},
+     "Commands of the Sentinel port.", "2.8.4", O_SUBCOMMAND, sentinel_subcommands,
+     .sentinel = SENTINEL_SERVES},
     {0},
 };

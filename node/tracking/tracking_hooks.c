@@ -35,10 +35,10 @@ const struct key_listener tracking_listener = {.used = tracking_keys_used,
 static bool keeps_caching(const struct command *command, unsigned modes)
 {
     if ((modes & SESSION_MULTI) != 0) {
-        return command == NULL || !command_is_among(command, "discard exec");
+        return command == NULL || !command_has(command, TRAIT_ENDS_MULTI);
     }
     return command != NULL && (strncmp(command->name, "client|", strlen("client|")) == 0 ||
-                               command_is_among(command, "multi"));
+                               strcmp(command->name, "multi") == 0);
 }
 
 static void refused(struct session *session, const struct command *command)

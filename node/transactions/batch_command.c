@@ -44,10 +44,7 @@ static bool watched_changed(struct call *call, struct batch_reader *reader)
 /* A batch may contain only those internal commands that nodes add to it themselves. */
 static bool is_allowed(const struct command *command)
 {
-    return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == ping_command ||
-           command->handler == torc_clearslot_command || command->handler == torc_dump_command ||
-           command->handler == torc_writeback_command || command->handler == torc_probe_command ||
-           command->handler == torc_jsoncheck_command;
+    return (command->flags & COMMAND_INTERNAL) == 0 || command_has(command, TRAIT_BATCHED);
 }
 
 /* Executes one command of the batch as part of `call`. */

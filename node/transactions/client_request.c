@@ -12,7 +12,7 @@
 static unsigned script_kind_of(const struct command *command)
 {
     return command == NULL || (command->flags & COMMAND_SCRIPT) == 0 ? 0
-           : strstr(command->name, "fcall") != NULL                  ? KIND_FUNCTION
+           : command->state == STATE_FUNCTIONS                       ? KIND_FUNCTION
                                                                      : KIND_SCRIPT;
 }
 

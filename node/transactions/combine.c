@@ -75,7 +75,7 @@ static enum kind kind_of(const struct command *command)
            : combine_msetex_handles(command)             ? KIND_MSETEX
            : command->group == GROUP_JSON                ? KIND_JSON
            : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
-           : strstr(command->name, "pop") != NULL        ? KIND_FIRST
+           : command_has(command, TRAIT_POPS_FIRST)      ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
                                                          : KIND_FETCH;
 }
@@ -436,7 +436,7 @@ static int add_chosen(const struct combine *combine, struct plan *plan)
 
 static enum plan_state next_of_first(struct combine *combine, struct plan *plan, struct buf *reply)
 {
-    const bool sorted = strchr(combine->command->name, 'z') != NULL;
+    const bool sorted = combine->command->group == GROUP_SORTED_SET;
     int result = TORC_OK;
     if (combine->round == 1) {
         if (!answer_without_keys(combine, plan)) {
@@ -512,7 +512,7 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
 
 static int ask_values(struct combine *combine, struct plan *plan)
 {
-    const unsigned rest = key_access_rest(combine->command);
+    const unsigned rest = combine->command->access_rest;
     size_t count = 0;
     int result = TORC_OK;
     for (size_t i = next_key(combine, NO_KEY); i != NO_KEY; i = next_key(combine, i)) {
@@ -524,7 +524,7 @@ static int ask_values(struct combine *combine, struct plan *plan)
     }
     for (size_t i = next_key(combine, NO_KEY); i != NO_KEY && result == TORC_OK;
          i = next_key(combine, i)) {
-        const unsigned access = combine->key_count == 0 ? key_access_first(combine->command) : rest;
+        const unsigned access = combine->key_count == 0 ? combine->command->access : rest;
         combine->keys[combine->key_count++] =
             (struct fetched_key){.key = combine->argv[i],
                                  .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&

@@ -103,7 +103,7 @@ static void write_type(struct buf *out, const struct request *request, const str
                        size_t argc)
 {
     if (!is_group_read(request->command)) {
-        buf_append_text(out, strchr(request->command->name, 'z') != NULL ? "zset" : "list");
+        buf_append_text(out, request->command->group == GROUP_SORTED_SET ? "zset" : "list");
         return;
     }
     struct awaited_group awaited = awaited_group_of(argv, argc);

@@ -12,11 +12,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static struct catalog catalog;
+static const struct command_table *table;
 
 static void check_description(const struct user *user)
 {
-    const struct rule_reader reader = {&catalog, true};
+    const struct rule_reader reader = {table, true};
     struct buf first = {0};
     struct buf second = {0};
     struct user *copy = user_create(BYTES_LITERAL("copy"), 0);
@@ -38,7 +38,7 @@ static void check_description(const struct user *user)
 /* Arguments of ACL SETUSER may contain spaces: here only a space before a sign separates them. */
 static void check_rules(struct bytes input)
 {
-    const struct rule_reader reader = {&catalog, false};
+    const struct rule_reader reader = {table, false};
     struct bytes rules[RULES_MAX];
     size_t count = 0;
     for (size_t i = 1; i < input.size && count < RULES_MAX; i++) {
@@ -63,7 +63,7 @@ static void check_draft(struct draft *draft)
     struct settings *after = NULL;
     if (!draft_failed(draft) && settings_change(draft->settings, draft->settings->number, 1,
                                                 draft->edits, draft->count, &after) == TORC_OK) {
-        struct policy *policy = policy_create(&catalog, after, NULL);
+        struct policy *policy = policy_create(table, after, NULL);
         for (size_t i = 0; i < policy->user_count; i++) {
             assert(policy_user(policy, bytes_of(policy->users[i]->name)) == policy->users[i]);
             check_description(policy->users[i]);
@@ -77,11 +77,11 @@ static void check_draft(struct draft *draft)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct bytes input = {size == 0 ? "" : (const char *)data, size};
-    if (catalog.table == NULL) {
-        catalog_init(&catalog, command_table_create(command_families));
+    if (table == NULL) {
+        table = command_table_create(command_families);
     }
     struct settings *none = settings_create();
-    struct draft file = {.catalog = &catalog, .settings = none};
+    struct draft file = {.table = table, .settings = none};
     struct draft stored = file;
     (void)draft_load(&file, &(struct user_file){.path = "file", .text = input});
     (void)draft_put(&stored, "user:", input, input);

@@ -203,7 +203,7 @@ static bool send_proof(struct seed *seed)
 {
     struct access *access = seed->calls->thread->node->access;
     struct policy *policy = access_policy(access);
-    const struct user *user = seed_login_user(policy, &access->catalog);
+    const struct user *user = seed_login_user(policy, seed->calls->thread->node->commands);
     struct buf format = {0};
     if (user != NULL) {
         const struct password_hash proof = identity_prove(user, user->passwords.count - 1);

@@ -8,8 +8,6 @@
 #include "node/requests/execute/locked_read.h"
 #include "node/store/keys/databases.h"
 
-#include <string.h>
-
 /* A script may read without end. Beyond so many bytes, the key log records only changes. */
 #define LOGGED_READS_BYTES_MAX (4u * 1024 * 1024)
 
@@ -107,64 +105,6 @@ void inner_commands_settle(const struct call *call, bool took_effect)
     } else {
         call_tally_reset(tally);
     }
-}
-
-static bool is_one_of(const struct command *command, const char *const *names)
-{
-    while (*names != NULL && strcmp(command->name, *names) != 0) {
-        names++;
-    }
-    return *names != NULL;
-}
-
-bool command_moves_value(const struct command *command)
-{
-    static const char *const names[] = {"blmove", "brpoplpush", "lmove", "rpoplpush", NULL};
-    return is_one_of(command, names);
-}
-
-/* The commands without keys that have a scope. Those that change a node or a client have none: they
- * could not be undone when the transaction begins again. */
-static const struct scope_row {
-    const char *commands;
-    enum command_scope scope;
-    bool in_scripts;
-} scopes[] = {
-    {"echo ping publish select spublish time unwatch", SCOPE_SLOT, true},
-    {"dbsize flushall flushdb keys randomkey scan pubsub|channels pubsub|numpat pubsub|numsub "
-     "pubsub|shardchannels pubsub|shardnumsub",
-     SCOPE_ALL_NODES, true},
-    {"script|exists", SCOPE_ALL_NODES, false},
-    {"script|load", SCOPE_COORDINATOR, false},
-    {"info lastsave lolwut wait waitaof cluster|keyslot command|count command|docs "
-     "command|getkeys command|getkeysandflags command|info command|list",
-     SCOPE_NODE, true},
-};
-
-static enum command_scope find_scope(const struct command *command, bool in_script)
-{
-    /* An XREAD whose keys were not found only replies what is wrong with its options. */
-    if (command->first_key > 0 || (command->flags & COMMAND_KEY_STREAMS) != 0) {
-        return SCOPE_SLOT;
-    }
-    for (size_t i = 0; i < sizeof(scopes) / sizeof(*scopes); i++) {
-        if (command_is_among(command, scopes[i].commands)) {
-            return in_script && !scopes[i].in_scripts ? SCOPE_NONE : scopes[i].scope;
-        }
-    }
-    return strstr(command->name, "|help") != NULL && (command->flags & COMMAND_ADMIN) == 0
-               ? SCOPE_NODE
-               : SCOPE_NONE;
-}
-
-enum command_scope command_scope(const struct command *command)
-{
-    return find_scope(command, false);
-}
-
-enum command_scope command_scope_in_script(const struct command *command)
-{
-    return find_scope(command, true);
 }
 
 void find_home_key(struct worker *thread, char key[SLOT_KEY_SIZE])

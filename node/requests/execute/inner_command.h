@@ -26,22 +26,7 @@ void inner_command_run_tallied(struct call *call, struct call_tally *tally,
  * a step of a transaction over slots is always dropped: the coordinator counts those commands. */
 void inner_commands_settle(const struct call *call, bool took_effect);
 
-/* True for LMOVE, RPOPLPUSH and their blocking forms. */
-bool command_moves_value(const struct command *command);
-
-/* Where a command is executed if it is part of a transaction or of a script. */
-enum command_scope {
-    SCOPE_NONE,        /* refused in a script; in MULTI, run after the commit: late_commands.h */
-    SCOPE_SLOT,        /* in the slots of its keys; anywhere if it has none */
-    SCOPE_NODE,        /* on the script's node; in MULTI, after the commit */
-    SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
-    SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
-};
 #define NEEDS_PRIMARY_ERROR "ERR a transaction or script with this command cannot run on a replica"
-
-enum command_scope command_scope(const struct command *command);
-/* As command_scope, inside a script, where Redis allows fewer commands. */
-enum command_scope command_scope_in_script(const struct command *command);
 
 /* Makes up a key whose slot can coordinate a transaction that has no keys. Prefers a slot that this
  * node leads and that no other transaction has locked. */

@@ -71,11 +71,6 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
  * replica forwards reads of a key that expires soon, but would still answer for the other keys. */
 static bool ignores_time(const struct execution *execution)
 {
-    static command_handler *const handlers[] = {
-        incr_command,        decr_command,    incrby_command,       decrby_command,
-        incrbyfloat_command, setnx_command,   getset_command,       append_command,
-        setrange_command,    hset_command,    hmset_command,        hsetnx_command,
-        hdel_command,        hincrby_command, hincrbyfloat_command, del_command};
     const struct command *command = execution->command;
     if (command_key_next(command, (size_t)command->first_key) <
             command_keys_end(command, execution->argv, execution->argc) ||
@@ -93,12 +88,8 @@ static bool ignores_time(const struct execution *execution)
     case GROUP_GEO: return true;
     default: break;
     }
-    bool is_listed = execution->argc == 3 &&
-                     (command->handler == set_command || command->handler == mset_command);
-    for (size_t i = 0; i < sizeof(handlers) / sizeof(*handlers) && !is_listed; i++) {
-        is_listed = command->handler == handlers[i];
-    }
-    return is_listed;
+    return command_has(command, TRAIT_TIMELESS) ||
+           (execution->argc == 3 && command->handler == set_command);
 }
 
 bool replica_recall_for(struct worker *thread, struct slot *slot, const struct execution *execution)

@@ -59,8 +59,7 @@ static bool declares_moving_key(const struct key_groups *groups, const struct pr
 
 static bool is_on_all_keys(const struct command *command)
 {
-    return command_is_node_wide(command) || command->handler == swapdb_command ||
-           command->handler == clusterscan_command || command->handler == item_flush_command ||
+    return command_is_node_wide(command) || command_has(command, TRAIT_ALL_KEYS) ||
            (command->group == GROUP_SEARCH && (command->flags & COMMAND_READONLY) != 0);
 }
 

@@ -11,7 +11,6 @@
 #define SECOND_NS UINT64_C(1000000000)
 
 static struct command_table *table;
-static struct catalog catalog;
 static struct policy *policy;
 static struct draft draft;
 
@@ -19,10 +18,10 @@ static struct draft draft;
 static void install(struct settings *settings)
 {
     struct policy *before = policy;
-    policy = policy_create(&catalog, settings, before);
+    policy = policy_create(table, settings, before);
     policy_release(before);
     settings_release(settings);
-    draft = (struct draft){.catalog = &catalog, .settings = policy->settings};
+    draft = (struct draft){.table = table, .settings = policy->settings};
 }
 
 static void setup(void)
@@ -31,7 +30,6 @@ static void setup(void)
         {.name = "get", .arity = 2, .first_key = 1, .last_key = 1, .key_step = 1}, {0}};
     static const struct command *const families[] = {rows, NULL};
     table = command_table_create(families);
-    catalog_init(&catalog, table);
     policy = NULL;
     install(settings_create());
 }

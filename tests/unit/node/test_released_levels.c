@@ -161,11 +161,23 @@ START_TEST(a_released_level_has_the_features_of_its_release)
 }
 END_TEST
 
+/* True if the name is in a list that spaces separate. */
+static bool is_among(const char *name, const char *names)
+{
+    const size_t size = strlen(name);
+    for (const char *at = strstr(names, name); at != NULL; at = strstr(at + 1, name)) {
+        if ((at == names || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* -1 if no release has the command. */
 static int released_level(const struct command *command)
 {
     for (size_t i = 0; i < COUNT(commands); i++) {
-        if (command_is_among(command, commands[i].names)) {
+        if (is_among(command->name, commands[i].names)) {
             return commands[i].level;
         }
     }

@@ -1,55 +1,12 @@
-/* The pure parts of observe/: what is shown of a command, the slow log, spikes and the feed. */
+/* The pure parts of observe/: the slow log, spikes and the feed. */
 #include "node/observe/observe.h"
 
 #include "base/prng.h"
-#include "node/core/shown_command.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define WORDS_MAX 16
-
-static const struct {
-    const char *name, *sent, *shown;
-} examples[] = {
-    {"auth", "AUTH ann pw", "AUTH (redacted) (redacted)"},
-    {"hello", "HELLO 3 aUth ann pw SETNAME x", "HELLO 3 aUth (redacted) (redacted) SETNAME x"},
-    {"acl|setuser", "ACL SETUSER ann >pw", "ACL SETUSER (redacted) (redacted)"},
-    {"acl|dryrun", "ACL DRYRUN ann AUTH pw", "ACL DRYRUN ann AUTH (redacted)"},
-    {"config|set", "CONFIG SET hz 1 RequirePass pw", "CONFIG SET hz 1 RequirePass (redacted)"},
-    {"migrate", "MIGRATE AUTH2 ann pw COPY", "MIGRATE AUTH2 (redacted) (redacted) COPY"},
-    {"set", "SET auth value", "SET auth value"},
-    {"torc.eval", "torc.eval text 1 1 key a caller", "EVAL text 1 key a"},
-    {"torc.fcall.read", "torc.fcall.read f 0 1 key a caller", "FCALL f 0 a"},
-};
-
-START_TEST(commands_are_shown_as_sent_but_for_passwords)
-{
-    const bool internal = strncmp(examples[_i].name, "torc.", 5) == 0;
-    const struct command command = {.name = examples[_i].name,
-                                    .flags = internal ? COMMAND_INTERNAL : 0};
-    struct bytes argv[WORDS_MAX];
-    size_t argc = 0;
-    for (const char *at = examples[_i].sent; *at != '\0'; at += strspn(at, " ")) {
-        argv[argc] = (struct bytes){at, strcspn(at, " ")};
-        at += argv[argc++].size;
-    }
-    struct shown_command shown;
-    struct buf out = {0};
-    char plain[128] = "";
-    ck_assert(shown_command_init(&shown, &command, argv, argc));
-    shown_command_write_quoted(&shown, &out);
-    for (size_t i = 1, size = 0; i < buf_size(&out); i++) {
-        if (buf_head(&out)[i] != '"') {
-            plain[size++] = buf_head(&out)[i];
-        }
-    }
-    ck_assert_str_eq(plain, examples[_i].shown);
-    buf_deinit(&out);
-}
-END_TEST
 
 START_TEST(the_slow_log_is_bounded_and_its_ids_grow)
 {
@@ -122,8 +79,6 @@ int main(void)
 {
     Suite *suite = suite_create("observe");
     TCase *tests = tcase_create("observe");
-    tcase_add_loop_test(tests, commands_are_shown_as_sent_but_for_passwords, 0,
-                        sizeof(examples) / sizeof(examples[0]));
     tcase_add_test(tests, the_slow_log_is_bounded_and_its_ids_grow);
     tcase_add_test(tests, spikes_keep_the_worst_of_the_latest_seconds);
     tcase_add_test(tests, a_monitor_gets_each_line_once_or_learns_of_the_loss);
