@@ -220,7 +220,7 @@ static bool follow_definition(struct cluster_query *query, struct call *call)
         query->definition = index->version;
     }
     catalog_release(index);
-    return is_same || (search_permits(call, query->schema, MAY_READ) && parse(query, call));
+    return is_same || (search_permits(call, query->schema) && parse(query, call));
 }
 
 /* The slot of the key group that has all prefixes of the index; or SLOT_COUNT. */

@@ -2,8 +2,8 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/access/access.h"
 #include "node/commands/call.h"
-#include "node/commands/key_access.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/replies/async_reply.h"
@@ -18,7 +18,8 @@ struct plan {
     unsigned database;
     const struct bytes *argv;
     size_t argc;
-    struct call *call; /* NULL when the change is planned again: its user was checked already */
+    struct call *call; /* NULL when the change is planned again */
+    const struct index_request *request;
     struct reply_writer *reply;
     const struct settings *settings;
     struct buf *edits;
@@ -49,7 +50,7 @@ static bool put_schema(const struct plan *plan, int result, struct schema *schem
     if (result != TORC_OK) {
         return refuse(plan, result == TORC_EINVAL ? error->text : NO_MEMORY_ERROR);
     }
-    const bool is_put = (plan->call == NULL || search_permits(plan->call, schema, MAY_READ)) &&
+    const bool is_put = index_request_is_permitted(plan->request, schema) &&
                         put(plan, DEFINITION_INDEX, schema->name, schema->encoded);
     schema_release(schema);
     return is_put;
@@ -167,8 +168,30 @@ static bool plan_alias_delete(const struct plan *plan)
     return true;
 }
 
+/* Checks the user against the index that the name stands for in the settings that the change is
+ * based on. True also if there is no such index, which the change then reports. */
+static bool may_change(const struct plan *plan, struct bytes name)
+{
+    const struct setting *index = definitions_resolve(plan->settings, plan->database, name);
+    struct schema *schema = NULL;
+    if (index == NULL || plan->request->user == NULL) {
+        return true;
+    }
+    if (schema_decode(index->value, &schema) != TORC_OK) {
+        return refuse(plan, NO_MEMORY_ERROR);
+    }
+    const bool may = index_request_is_permitted(plan->request, schema);
+    schema_release(schema);
+    return may;
+}
+
 static bool plan_edits(const struct plan *plan)
 {
+    const bool has_target = plan->kind == CHANGE_ALIAS_ADD || plan->kind == CHANGE_ALIAS_UPDATE;
+    if ((plan->kind != CHANGE_CREATE && !may_change(plan, plan->argv[1])) ||
+        (has_target && !may_change(plan, plan->argv[2]))) {
+        return false;
+    }
     switch (plan->kind) {
     case CHANGE_CREATE: return plan_create(plan);
     case CHANGE_ALTER: return plan_alter(plan);
@@ -180,8 +203,10 @@ static bool plan_edits(const struct plan *plan)
     return plan_alias_delete(plan);
 }
 
-/* ---- the change; its context has kind u8, database u16, a count u32, and arguments bytes32 ----
- */
+/* ---- the change ---- */
+
+/* Its context has kind u8, database u16, the user's name bytes32 (empty if no checks are needed), a
+ * count u32, and arguments bytes32. */
 
 /* Bases the change on the node's present settings. False after an error. */
 static bool make(struct node *node, struct plan plan, struct shared_change *change)
@@ -195,6 +220,25 @@ static bool make(struct node *node, struct plan plan, struct shared_change *chan
     return is_planned && (!change->edits.failed || refuse(&plan, NO_MEMORY_ERROR));
 }
 
+/* The name may stand for another user's index by now, so the user is checked again. */
+static bool make_as(struct node *node, struct bytes user_name, struct plan plan,
+                    struct shared_change *change)
+{
+    struct policy *policy = access_policy(node->access);
+    const struct index_request request = {
+        .node = node,
+        .user = user_name.size == 0 ? NULL : policy_user(policy, user_name),
+        .invocation = {command_find(node->commands, plan.argv[0]), plan.argv, plan.argc,
+                       (uint16_t)plan.database},
+        .reply = plan.reply};
+    plan.request = &request;
+    const bool is_planned = user_name.size > 0 && request.user == NULL
+                                ? refuse(&plan, "NOPERM the user was deleted")
+                                : make(node, plan, change);
+    policy_release(policy);
+    return is_planned;
+}
+
 static void plan_again(struct node *node, struct shared_change *change)
 {
     struct reply_writer reply = {.out = &change->reply->bytes, .protocol = 2};
@@ -203,6 +247,7 @@ static void plan_again(struct node *node, struct shared_change *change)
     reader_init(&context, buf_bytes(&change->context));
     plan.kind = (enum definition_change)read_u8(&context);
     plan.database = read_u16(&context);
+    const struct bytes user_name = read_bytes32(&context, SIZE_MAX);
     plan.argc = read_u32(&context);
     struct bytes *argv = calloc(plan.argc, sizeof(*argv));
     for (size_t i = 0; argv != NULL && i < plan.argc; i++) {
@@ -211,7 +256,7 @@ static void plan_again(struct node *node, struct shared_change *change)
     plan.argv = argv;
     buf_reset(reply.out, 0);
     const bool is_planned =
-        argv == NULL ? refuse(&plan, NO_MEMORY_ERROR) : make(node, plan, change);
+        argv == NULL ? refuse(&plan, NO_MEMORY_ERROR) : make_as(node, user_name, plan, change);
     free(argv);
     if (is_planned) {
         reply_ok(&reply);
@@ -227,6 +272,8 @@ static bool await_agreement(const struct plan *plan, struct shared_change *chang
 {
     write_u8(&change->context, (uint8_t)plan->kind);
     write_u16(&change->context, (uint16_t)plan->database);
+    const struct user *user = plan->request->user;
+    write_bytes32(&change->context, bytes_of(user == NULL ? "" : user->name));
     write_u32(&change->context, (uint32_t)plan->argc);
     for (size_t i = 0; i < plan->argc; i++) {
         write_bytes32(&change->context, plan->argv[i]);
@@ -242,11 +289,13 @@ static bool await_agreement(const struct plan *plan, struct shared_change *chang
 
 struct shared_change *definition_change_begin(struct call *call, enum definition_change kind)
 {
+    const struct index_request request = index_request_of(call);
     const struct plan plan = {.kind = kind,
                               .database = call->database,
                               .argv = call->argv,
                               .argc = call->argc,
                               .call = call,
+                              .request = &request,
                               .reply = call->reply};
     struct shared_change *change = calloc(1, sizeof(*change));
     if (change == NULL) {

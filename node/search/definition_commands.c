@@ -1,15 +1,12 @@
 /* FT.CREATE, FT.ALTER, FT.DROPINDEX, FT._LIST and the commands on aliases. */
-#include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/key_access.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/search/catalog.h"
 #include "node/search/definition_change.h"
 #include "node/search/definitions.h"
 #include "node/search/delete_documents.h"
-#include "node/search/index_access.h"
 
 static void change_definitions(struct call *call, enum definition_change kind)
 {
@@ -17,21 +14,6 @@ static void change_definitions(struct call *call, enum definition_change kind)
     if (change != NULL) {
         shared_change_post(call->worker->node, change);
     }
-}
-
-/* A user may change only the indexes whose keys it may read. True also if there is no such index,
- * which the change then reports. */
-static bool may_change(struct call *call, struct bytes name)
-{
-    struct search_index *index;
-    const int result = catalog_find_index(call->worker->node, call->database, name, &index);
-    if (result == TORC_ENOMEM) {
-        call_reply_no_memory(call);
-        return false;
-    }
-    const bool may = index == NULL || search_permits(call, index->schema, MAY_READ);
-    catalog_release(index);
-    return may;
 }
 
 void ft_create_command(struct call *call)
@@ -54,29 +36,28 @@ void ft_dropindex_command(struct call *call)
     /* Some releases of redis-py send an empty argument in the place of DD. */
     if (call->argc > 3 || (call->argc == 3 && !deletes && call->argv[2].size > 0)) {
         call_reply_syntax_error(call);
-    } else if (catalog_is_ready(call) && may_change(call, call->argv[1])) {
+    } else if (catalog_is_ready(call)) {
         deletes ? delete_documents_and_drop(call) : change_definitions(call, CHANGE_DROP);
     }
 }
 
 void ft_aliasadd_command(struct call *call)
 {
-    if (catalog_is_ready(call) && may_change(call, call->argv[2])) {
+    if (catalog_is_ready(call)) {
         change_definitions(call, CHANGE_ALIAS_ADD);
     }
 }
 
 void ft_aliasupdate_command(struct call *call)
 {
-    if (catalog_is_ready(call) && may_change(call, call->argv[1]) &&
-        may_change(call, call->argv[2])) {
+    if (catalog_is_ready(call)) {
         change_definitions(call, CHANGE_ALIAS_UPDATE);
     }
 }
 
 void ft_aliasdel_command(struct call *call)
 {
-    if (catalog_is_ready(call) && may_change(call, call->argv[1])) {
+    if (catalog_is_ready(call)) {
         change_definitions(call, CHANGE_ALIAS_DELETE);
     }
 }

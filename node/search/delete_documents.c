@@ -3,7 +3,6 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/commands/key_access.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/commands/shared_change.h"
@@ -255,7 +254,7 @@ void delete_documents_and_drop(struct call *call)
     if (result != TORC_OK) {
         reply_error(call->reply, "%s",
                     result == TORC_ENOTFOUND ? UNKNOWN_INDEX_TO_DROP_ERROR : NO_MEMORY_ERROR);
-    } else if (search_permits(call, index->schema, MAY_WRITE)) {
+    } else if (search_permits_deletion(call, index->schema)) {
         begin(call, index->schema);
     }
     catalog_release(index);

@@ -7,7 +7,8 @@
 
 const struct command search_rows[] = {
     {"ft._list", 1, 0, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_list_command,
-     "Returns the names of the search indexes.", "8.0.0", O_INDEXES, .level = 3, .info = NOSCRIPT},
+     "Returns the names of the search indexes.", "8.0.0", O_INDEXES, .level = 3,
+     .databases = USES_SELECTED, .info = NOSCRIPT},
     {"ft.aggregate", -3, READ, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_aggregate_command,
      "Groups, computes and sorts the hits of a search.", "8.0.0",
      "O(N) where N is the number of hits; O(N*log(N)) for sorting all of them.",
@@ -33,7 +34,7 @@ const struct command search_rows[] = {
     {"ft.dropindex", -2, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_dropindex_command,
      "Drops a search index; with DD, deletes its keys too.", "8.0.0",
      "O(1); with DD, O(N) where N is the number of keys of the cluster.", .syntax = "index [DD]",
-     .level = 3, .categories = ACL_SEARCH, .info = NOSCRIPT},
+     .level = 3, .categories = ACL_SEARCH | ACL_DANGEROUS, .info = NOSCRIPT},
     {"ft.info", 2, READ, ROUTE_LOCAL, NO_KEY, GROUP_SEARCH, ft_info_command,
      "Returns the definition of a search index, and its figures for the whole cluster.", "8.0.0",
      "O(N) where N is the number of nodes and of slots.", .syntax = "index", .level = 3,

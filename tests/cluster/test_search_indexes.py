@@ -178,10 +178,10 @@ def test_a_user_needs_the_prefixes_of_an_index(cluster):
     node = cluster[0]
     ok(node, "FT.CREATE", "secret", "PREFIX", 1, "secret:", "SCHEMA", "a", "TAG")
     ok(node, "FT.ALIASADD", "hidden", "secret")
-    ok(node, "ACL", "SETUSER", "reader", "on", ">word", "%R~doc:*", "+@search")
+    ok(node, "ACL", "SETUSER", "owner", "on", ">word", "~doc:*", "+@search")
     try:
         with node.raw() as raw:
-            raw.command("AUTH", "reader", "word")
+            raw.command("AUTH", "owner", "word")
             assert raw.command("FT.CREATE", "shop", *SCHEMA) == b"OK"
             for words in (("FT.CREATE", "all", "SCHEMA", "a", "TAG"), ("FT.DROPINDEX", "shop", "DD"),
                           ("FT.DROPINDEX", "secret"), ("FT.ALTER", "secret", "SCHEMA", "ADD", "b", "TAG"),
@@ -190,7 +190,7 @@ def test_a_user_needs_the_prefixes_of_an_index(cluster):
                 assert str(raw.command(*words)).startswith("NOPERM"), words
             assert raw.command("FT.DROPINDEX", "shop") == b"OK"
     finally:
-        node.ask("ACL", "DELUSER", "reader")
+        node.ask("ACL", "DELUSER", "owner")
 
 
 def test_definitions_change_after_a_transaction_and_never_in_a_script(cluster):
