@@ -81,13 +81,15 @@ int buf_reserve(struct buf *buf, size_t size)
         capacity = grown(capacity);
     }
     char *data = NULL;
-    /* realloc also copies, and so fills, what was reserved and not written. */
-    if (buf->data != NULL && buf->start == 0 && readable >= buf->capacity / 2) {
+    /* realloc also copies, and so fills, what was reserved and not written. And it would have the
+     * bytes twice for a moment. */
+    if (buf->data != NULL && buf->start == 0 && readable >= buf->capacity / 2 &&
+        readable < CONSUME_SIZE_MIN) {
         data = realloc(buf->data, capacity);
     } else {
         data = malloc(capacity);
         if (data != NULL && readable > 0) {
-            memcpy(data, buf->data + buf->start, readable);
+            bytes_consume(data, buf->data + buf->start, readable);
         }
         if (data != NULL) {
             free(buf->data);

@@ -50,7 +50,7 @@ int calls_search(const struct vector_index *index, struct rows queries, uint32_t
     int error = 0;
     for (size_t i = 0; i < queries.count && error == 0; i++) {
         const struct vector_search search = {
-            .vector = row(queries, i), .k = k, .ef = ef, .work = &WORK_UNLIMITED};
+            .vector = row(queries, i), .k = k, .ef = ef, .meter = &METER_UNLIMITED};
         error = vector_index_search(index, &search, &found);
         struct vector_neighbour neighbour;
         for (size_t rank = 0; buf_size(&found) > 0; rank++) {

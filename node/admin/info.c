@@ -440,6 +440,8 @@ static void write_torc_view(struct buf *out, struct node *node)
         view == NULL ? node->config.copies : (unsigned)view->copies,
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
+    buf_append_format(out, "worker_overrun_steps:%llu\r\n",
+                      (unsigned long long)atomic_load(&node->overrun_max));
     const struct wait_log *waits = &node->control->wait_log;
     const uint64_t lacking = atomic_load(&waits->lacking_bytes);
     buf_append_format(out, "memory_lacking_bytes:%llu\r\n", (unsigned long long)lacking);

@@ -11,6 +11,61 @@
 
 #include <assert.h>
 
+bool call_is_read(const struct call *call)
+{
+    const unsigned flags = COMMAND_READONLY | COMMAND_INTERNAL | COMMAND_BATCH | COMMAND_SCRIPT;
+    return call->command != NULL && (call->command->flags & flags) == COMMAND_READONLY;
+}
+
+/* Only a helper can wait for memory. */
+static bool lacks_room(const struct call *call, enum meter_need need, uint64_t bytes)
+{
+    return call->under_pressure && need >= METER_MEMORY &&
+           buf_size(call->reply->out) + bytes >= METER_BYTES_SMALL;
+}
+
+bool call_check(struct meter *meter, enum meter_need need, uint64_t bytes)
+{
+    struct call *call = call_of_meter(meter);
+    if (need == METER_REPLY && (!call_is_read(call) || call->keys == NULL)) {
+        return true;
+    }
+    const bool is_long = need == METER_REPLY
+                             ? bytes > CALL_METER_STEPS * METER_STEP_BYTES + METER_BYTES_SMALL
+                             : need != METER_PROGRESS && meter->steps_left < 0;
+    if (call->may_defer && (is_long || lacks_room(call, need, bytes))) {
+        call->outcome = CALL_TAKES_LONG;
+        meter->steps_left = -1;
+        return false;
+    }
+    if (meter->steps_left < 0) {
+        call->overrun += (uint64_t)-meter->steps_left;
+        meter->steps_left = 0;
+    }
+    return true;
+}
+
+bool call_must_stop(struct call *call, enum meter_need need, uint64_t bytes, bool is_long)
+{
+    struct meter *meter = call_meter(call);
+    /* A write may have begun to change its key, trusting an earlier answer. So it goes to a helper
+     * only for work that is long by itself, and stops there only for memory. */
+    const bool goes_on =
+        call->may_defer ? !is_long && !lacks_room(call, need, bytes) : need == METER_STEPS;
+    if (goes_on && !call_is_read(call)) {
+        need = METER_PROGRESS;
+    } else if (is_long && meter->steps_left >= 0) {
+        meter->steps_left = -1;
+    }
+    return !meter->check(meter, need, bytes);
+}
+
+bool call_defer_memory(struct call *call, uint64_t bytes)
+{
+    call->meter.steps_left -= (int64_t)(bytes / METER_STEP_BYTES);
+    return call_must_stop(call, METER_MEMORY, bytes, bytes / CALL_STEP_BYTES > CALL_STEPS_MAX);
+}
+
 bool call_may_not_tidy(const struct call *call)
 {
     return call->from_replica || call->must_wait != NULL ||

@@ -13,6 +13,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 #include "node/commands/key_events.h"
 #include "node/commands/key_log.h"
 #include "node/resp/reply.h"
@@ -72,8 +73,6 @@ struct large_value {
     struct bytes stays;   /* a stored value, likewise unchanged; for the next call_effect */
     struct bytes effect;  /* set by call_effect: bytes that call->effects lacks, ... */
     size_t effect_at;     /* ... and where they belong in it: see struct effects */
-    /* Waits for room for a copy; false: there is none. NULL: there always is. See headroom.h. */
-    bool (*make_room)(struct call *call, uint64_t size);
 };
 
 /*
@@ -102,6 +101,8 @@ struct call {
     struct buf *effects;        /* RESP commands for the replicas; NULL if there are no replicas */
     const struct key_events *events; /* NULL: nobody wants any */
     const struct copy *copy;         /* of the command's slot, locked; NULL if `keys` is */
+    struct meter meter;              /* see call_defer; zeroed if nobody has set it up */
+    uint64_t overrun;                /* steps beyond a worker's limit, where it could not stop */
     struct key_log log;              /* has no buffer if no listener needs the keys */
     uint64_t changes;                /* number of effects; if > 0, the slot's sequence grows */
     uint64_t hits, misses;           /* of keys that were looked up to be read */
@@ -116,6 +117,8 @@ struct call {
     bool no_touch;          /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;         /* see call_defer */
     bool under_pressure;    /* the node is short of memory: see call_defer_copy */
+    bool copies_values;     /* on a helper: the reply only copies what call_defer_copy announced */
+    bool is_sizing;         /* see call_defer_copy */
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
     bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
@@ -278,43 +281,73 @@ void call_effect_delete(struct call *call, struct bytes key);
  * one of the `count` keys from argument `first` on holds a value of that type. */
 void call_wait(struct call *call, size_t first, size_t count, enum object_type type);
 
-/*
- * Moves long work to a helper thread. A handler calls this before it changes anything. Each of the
- * `steps` is one member to look at, or CALL_STEP_BYTES of a string. True: the work would keep other
- * clients waiting. The handler must return at once, without a change, and is called again on
- * another thread. What it has replied so far is dropped.
- */
+/* ---- the meter ---- */
+
 #ifndef CALL_STEPS_MAX      /* the simulator lowers the limit, so that helpers run more commands */
-#define CALL_STEPS_MAX 8192 /* about a millisecond */
+#define CALL_STEPS_MAX 8192 /* members that a worker looks at for one request: about 1 ms */
 #endif
+#define CALL_METER_STEPS ((int64_t)CALL_STEPS_MAX * METER_MEMBER_STEPS)
 #define CALL_UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
-#define CALL_STEP_BYTES 128
+#define CALL_STEP_BYTES (METER_MEMBER_STEPS * METER_STEP_BYTES)
+
+static inline struct call *call_of_meter(struct meter *meter)
+{
+    return (struct call *)(void *)((char *)meter - offsetof(struct call, meter));
+}
+/* The check of a meter on a worker. For helpers, see core/headroom.h. */
+bool call_check(struct meter *meter, enum meter_need need, uint64_t bytes);
+/* For code that spends steps as it goes. Its handler must not have changed anything, and must
+ * return at once if the meter stops it. */
+static inline struct meter *call_meter(struct call *call)
+{
+    if (TORC_UNLIKELY(call->meter.check == NULL)) {
+        call->meter = (struct meter){CALL_METER_STEPS, call_check};
+    }
+    return &call->meter;
+}
+/* True for a client's single read. The meter may stop it anywhere, also as its reply grows. */
+bool call_is_read(const struct call *call);
+/* For the functions below, once they have subtracted the steps. */
+bool call_must_stop(struct call *call, enum meter_need need, uint64_t bytes, bool is_long);
+
+/*
+ * Announces work, before the handler changes anything. Each of the `steps` is one member to look
+ * at. True: the handler must return at once, and what it has replied is dropped. On a worker that
+ * means that the request would keep others waiting, and a helper executes it again. On a helper the
+ * request fails.
+ *
+ * The steps of a read add up, and so do those of all commands in a transaction or a script.
+ */
 static inline bool call_defer(struct call *call, uint64_t steps)
 {
-    if (TORC_LIKELY(steps <= CALL_STEPS_MAX) || !call->may_defer) {
-        return false;
-    }
-    call->outcome = CALL_TAKES_LONG;
-    return true;
+    const bool is_long = steps > CALL_STEPS_MAX;
+    call->meter.steps_left -= is_long ? CALL_METER_STEPS + 1 : (int64_t)steps * METER_MEMBER_STEPS;
+    return TORC_UNLIKELY(is_long || call->meter.steps_left < 0) &&
+           call_must_stop(call, METER_STEPS, 0, is_long);
 }
 static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 {
     return call_defer(call, bytes / CALL_STEP_BYTES);
 }
-/* As call_defer, for bytes that the handler is about to copy into the reply or into another key.
- * Only a helper can wait for memory, so when memory is short, even small replies are deferred to a
- * helper. On a helper, true means that --memory has no room for the bytes. */
-#define CALL_REPLY_SMALL (16u * 1024)
+/* As call_defer, for working memory: a result that the handler computes, or a table to compute it
+ * in. Past its allowance the request fails. */
+bool call_defer_memory(struct call *call, uint64_t bytes);
+/*
+ * As call_defer, for stored data that the handler is about to copy into the reply or into another
+ * key. Keys are evicted to make room for it. Only a helper can wait for that, so when memory is
+ * short, even small replies go to a helper.
+ *
+ * If it sets call->is_sizing, a handler that has more to copy goes on to announce all of it. So a
+ * reply that can never fit is refused before a key is evicted.
+ */
 static inline bool call_defer_copy(struct call *call, uint64_t bytes)
 {
-    if (TORC_LIKELY(call->large == NULL || call->large->make_room == NULL)) {
-        const bool must_wait = TORC_UNLIKELY(call->under_pressure) &&
-                               buf_size(call->reply->out) + bytes >= CALL_REPLY_SMALL;
-        return call_defer_bytes(call, must_wait ? UINT64_MAX : bytes);
-    }
-    call->outcome = call->large->make_room(call, bytes) ? CALL_REPLIED : CALL_TAKES_LONG;
-    return call_is_deferred(call);
+    call->meter.steps_left -= (int64_t)(bytes / METER_STEP_BYTES);
+    return TORC_UNLIKELY(call->meter.steps_left < 0 || call->large != NULL ||
+                         call->under_pressure) &&
+           call_must_stop(call, METER_COPY, bytes, bytes / CALL_STEP_BYTES > CALL_STEPS_MAX);
 }
+
 /* True if the next effect need not copy this argument. */
 bool call_may_refer_to(const struct call *call, struct bytes argument);
 

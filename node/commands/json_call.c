@@ -11,7 +11,7 @@ void json_call_init(struct json_call *json, struct call *call)
 {
     json->call = call;
     json->mark = reply_mark(call);
-    json->steps_left = call->may_defer ? CALL_STEPS_MAX : JSON_PATH_STEPS_MAX;
+    json->budget = (struct json_budget){JSON_PATH_STEPS_MAX, call_meter(call)};
     json->bytes_spent = 0;
     json->object = NULL;
     json->has_path = false;
@@ -72,29 +72,33 @@ bool json_call_fail(struct json_call *json, int result)
 
 /* ---- limits ---- */
 
+/* No text of a document is so many times larger than the document, unless it is indented. */
+#define TEXT_EXPANSION_MAX 8
+
 static bool run_out_of_steps(struct json_call *json)
 {
-    return !call_defer(json->call, UINT64_MAX) &&
+    return json->call->meter.steps_left >= 0 &&
            json_call_refuse(json, "ERR the path takes too much work");
 }
 
 bool json_call_spend(struct json_call *json, uint64_t steps)
 {
-    if (steps > json->steps_left) {
-        return run_out_of_steps(json);
-    }
-    json->steps_left -= steps;
-    return true;
+    return json_budget_spend(&json->budget, steps) || run_out_of_steps(json);
 }
 
 bool json_call_spend_bytes(struct json_call *json, uint64_t size)
 {
+    struct call *call = json->call;
     json->bytes_spent += size;
-    if (json->bytes_spent >= CALL_REPLY_SMALL &&
-        json->bytes_spent > keyspace_allocation_max(json->call->keys)) {
+    if (json->bytes_spent >= METER_BYTES_SMALL &&
+        json->bytes_spent > keyspace_allocation_max(call->keys)) {
         return json_call_refuse(json, "OOM the result is too large for 'maxmemory'");
     }
-    return json_call_spend(json, size / JSON_STEP_BYTES) && !call_defer_copy(json->call, size);
+    const bool is_copy =
+        json->match_count <= 1 && (!call_is_read(call) || json->object == NULL ||
+                                   size / TEXT_EXPANSION_MAX <= json_size(json_root(json->object)));
+    return json_call_spend(json, size / JSON_STEP_BYTES) &&
+           (is_copy ? !call_defer_copy(call, size) : meter_reserve(&call->meter, size));
 }
 
 /* ---- arguments ---- */
@@ -178,17 +182,10 @@ struct collector {
     bool has_ended; /* the command */
 };
 
-/* Of the most that a command may allocate. Keys are evicted for the matches, and their edits take
- * several times as much again. */
-#define MATCHES_SHARE 8
-
 static bool grow_matches(struct json_call *json)
 {
     const size_t size = json->match_capacity * sizeof(*json->matches);
-    if (2 * size > keyspace_allocation_max(json->call->keys) / MATCHES_SHARE) {
-        return json_call_refuse(json, "OOM the path has too many matches for 'maxmemory'");
-    }
-    if (size >= CALL_REPLY_SMALL && call_defer_copy(json->call, size)) {
+    if (!meter_reserve(&json->call->meter, 2 * size)) {
         return false;
     }
     const bool is_inline = json->matches == json->inline_matches;
@@ -217,7 +214,7 @@ bool json_call_match(struct json_call *json, enum json_matching matching)
 {
     struct collector collector = {.json = json, .wants_more = matching != JSON_MATCH_FIRST};
     const int result = (matching == JSON_MATCH_PARENTS ? json_path_find_parents : json_path_find)(
-        &json->path, json_root(json->object), &json->steps_left, collect, &collector);
+        &json->path, json_root(json->object), &json->budget, collect, &collector);
     if (collector.has_ended || result == TORC_OK) {
         return !collector.has_ended;
     }
@@ -275,10 +272,14 @@ bool json_call_reply_text(struct json_call *json, json_text_source *source, cons
     if (size > REQUEST_BULK_SIZE_MAX) {
         return json_call_fail(json, TORC_ETOOBIG);
     }
-    if (size / JSON_STEP_BYTES > json->steps_left) {
-        return run_out_of_steps(json);
+    /* A worker measures no more of the text than it may write. */
+    const uint64_t steps_left = json->call->may_defer
+                                    ? (uint64_t)json->call->meter.steps_left / METER_MEMBER_STEPS
+                                    : json->budget.steps_left;
+    if (size / JSON_STEP_BYTES > steps_left) {
+        return !call_defer(json->call, UINT64_MAX) && run_out_of_steps(json);
     }
-    const uint64_t affordable = (json->steps_left + 1) * JSON_STEP_BYTES;
+    const uint64_t affordable = (steps_left + 1) * JSON_STEP_BYTES;
     struct json_writer writer;
     json_writer_init(&writer, NULL, NULL);
     writer.size_max = affordable < REQUEST_BULK_SIZE_MAX ? affordable : REQUEST_BULK_SIZE_MAX;
@@ -325,7 +326,7 @@ bool json_call_will_edit(struct json_call *json, size_t count, size_t size)
     }
     /* Memory for the value and its effect is already reserved if there is only one edit. */
     const uint64_t memory = count > 1 ? EDIT_COPIES * all : all;
-    return memory < CALL_REPLY_SMALL ||
+    return memory < METER_BYTES_SMALL ||
            (json_call_spend(json, all / JSON_STEP_BYTES) && !call_defer_copy(json->call, memory));
 }
 

@@ -21,8 +21,8 @@
 /* Must not be moved. */
 struct json_call {
     struct call *call;
-    size_t mark;          /* where the reply begins */
-    uint64_t steps_left;  /* of work, until the call is deferred or refused */
+    size_t mark; /* where the reply begins */
+    struct json_budget budget;
     uint64_t bytes_spent; /* see json_call_spend_bytes */
     struct bytes key;
     uint64_t hash;

@@ -197,7 +197,7 @@ void json_mget_command(struct call *call)
     const size_t end = call->argc - 1;
     if (json_call_spend(&json, end) && json_call_parse_path(&json, end)) {
         reply_array(call->reply, end - 1);
-        for (size_t i = 1; i < end && reply_for_key(&json, i); i++) {
+        for (size_t i = 1; i < end && (reply_for_key(&json, i) || call->is_sizing); i++) {
         }
     }
     json_call_deinit(&json);

@@ -167,7 +167,9 @@ static void reply_several(struct call *call, const struct object *object,
     struct draw_writer writer = {call->reply, draw};
     size_t total = source_count(object, source);
     size_t count = draw->repeated || draw->count < total ? draw->count : total;
-    if (total > 0 && defer_members(call, object, count, total)) {
+    /* A reply that repeats members is more than a copy of the value, so it is working memory. */
+    if (total > 0 &&
+        (count > total ? call_defer(call, count) : defer_members(call, object, count, total))) {
         return;
     }
     size_t mark = reply_mark(call);

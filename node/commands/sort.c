@@ -156,7 +156,8 @@ static bool read_source(struct slot_sort *sort)
     }
     const bool down = sorting->unsorted && sorting->descending;
     if (call_defer(call, count * (ELEMENT_STEPS + sorting_get_count(sorting))) ||
-        defer_members(call, source, count, total) || !sorting_reserve(sorting, call, count)) {
+        (count > 0 && call_defer_memory(call, object_members_memory(source, count, total))) ||
+        !sorting_reserve(sorting, call, count)) {
         return false;
     }
     if (count > 0) {

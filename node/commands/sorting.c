@@ -71,7 +71,7 @@ size_t sorting_window(const struct sorting *sorting, size_t total, size_t *first
 bool sorting_reserve(struct sorting *sorting, struct call *call, size_t count)
 {
     const size_t size = (count + 1) * sizeof(*sorting->items);
-    return allocation_ok(call, size) && !call_defer_copy(call, size) &&
+    return allocation_ok(call, size) && !call_defer_memory(call, size) &&
            memory_ok(call, (sorting->items = malloc(size)) != NULL);
 }
 
@@ -191,7 +191,7 @@ static bool result_ok(struct call *call, uint64_t size)
                     SORT_RESULT_SIZE_MAX >> 20);
         return false;
     }
-    return allocation_ok(call, size) && !call_defer_copy(call, size);
+    return allocation_ok(call, size) && !call_defer_memory(call, size);
 }
 
 bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lookup, void *context)

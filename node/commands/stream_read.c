@@ -107,7 +107,7 @@ static void read_sources(struct call *call, const struct reading *reading)
             call_miss(call, call->argv[options->first + i]);
         }
     }
-    if (call_defer(call, steps)) {
+    if (call_defer_copy(call, steps * CALL_STEP_BYTES)) {
         return;
     }
     if (found == 0) {

@@ -22,16 +22,15 @@ void get_command(struct call *call)
 
 void mget_command(struct call *call)
 {
-    size_t mark = reply_mark(call);
+    if (call_defer(call, call->argc)) {
+        return;
+    }
     reply_array(call->reply, call->argc - 1);
     for (size_t i = 1; i < call->argc; i++) {
-        if (call_defer_bytes(call, reply_mark(call) - mark)) {
-            return;
-        }
         struct object *object = call_find_read(call, call->argv[i], key_argument_hash(call, i, 1));
         if (object == NULL || object_type(object) != OBJECT_STRING) {
             reply_null(call->reply);
-        } else if (!reply_string_or_defer(call, object)) {
+        } else if (!reply_string_or_defer(call, object) && !call->is_sizing) {
             return;
         }
     }

@@ -104,7 +104,7 @@ void lcs_command(struct call *call)
         return;
     }
     const uint64_t memory = subsequence_memory(texts[0].size, texts[1].size);
-    if (!allocation_ok(call, memory) || call_defer_copy(call, memory + texts[1].size)) {
+    if (!allocation_ok(call, memory) || call_defer_memory(call, memory + texts[1].size)) {
         return;
     }
     struct subsequence common;

@@ -160,7 +160,7 @@ static int put(struct gathering *gathering, struct zset_entry entry, bool is_new
 {
     gathering->unreserved += is_new ? entry.member.size + MEMBER_COST : 0;
     if (gathering->unreserved >= RESERVE_STEP) {
-        if (call_defer_copy(gathering->call, gathering->unreserved)) {
+        if (call_defer_memory(gathering->call, gathering->unreserved)) {
             return TORC_ENOMEM;
         }
         gathering->unreserved = 0;

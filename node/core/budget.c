@@ -7,6 +7,9 @@
 #define DATA_SHARE_MIN 8   /* keys get at least 1/8 of --memory, whatever the overhead */
 #define UNDER_SHARE_MAX 16 /* the overhead may be below 0 by 1/16 of --memory */
 #define SINGLE_PERCENT 80  /* of the led slots' part: limit for one request or allocation */
+/* Of the led slots' part. The promise is a sixteenth, and work also raises the overhead a little.
+ */
+#define SPARE_SHARE 20
 #define ALLOWANCE_PERCENT 2
 #define VICTIM_TIMES 4 /* no value is evicted for a need of less than a quarter of its size */
 
@@ -58,6 +61,12 @@ static int64_t buffers_in_margin(const struct books *books)
     return smaller(books->balance[ACCOUNT_CLIENT_BUFFERS], margin(books, MARK_FULL));
 }
 
+/* So does working memory, which must not get the writes of others refused. */
+static int64_t work_in_margin(const struct books *books)
+{
+    return smaller(books->balance[ACCOUNT_WORK], margin(books, MARK_FULL));
+}
+
 /* What primaries are sending, and will become copied slots. */
 static int64_t arriving(const struct books *books)
 {
@@ -67,7 +76,8 @@ static int64_t arriving(const struct books *books)
 /* Requests and replies, whose bytes will be free again soon. */
 static int64_t passing(const struct books *books)
 {
-    return sum(books, 0, ACCOUNT_SNAPSHOT) - arriving(books) - buffers_in_margin(books);
+    return sum(books, 0, ACCOUNT_SNAPSHOT) - arriving(books) - buffers_in_margin(books) -
+           work_in_margin(books);
 }
 
 /* Overhead that is new, such as that of a script's strings, or of many new connections. */
@@ -290,14 +300,29 @@ static bool is_within_bound(const struct books *books, const struct budget_waite
 
 static int64_t evictable_here(const struct books *books, const struct need *need)
 {
-    return books->may_evict ? larger(books->led - books->stock.protected_led - need->spared, 0) : 0;
+    const int64_t part = led_part(books, MARK_LIMIT, books->stock.led_permille);
+    const int64_t kept = larger(books->stock.protected_led + need->spared,
+                                need->is_work ? part - part / SPARE_SHARE : 0);
+    return books->may_evict ? larger(books->led - kept, 0) : 0;
+}
+
+static int64_t spare_keys(const struct books *books)
+{
+    return evictable_here(books, &(struct need){.is_work = true});
 }
 
 static int64_t evictable_elsewhere(const struct books *books, const struct need *need)
 {
     const int64_t copied = books->kept - books->led - books->stock.protected_copied;
     const int64_t bytes = need->may_ask ? copied : smaller(copied, copied_excess(books, true));
-    return books->may_evict && books->may_ask ? larger(bytes, 0) : 0;
+    return books->may_evict && books->may_ask && !need->is_work ? larger(bytes, 0) : 0;
+}
+
+bool budget_work_fits(const struct books *books, int64_t bytes)
+{
+    const int64_t taken =
+        books->kept + books->overhead + sum(books, ACCOUNT_EFFECTS, ACCOUNT_SNAPSHOT);
+    return books->limit == 0 || taken - spare_keys(books) + bytes <= mark(books, MARK_FULL);
 }
 
 bool budget_could_fit(const struct books *books, struct need need)
@@ -510,16 +535,24 @@ static void review_queue(struct books *books, struct budget_queues *queues, enum
     }
 }
 
-/* Evicts for bytes that came without a reservation, such as messages that nobody reads. */
+/* Evicts for bytes that came without a reservation. Only those of clients and peers, such as
+ * messages that nobody reads, may cost more than the spare keys: their accounts have bounds. */
 static void plan_for_unreserved(const struct books *books, struct pass *pass)
 {
+    const int64_t work = books->balance[ACCOUNT_WORK];
     const int64_t excess = lasting(books) - buffers_in_margin(books) -
                            mark(books, books->is_lenient ? MARK_FULL : MARK_BUSY);
+    const int64_t bounded =
+        passing(books) - books->balance[ACCOUNT_COPIES] - (work - work_in_margin(books));
     /* A small spike is left to the average: evicting leaves unused pages, which would raise it. */
-    const int64_t cause = passing(books) - books->balance[ACCOUNT_COPIES] +
-                          larger(spike(books) - margin(books, MARK_BUSY), 0);
+    const int64_t unexplained = larger(spike(books) - margin(books, MARK_BUSY), 0);
+    const int64_t spared =
+        smaller(smaller(excess, bounded + work + unexplained), spare_keys(books));
+    const int64_t forced = smaller(excess - work - unexplained, bounded);
+    const bool is_forced = lasting(books) - work - unexplained > mark(books, MARK_FULL);
     const int64_t here = evictable_here(books, &(struct need){0});
-    pass->plan.evict = larger(pass->plan.evict, smaller(smaller(excess, cause), here));
+    pass->plan.evict =
+        larger(pass->plan.evict, smaller(larger(spared, is_forced ? forced : 0), here));
 }
 
 struct room_plan budget_review(struct books *books, struct budget_queues *queues,

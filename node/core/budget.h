@@ -12,6 +12,10 @@
  *
  * All other large things are in *accounts*. They come and go quickly, so they first use the margin
  * up to MARK_FULL. Keys are evicted only for bytes that do not fit there, and only if that helps.
+ *
+ * Working memory, and growth that no account explains, cannot be judged in advance. They get only
+ * the *spare* keys: those above 95 % of the led slots' part. That line does not move when keys are
+ * evicted, so work that is repeated gains nothing from its last try.
  */
 #ifndef TORC_NODE_CORE_BUDGET_H
 #define TORC_NODE_CORE_BUDGET_H
@@ -51,6 +55,7 @@ enum account {
     ACCOUNT_REFILLS,  /* the part of large slots that has yet to arrive; refused, never queued */
     ACCOUNT_REPLIES,  /* replies that clients have not read yet: see requests/replies/unread.h */
     ACCOUNT_OUTGOING, /* replies on their way from a helper, or to another node */
+    ACCOUNT_WORK,     /* working memory of commands: see headroom.h */
 
     /* No key is evicted for the last accounts. They get free memory and a small allowance. */
     ACCOUNT_SNAPSHOT, /* old values that an export has yet to read: see replicas/snapshot.h */
@@ -146,6 +151,7 @@ struct need {
     bool is_stored; /* it will become a value in a led slot */
     bool certain;   /* it cannot be refused: it goes on when no more room can be made */
     bool may_ask;   /* even copied slots within their part may be evicted for it */
+    bool is_work;   /* only spare keys may be evicted for it */
     bool is_reply;  /* it also waits until clients have read earlier replies */
     bool is_local;  /* such a reply also waits for replies to other nodes; a link must not */
 };
@@ -192,6 +198,9 @@ struct room_plan budget_review(struct books *books, struct budget_queues *queues
                                struct review review);
 /* True if eviction could make room for so many more bytes. For work that asks in several steps. */
 bool budget_could_fit(const struct books *books, struct need need);
+/* True if ACCOUNT_WORK may grow by so many bytes. Its allowance is the free memory, the margin, and
+ * the room of the spare keys. */
+bool budget_work_fits(const struct books *books, int64_t bytes);
 /* The most that an account with a queue may have; one large request may have more. */
 int64_t budget_bound(int64_t limit, enum account account);
 /* The size of the process once all reservations are used. */

@@ -4,16 +4,51 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/key_watch.h"
+#include "node/core/helpers.h"
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
+#include "node/os/allocator.h"
+#include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the allowed overshoot */
+/* Working memory that is never refused, so that small work goes on beside large work: so much, or
+ * 1 % of --memory. A worker allows about as much. */
+#ifndef WORK_FREE_BYTES
+#define WORK_FREE_BYTES (1024 * 1024)
+#endif
+#define HELPER_STEPS 8192 /* between two checks: 0.2 ms, or 128 KiB */
+#define REQUEST_COPIES 4  /* a script's argument is in Lua, in a command, a key and an effect */
+#define ARGUMENT_BYTES 64 /* what an argument takes besides its bytes, in Lua or in a value */
+#define VALUE_COPIES 3    /* a value that a script returns is in Lua, and in two replies */
 
-static uint64_t small_size(const struct node *node)
+#define ABANDONED_ERROR "ERR the command was ended, because its client has gone"
+
+static int64_t larger(int64_t a, int64_t b)
 {
-    return ledger_mark(node, MARK_LIMIT) / 100 * SMALL_PERCENT;
+    return a > b ? a : b;
 }
+
+static int64_t limit_of(const struct worker *thread)
+{
+    return (int64_t)ledger_mark(thread->node, MARK_LIMIT);
+}
+
+static int64_t small_size(const struct worker *thread)
+{
+    return limit_of(thread) / 100 * SMALL_PERCENT;
+}
+
+/* Returns `goes_on`. The first refusal stands. */
+static bool refuse_unless(struct worker *helper, bool goes_on, const char *error)
+{
+    if (!goes_on && helper->headroom.refusal == NULL) {
+        helper->headroom.refusal = error;
+    }
+    return goes_on;
+}
+
+/* ---- waiting for room ---- */
 
 /* Keys may have been evicted for a large request at its door. That must not be in vain, so its
  * copies may also take the room of copied slots. */
@@ -28,43 +63,55 @@ static struct need need_for(const struct node *node, uint64_t size, uint64_t kep
                          .may_ask = admitted >= BUDGET_LARGE};
 }
 
+/* Call it when the copies that the thread has asked for are made. */
+static void pass_turn(struct worker *thread)
+{
+    struct reservation *made = &thread->headroom.reservation;
+    if (made->bytes > 0) {
+        ledger_grow(thread->node, made->bytes);
+        ledger_release(thread->node, made);
+    }
+}
+
 static bool await_room(struct worker *helper, struct need need)
 {
-    struct node *node = helper->node;
     struct headroom *headroom = &helper->headroom;
-    const int64_t small = (int64_t)small_size(node);
+    const int64_t small = small_size(helper);
     headroom->unasked += (uint64_t)need.bytes;
-    if (small == 0 || headroom->unasked < CALL_REPLY_SMALL) {
+    if (small == 0 || headroom->unasked < METER_BYTES_SMALL) {
         return true;
     }
-    if ((int64_t)headroom->unasked > small) {
+    if (need.is_work || (int64_t)headroom->unasked > small) {
+        need.bytes = need.is_work ? (int64_t)headroom->unasked : larger(need.bytes, small);
         headroom->unasked = 0;
-        headroom_pass_turn(helper);
-        need.bytes = need.bytes > small ? need.bytes : small;
-    } else if (need.is_reply && ledger_is_under_pressure(&node->ledger)) {
+        pass_turn(helper);
+    } else if (need.is_reply && ledger_is_under_pressure(&helper->node->ledger)) {
         need.bytes = 0; /* the overshoot is used up, perhaps by earlier replies */
     } else {
         return true;
     }
     struct ledger_waiter waiter = {0};
-    return ledger_reserve(helper, &headroom->reservation, &waiter, need) == ROOM_GRANTED;
+    const enum room room = ledger_reserve(helper, &headroom->reservation, &waiter, need);
+    return refuse_unless(helper, room == ROOM_GRANTED,
+                         need.is_work ? WORKING_MEMORY_ERROR : HEADROOM_ERROR);
 }
 
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept)
 {
-    if (thread->is_helper && !thread->headroom.refused) {
-        thread->headroom.refused = !await_room(thread, need_for(thread->node, size, kept));
-    }
-    return !thread->headroom.refused;
+    return thread->headroom.refusal == NULL &&
+           (!thread->is_helper || await_room(thread, need_for(thread->node, size, kept)));
+}
+
+static bool could_fit(struct worker *helper, uint64_t size, uint64_t kept)
+{
+    const struct books books = ledger_books(helper->node);
+    return (int64_t)size <= small_size(helper) ||
+           budget_could_fit(&books, need_for(helper->node, size, kept));
 }
 
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
 {
-    struct node *node = helper->node;
-    const struct books books = ledger_books(node);
-    helper->headroom.refused =
-        size > small_size(node) && !budget_could_fit(&books, need_for(node, size, kept));
-    return !helper->headroom.refused;
+    return refuse_unless(helper, could_fit(helper, size, kept), HEADROOM_ERROR);
 }
 
 bool headroom_is_used_up(struct node *node, uint64_t size)
@@ -74,40 +121,294 @@ bool headroom_is_used_up(struct node *node, uint64_t size)
            atomic_load(&node->ledger.resident) > (int64_t)ledger_mark(node, MARK_STREAMS);
 }
 
-void headroom_pass_turn(struct worker *thread)
-{
-    struct reservation *made = &thread->headroom.reservation;
-    if (made->bytes > 0) {
-        ledger_grow(thread->node, made->bytes);
-        ledger_release(thread->node, made);
-    }
-}
-
 void headroom_end(struct worker *helper)
 {
-    headroom_pass_turn(helper);
+    assert(!helper->headroom.work.is_open);
+    pass_turn(helper);
+    buf_reset(&helper->effects, WORKER_BUFFER_KEPT); /* work that was undone leaves it large */
     helper->headroom = (struct headroom){0};
 }
 
-static bool make_room(struct call *call, uint64_t size)
+/* ---- working memory ---- */
+
+static int64_t held_by(const struct work_memory *work)
 {
-    struct worker *helper = call->worker;
-    if (helper->headroom.loads) {
+    return larger(allocator_thread_bytes() - work->baseline, 0);
+}
+
+/* Tells the ledger how much working memory there is now. `coming`: the part of it that is about to
+ * be stored. */
+static void enter_working(struct worker *helper, int64_t working, int64_t coming)
+{
+    struct work_memory *work = &helper->headroom.work;
+    struct node *node = helper->node;
+    if (working == 0 && work->working == 0) {
+        return;
+    }
+    const int64_t grown =
+        work->keys == NULL ? 0 : (int64_t)databases_footprint(work->keys) - work->keys_before;
+    const int64_t stored = grown + coming < working ? larger(grown + coming, 0) : working;
+    atomic_fetch_add(&node->ledger.uncommitted, stored - work->stored);
+    ledger_enter(node, ACCOUNT_WORK, working - work->working);
+    if (working > work->working) {
+        ledger_grow(node, (uint64_t)(working - work->working - coming));
+    } else if (working == 0) {
+        allocator_flush_thread();
+        ledger_measure(node); /* or the freed bytes would look like overhead */
+    }
+    if (working == 0 || coming > 0) {
+        ledger_review(node);
+    }
+    work->working = working;
+    work->stored = stored;
+}
+
+static int64_t entitlement(const struct bytes *argv, size_t argc)
+{
+    return (int64_t)(REQUEST_COPIES * arguments_size(argv, argc) + ARGUMENT_BYTES * argc);
+}
+
+void headroom_open(struct worker *helper, const struct call *call, uint64_t held)
+{
+    const int64_t entitled = call == NULL ? 0 : entitlement(call->argv, call->argc);
+    assert(helper->is_helper);
+    assert(!helper->headroom.work.is_open);
+    helper->headroom.work =
+        (struct work_memory){.is_open = true,
+                             .baseline = allocator_thread_bytes() - (int64_t)held,
+                             .expected = (int64_t)held,
+                             .of_request = entitled,
+                             .entitled = entitled};
+}
+
+void headroom_entitle(struct worker *thread, uint64_t size)
+{
+    struct work_memory *work = &thread->headroom.work;
+    const int64_t entitled = work->of_request + VALUE_COPIES * (int64_t)size;
+    if (work->is_open && entitled > work->entitled && could_fit(thread, VALUE_COPIES * size, 0)) {
+        work->entitled = entitled;
+    }
+}
+
+uint64_t headroom_close(struct worker *helper)
+{
+    struct work_memory *work = &helper->headroom.work;
+    assert(work->is_open);
+    enter_working(helper, 0, 0);
+    work->is_open = false;
+    return (uint64_t)held_by(work);
+}
+
+static bool is_free(const struct node *node, int64_t working)
+{
+    return working <= larger((int64_t)ledger_mark(node, MARK_LIMIT) / 100, WORK_FREE_BYTES);
+}
+
+/* Work that cannot wait also ends if eviction does not keep up with it. */
+static bool work_fits(struct node *node, int64_t bytes, bool may_wait)
+{
+    const struct books books = ledger_books(node);
+    return budget_work_fits(&books, bytes) && (may_wait || !headroom_is_used_up(node, 0));
+}
+
+bool headroom_count_step(struct node *node, struct slot *slot, const struct bytes *argv,
+                         size_t argc, int64_t grown)
+{
+    const int64_t bytes = (grown - entitlement(argv, argc)) / 1024 * 1024;
+    if (bytes <= 0 || ledger_mark(node, MARK_LIMIT) == 0) {
         return true;
     }
-    const bool grows = (call->command->flags & COMMAND_DENYOOM) != 0;
-    /* Eviction spares the command's own slot. A scratch keyspace belongs to no slot. */
-    const bool is_led = call->copy != NULL && call->copy->role == COPY_PRIMARY;
-    const uint64_t kept = is_led ? databases_memory(call->keys) : 0;
-    if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
-        return headroom_await(helper, size, kept);
+    slot->uncommitted_kib += (uint32_t)(bytes / 1024);
+    const int64_t all = atomic_fetch_add(&node->ledger.uncommitted, bytes) + bytes;
+    ledger_enter(node, ACCOUNT_WORK, bytes);
+    ledger_grow(node, (uint64_t)bytes);
+    return is_free(node, all) || work_fits(node, 0, false);
+}
+
+void headroom_end_steps(struct node *node, struct slot *slot)
+{
+    const int64_t bytes = (int64_t)slot->uncommitted_kib * 1024;
+    if (bytes > 0) {
+        atomic_fetch_sub(&node->ledger.uncommitted, bytes);
+        ledger_enter(node, ACCOUNT_WORK, -bytes);
+        slot->uncommitted_kib = 0;
+        ledger_review(node);
     }
-    struct need need = need_for(helper->node, size, kept);
-    need.certain = need.may_ask = need.is_local = true;
-    need.is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
-    const bool has_room = await_room(helper, need);
-    helper->headroom.refused = helper->headroom.refused || !has_room;
-    return has_room;
+}
+
+/* Before room.bytes more are allocated. A certain need is entitled to them. */
+static bool allow(struct worker *helper, enum meter_need need, struct need room, bool may_wait)
+{
+    struct work_memory *work = &helper->headroom.work;
+    const int64_t limit = limit_of(helper);
+    const int64_t held = held_by(work);
+    const int64_t wanted = held + room.bytes;
+    /* What was announced last may be still to come, unless this is the next announcement. */
+    if (need == METER_MEMORY || need == METER_COPY) {
+        work->expected = held < work->expected ? held : work->expected;
+    }
+    if (need == METER_MEMORY && room.bytes == 0) {
+        pass_turn(helper);
+    }
+    room.bytes = larger(wanted - work->expected, 0);
+    work->expected += room.bytes;
+    work->entitled = room.certain ? larger(work->entitled, wanted) : work->entitled;
+    enter_working(helper, limit == 0 ? 0 : larger(held - work->entitled, 0), 0);
+    if (limit == 0 || room.bytes == 0) {
+        return true;
+    }
+    room.is_work = held > work->entitled || work->entitled - held < room.bytes / 2;
+    if (is_free(helper->node, wanted - work->entitled)) {
+        return !may_wait || room.is_work || await_room(helper, room);
+    }
+    const bool fits = work_fits(helper->node, wanted - work->entitled - work->working, may_wait);
+    return refuse_unless(helper, fits, WORKING_MEMORY_ERROR) &&
+           (!may_wait || await_room(helper, room));
+}
+
+/* Shows progress. False: the work must end. */
+static bool goes_on(struct worker *helper)
+{
+    activity_advance(&helper->activity);
+    return helper->headroom.refusal == NULL &&
+           refuse_unless(helper, !helpers_task_is_abandoned(helper), ABANDONED_ERROR);
+}
+
+bool headroom_allow(struct worker *helper, enum meter_need need, uint64_t bytes)
+{
+    assert(helper->headroom.work.is_open);
+    return goes_on(helper) &&
+           allow(helper, need, need_for(helper->node, bytes, 0), need != METER_STEPS);
+}
+
+/* ---- calls ---- */
+
+/* Eviction spares the command's own slot. A scratch keyspace belongs to no slot. */
+static bool is_in_led_slot(const struct call *call)
+{
+    return call->keys != NULL && call->copy != NULL && call->copy->role == COPY_PRIMARY;
+}
+
+static uint64_t spared_for(const struct call *call)
+{
+    return is_in_led_slot(call) ? databases_memory(call->keys) : 0;
+}
+
+/* True for what memory never stops: effects, and outside of scripts and steps, plain reads and
+ * commands that add no data. */
+static bool is_certain(const struct call *call, enum meter_need need)
+{
+    const unsigned flags = call->command->flags;
+    return call->applying ||
+           (!call->worker->headroom.can_undo && need != METER_MEMORY &&
+            (call_is_read(call) ? call->copies_values
+                                : (flags & (COMMAND_DENYOOM | COMMAND_BATCH)) == 0));
+}
+
+/* True for a write that a script or a transaction over slots may repeat without end, and then undo.
+ * What it stores beyond its arguments is working memory. */
+static bool stores_for_a_while(const struct call *call)
+{
+    return call->worker->headroom.can_undo && (call->command->flags & COMMAND_DENYOOM) != 0;
+}
+
+/* For a call that cannot be sized. A script may have made the values that it sees after its first
+ * change, and would raise its entitlement without end. */
+static void entitle_to_value(struct call *call, int64_t bytes)
+{
+    struct work_memory *work = &call->worker->headroom.work;
+    if (!call->worker->headroom.can_undo) {
+        work->entitled = larger(work->entitled, work->of_request + VALUE_COPIES * bytes);
+    } else if (!stores_for_a_while(call) && call->changes <= call->expired) {
+        headroom_entitle(call->worker, (uint64_t)bytes);
+    }
+}
+
+/* Counts a copy of a plain read or of a command in an EXEC. False: the request must be sized. */
+static bool count_copy(struct call *call, enum meter_need need, int64_t bytes)
+{
+    struct work_memory *work = &call->worker->headroom.work;
+    work->written = need == METER_REPLY ? larger(work->written, bytes) : work->written;
+    work->announced += need == METER_COPY ? bytes : 0;
+    work->adds_data = work->adds_data || (call->command->flags & COMMAND_DENYOOM) != 0;
+    const int64_t size = larger(work->announced, work->written);
+    const int64_t known = larger(work->arguments, work->sized + work->sized / 4);
+    if (limit_of(call->worker) != 0 && size > known + small_size(call->worker)) {
+        work->is_sizing = true;
+    }
+    /* Buffers have spare room, and a journal has the old values. */
+    work->entitled =
+        work->is_sizing ? work->entitled : larger(work->entitled, work->of_request + 2 * size);
+    call->is_sizing = work->is_sizing;
+    return !work->is_sizing;
+}
+
+static bool check_on_helper(struct call *call, enum meter_need need, int64_t bytes)
+{
+    struct worker *helper = call->worker;
+    const struct headroom *headroom = &helper->headroom;
+    if (need == METER_PROGRESS || !headroom->work.is_open || headroom->loads ||
+        (need == METER_REPLY && !call_is_read(call))) {
+        activity_advance(&helper->activity);
+        return true;
+    }
+    if (!goes_on(helper)) {
+        return false;
+    }
+    if (need == METER_COPY || need == METER_MEMORY) {
+        call->copies_values = need == METER_COPY;
+    }
+    if (need != METER_STEPS && call->copies_values && !call->applying) {
+        if (headroom->can_undo || (!call->inner && !call_is_read(call))) {
+            entitle_to_value(call, need == METER_COPY ? bytes : 0);
+        } else if (!count_copy(call, need, bytes)) {
+            return false;
+        }
+    }
+    bytes = need == METER_REPLY ? larger(bytes - held_by(&headroom->work), 0) : bytes;
+    struct need room = need_for(helper->node, (uint64_t)bytes, spared_for(call));
+    if (is_certain(call, need)) {
+        room.certain = room.may_ask = room.is_local = true;
+        room.is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
+    }
+    /* A command without a slot may have locked one briefly, and the workers must evict. An EXEC
+     * leaves waiting to its commands, since some of them must not be refused. */
+    const unsigned flags = call->command->flags;
+    const bool may_wait = need == METER_COPY || need == METER_MEMORY ||
+                          (flags & COMMAND_SCRIPT) != 0 ||
+                          (call->keys != NULL && (flags & COMMAND_BATCH) == 0);
+    if (!allow(helper, need, room, may_wait)) {
+        return false;
+    }
+    /* Or the workers would evict for the new value as soon as it is stored. */
+    const int64_t beyond = headroom->work.expected - headroom->work.entitled;
+    if (need == METER_COPY && bytes >= METER_BYTES_SMALL && beyond > headroom->work.working &&
+        stores_for_a_while(call) && limit_of(helper) != 0) {
+        enter_working(helper, beyond, beyond - headroom->work.working);
+    }
+    return true;
+}
+
+bool headroom_check(struct meter *meter, enum meter_need need, uint64_t bytes)
+{
+    struct call *call = call_of_meter(meter);
+    struct worker *thread = call->worker;
+    /* A load that may defer long work does so as a worker would. */
+    if (!thread->is_helper || (thread->headroom.loads && call->may_defer)) {
+        const bool may_go_on = call_check(meter, need, bytes);
+        if (call->overrun >
+            atomic_load_explicit(&thread->node->overrun_max, memory_order_relaxed)) {
+            atomic_store_explicit(&thread->node->overrun_max, call->overrun, memory_order_relaxed);
+        }
+        return may_go_on;
+    }
+    if (!check_on_helper(call, need, (int64_t)(bytes < INT64_MAX / 8 ? bytes : INT64_MAX / 8))) {
+        call->outcome = CALL_TAKES_LONG;
+        meter->steps_left = -1;
+        return false;
+    }
+    meter->steps_left = HELPER_STEPS;
+    return true;
 }
 
 /* What the command copies of its arguments: into the store, and into its effect. */
@@ -116,8 +417,7 @@ static uint64_t argument_copies(const struct call *call)
     const unsigned flags = call->command->flags;
     uint64_t all = 0;
     struct bytes largest = {NULL, 0};
-    if ((flags & COMMAND_DENYOOM) == 0 || (flags & COMMAND_SCRIPT) != 0 ||
-        ((flags & COMMAND_BATCH) != 0 && call->worker->headroom.can_undo)) {
+    if ((flags & COMMAND_DENYOOM) == 0 || (flags & (COMMAND_SCRIPT | COMMAND_BATCH)) != 0) {
         return 0; /* the commands inside a script or transaction ask one by one */
     }
     for (size_t i = 1; i < call->argc; i++) {
@@ -140,25 +440,86 @@ static void call_handler(struct call *call)
     }
 }
 
-static void call_on_helper(struct call *call)
+static void call_with_room(struct call *call)
 {
-    struct large_value *outer = call->large;
-    struct large_value own = {0};
-    struct buf *out = call->reply->out;
-    const size_t before = buf_size(out);
-    call->large = outer != NULL ? outer : &own;
-    call->large->make_room = make_room;
-    const bool has_room = make_room(call, argument_copies(call));
-    if (has_room) {
+    struct work_memory *work = &call->worker->headroom.work;
+    const bool enters_slot = work->keys == NULL && is_in_led_slot(call);
+    if (enters_slot) {
+        work->keys = keyspace_find_in(call->keys, 0);
+        work->keys_before = (int64_t)databases_footprint(work->keys);
+    }
+    const uint64_t copies = argument_copies(call);
+    work->arguments += (int64_t)copies;
+    call->meter = (struct meter){HELPER_STEPS, headroom_check};
+    call->copies_values = call->is_sizing = false;
+    /* While an EXEC is sized, a small command still runs, to announce what else it needs. */
+    if (copies == 0 || !call_defer_copy(call, copies) ||
+        (call->is_sizing && copies < METER_BYTES_SMALL)) {
+        call->outcome = CALL_REPLIED;
         call_handler(call);
     }
-    if (call->changes > 0) {
-        headroom_pass_turn(call->worker); /* the copy counts as a stored value now */
-    }
-    if (!has_room || (call_is_deferred(call) && call->worker->headroom.refused)) {
-        out->end = out->start + before;
+    work->keys = enters_slot ? NULL : work->keys;
+}
+
+/* Judges a request that has been sized, before anything is evicted for it. True: run it again. */
+static bool admit_sized(struct call *call)
+{
+    struct worker *helper = call->worker;
+    struct work_memory *work = &helper->headroom.work;
+    const int64_t size = larger(work->announced, work->written);
+    /* Commands that were left out may have changed what later ones copy. */
+    const bool fits = !work->adds_data
+                          ? size <= limit_of(helper)
+                          : work->sized == 0 && could_fit(helper, (uint64_t)size, spared_for(call));
+    work->sized = size;
+    work->announced = work->written = work->arguments = 0;
+    work->is_sizing = false;
+    return helper->headroom.refusal == NULL && refuse_unless(helper, fits, HEADROOM_ERROR);
+}
+
+static void call_outermost(struct call *call, size_t mark)
+{
+    struct work_memory *work = &call->worker->headroom.work;
+    const uint64_t hits = call->hits;
+    const uint64_t misses = call->misses;
+    headroom_open(call->worker, call, 0);
+    call_with_room(call);
+    while (work->is_sizing && call->outcome == CALL_TAKES_LONG && admit_sized(call)) {
+        reply_drop(call->reply, mark);
         call->outcome = CALL_REPLIED;
-        reply_error(call->reply, HEADROOM_ERROR);
+        call->hits = hits;
+        call->misses = misses;
+        call_with_room(call);
+    }
+    (void)headroom_close(call->worker);
+}
+
+static void call_on_helper(struct call *call)
+{
+    struct worker *helper = call->worker;
+    struct large_value *outer = call->large;
+    struct large_value own = {0};
+    const size_t mark = reply_mark(call);
+    const uint64_t changes = call->changes;
+    struct work_memory *work = &helper->headroom.work;
+    call->large = outer != NULL ? outer : &own;
+    if (!work->is_open) {
+        call_outermost(call, mark);
+    } else if ((call->command->flags & COMMAND_WRITE) != 0 && is_certain(call, METER_STEPS)) {
+        const int64_t held = held_by(work); /* a removal's journal and effects stop no EXEC */
+        call_with_room(call);
+        work->of_request += larger(held_by(work) - held, 0);
+        work->entitled += larger(held_by(work) - held, 0);
+    } else {
+        call_with_room(call);
+    }
+    if (call->changes > changes) {
+        pass_turn(helper); /* the copy counts as a stored value now */
+    }
+    if (call->outcome == CALL_TAKES_LONG && helper->headroom.refusal != NULL) {
+        reply_drop(call->reply, mark);
+        call->outcome = CALL_REPLIED;
+        reply_error(call->reply, "%s", helper->headroom.refusal);
     }
     call->large = outer;
 }
@@ -186,7 +547,6 @@ void headroom_call(struct call *call)
     const bool notes_values = thread->notes_values;
     const struct value_reads reads =
         notes_values ? value_notes_begin_call() : (struct value_reads){0};
-    /* A load that may defer a large copy does so as a worker would. */
     if (TORC_UNLIKELY(thread->is_helper) && !(thread->headroom.loads && call->may_defer)) {
         call_on_helper(call);
     } else {

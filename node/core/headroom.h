@@ -1,54 +1,109 @@
 /*
- * Reserves room under --memory for the copies that a command makes of large values: replies,
- * arguments being stored, effects, Lua strings. Only helper threads make such copies, and they
- * sleep until there is room (ledger.h).
+ * The node's side of a command's meter (base/meter.h). On a helper it shows progress to the
+ * watchdog, ends a read for which nobody waits, and keeps the command within --memory. It counts
+ * the bytes that the thread has allocated, whether or not the handler has announced them.
  *
- * If no room can be made, a request that can fail as a whole is refused. Plain reads, and effects
- * at a replica, make their copies anyway.
+ * A request is *entitled* to what can be judged before a key is evicted: copies of its arguments
+ * and of stored values. Any keys may be evicted for those. All else is *working memory*, which has
+ * an allowance (budget_work_fits). Past the allowance the request fails, and changes nothing.
+ *
+ *   a single write        announces its copies before it changes anything
+ *   a plain read, EXEC    is *sized* if it copies much: it first runs without making the copies
+ *   a script, or a step   cannot run twice. It is entitled to copies of one value that it reads
+ *
+ * Helpers sleep until there is room (ledger.h). If no room can be made, plain reads, removals and
+ * effects at a replica go on anyway.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
 #define TORC_NODE_CORE_HEADROOM_H
 
 #include "base/attributes.h"
+#include "base/bytes.h"
+#include "base/meter.h"
 #include "node/core/ledger.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 struct call;
+struct keyspace;
 struct node;
+struct slot;
 struct worker;
 
 #define HEADROOM_ERROR                                                                             \
     "OOM command not allowed when used memory > 'maxmemory': there is no room for the copies of "  \
     "its values"
+#define WORKING_MEMORY_ERROR                                                                       \
+    "OOM command not allowed when used memory > 'maxmemory': it needs more working memory than "   \
+    "the node can spare"
 
-/* A helper's state, until its task ends. Zeroed at first. */
+/* The memory of one piece of work on a helper, in bytes. */
+struct work_memory {
+    bool is_open;
+    int64_t baseline;      /* allocator_thread_bytes, less what the work had before */
+    int64_t expected;      /* what it was about to have at the last check */
+    int64_t of_request;    /* its entitlement to copies of its arguments */
+    int64_t entitled;      /* with copies of stored values */
+    int64_t working;       /* in ACCOUNT_WORK */
+    int64_t stored;        /* the part of `working` that is in the slot: see ledger.uncommitted */
+    struct keyspace *keys; /* of the slot that it has locked; or NULL */
+    int64_t keys_before;
+
+    /* The copies of a plain read or of an EXEC. */
+    int64_t announced, written; /* by call_defer_copy; into the reply */
+    int64_t arguments;          /* the part of `announced` that its door has judged already */
+    int64_t sized;              /* what an earlier run has found */
+    bool is_sizing, adds_data;
+};
+
+/* A thread's state, until its task ends. Zeroed at first. */
 struct headroom {
     struct reservation reservation; /* for the copy that is being made */
     uint64_t unasked;               /* bytes of small copies since it last asked for room */
-    bool can_undo; /* a script or a transaction runs, which fails as a whole if `refused` */
+    struct work_memory work;
+    bool can_undo; /* a script or a step runs, which fails as a whole after a refusal */
     bool loads;    /* it loads data files, and makes room itself: see persistence/files/load.h */
-    bool refused;
+    const char *refusal; /* the error with which the work must end; NULL = it may go on */
 };
 
-/* A helper sleeps until there is room; a worker makes only small copies, and never waits. `kept`:
- * bytes that cannot be evicted meanwhile. False: there is no room, and thread->headroom.refused is
- * set. */
+/* The check of the meter of a call that has a worker. */
+bool headroom_check(struct meter *meter, enum meter_need need, uint64_t bytes);
+/* Calls the handler. On a helper, the reply is an error if the meter has stopped it. With
+ * compression, the call's values are noted: see value_notes.h. */
+void headroom_call(struct call *call);
+
+/* ---- work on a helper that is no call ---- */
+
+/* Begins to count. `call`: the request, or NULL. `held`: bytes that it has from an earlier task. */
+void headroom_open(struct worker *helper, const struct call *call, uint64_t held);
+/* Entitles a script to copies of a stored value of this size. Does nothing on a worker. */
+void headroom_entitle(struct worker *thread, uint64_t size);
+/* As the check of a meter. False: helper->headroom.refusal is set. */
+bool headroom_allow(struct worker *helper, enum meter_need need, uint64_t bytes) TORC_MUST_USE;
+/* Returns the bytes that the work still has. */
+uint64_t headroom_close(struct worker *helper);
+
+/* For a copy whose size is known ahead. A helper sleeps until there is room; a worker makes only
+ * small copies, and never waits. `kept`: bytes that cannot be evicted meanwhile. False: there is no
+ * room, and thread->headroom.refusal is set. */
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MUST_USE;
 /* As headroom_await, but only checks, and evicts nothing. For work that will ask in several
  * steps. */
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* After a step of a transaction over slots has added `grown` bytes to its slot. What its arguments
+ * do not explain is working memory until headroom_end_steps. False: the transaction must fail. Any
+ * thread, with the slot's lock. */
+bool headroom_count_step(struct node *node, struct slot *slot, const struct bytes *argv,
+                         size_t argc, int64_t grown) TORC_MUST_USE;
+/* The slot's transaction is committed or undone. */
+void headroom_end_steps(struct node *node, struct slot *slot);
 /* For small copies that add up, on any thread. True if the node is so far beyond its limit with
  * `size` more bytes that eviction does not keep up. */
 bool headroom_is_used_up(struct node *node, uint64_t size);
-/* Call it when the copies that the thread has asked for are made. */
-void headroom_pass_turn(struct worker *thread);
 /* Call it when a helper's task ends. */
 void headroom_end(struct worker *helper);
-/* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. With
- * compression, the call's values are noted: see value_notes.h. */
-void headroom_call(struct call *call);
+
 /* Call it after a write. A large value may exceed the eviction policy's whole share for new keys,
  * and would be evicted at once. So it is marked as read twice. Slot lock held. */
 void headroom_protect_value(const struct call *call);

@@ -40,8 +40,8 @@ static struct books books_locked(const struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
     struct books books = {.limit = limit_of(node),
-                          .kept = node_kept_memory(node),
-                          .led = node_led_memory(node),
+                          .kept = node_kept_memory(node) - LOAD(ledger->uncommitted),
+                          .led = node_led_memory(node) - LOAD(ledger->uncommitted),
                           .freeing = (int64_t)node_freeing(node),
                           .overhead = LOAD(ledger->overhead),
                           .unused = LOAD(ledger->unused),
@@ -176,11 +176,12 @@ static struct room_plan review_locked(struct node *node, struct review review,
     }
     note_queues_locked(ledger);
     const struct key_limits limits = budget_key_limits(&books);
-    STORE(ledger->crowded_max, limits.crowded);
-    STORE(ledger->led_max, limits.led);
-    STORE(ledger->idle_max, limits.idle);
-    STORE(ledger->all_max, limits.all);
-    STORE(ledger->full_max, limits.full);
+    const int64_t uncommitted = books.limit == 0 ? 0 : LOAD(ledger->uncommitted);
+    STORE(ledger->crowded_max, limits.crowded + uncommitted);
+    STORE(ledger->led_max, limits.led + uncommitted);
+    STORE(ledger->idle_max, limits.idle + uncommitted);
+    STORE(ledger->all_max, limits.all + uncommitted);
+    STORE(ledger->full_max, limits.full + uncommitted);
     return plan;
 }
 

@@ -205,6 +205,7 @@ void node_stats_reset(struct node *node)
     }
     sum_errors(node, &base->errors);
     base->objects_freed = count_freed(node);
+    atomic_store(&node->overrun_max, 0);
     pthread_mutex_unlock(&base->lock);
     node_restart_timing(node);
 }

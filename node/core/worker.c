@@ -74,6 +74,9 @@ void worker_cut_messages(struct worker *worker, struct messages_mark mark)
 {
     messages_cut(&worker->messages, mark.messages);
     messages_cut(&worker->new_events.messages, mark.events);
+    if (mark.messages == 0) {
+        buf_reset(&worker->messages, WORKER_BUFFER_KEPT);
+    }
 }
 
 void worker_trim_arguments(struct worker *worker)

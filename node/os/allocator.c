@@ -71,6 +71,19 @@ bool allocator_stats(struct allocator_stats *stats)
     return known;
 }
 
+int64_t allocator_thread_bytes(void)
+{
+    static _Thread_local const volatile uint64_t *allocated, *freed; /* the allocator's counters */
+    if (allocated == NULL) {
+        size_t size = sizeof(allocated);
+        if (mallctl == NULL || mallctl("thread.deallocatedp", &freed, &size, NULL, 0) != 0 ||
+            mallctl("thread.allocatedp", &allocated, &size, NULL, 0) != 0) {
+            return 0;
+        }
+    }
+    return (int64_t)(*allocated - *freed);
+}
+
 void allocator_pause_background(void)
 {
     bool wanted = false;

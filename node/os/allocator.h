@@ -22,6 +22,9 @@ bool allocator_stats(struct allocator_stats *stats);
 void allocator_describe(void (*write)(void *context, const char *text), void *context);
 /* Makes the allocator return unused pages to the system at once. */
 void allocator_purge(void);
+/* The bytes that this thread has allocated, less those that it has freed. Cheap. Always 0 if the
+ * allocator has no statistics. */
+int64_t allocator_thread_bytes(void);
 /* The process's resident memory in bytes; 0 without /proc. Any thread. */
 uint64_t allocator_resident_bytes(void);
 /* The size at which a block of so many bytes is counted: up to a quarter more. */

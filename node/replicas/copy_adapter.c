@@ -178,6 +178,7 @@ static void data_journal_end(void *context, uint16_t index, bool undo)
 {
     struct slot *slot = slot_of(context, index);
     struct prepared_effects prepared;
+    headroom_end_steps(((const struct copy_adapter *)context)->node, slot);
     if (!undo) {
         keyspace_journal_end(slot_keys(slot));
         return;
@@ -217,6 +218,7 @@ struct application {
     struct keyspace *all;  /* of database 0 */
     struct keyspace *keys; /* for the next command */
     uint16_t slot;
+    int64_t steps_left; /* the commands of one effect share a meter */
     bool may_defer;
     bool failed; /* a command has replied with an error */
 };
@@ -251,6 +253,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .keys = keys,
                         .reply = &writer,
                         .worker = worker,
+                        .meter = {application->steps_left, headroom_check},
                         .may_defer = application->may_defer,
                         .applying = true,
                         /* the disk gets the effect afterwards, unless it came from there */
@@ -263,7 +266,10 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }
-    headroom_call(&call);
+    if (meter_spend(&call.meter, 1)) {
+        headroom_call(&call);
+    }
+    application->steps_left = call.meter.steps_left;
     if (TORC_UNLIKELY(adapter->settles) && worker->is_helper && command->first_key > 0) {
         headroom_protect_value(&call);
     }
@@ -281,7 +287,8 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
 static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, struct keyspace *keys,
                                struct bytes effects, bool may_defer)
 {
-    struct application application = {adapter, keys, keys, slot, may_defer, false};
+    struct application application = {adapter,          keys,      keys, slot,
+                                      CALL_METER_STEPS, may_defer, false};
     adapter->applied = 0;
     if (may_defer && effects.size >= REQUEST_LARGE) {
         adapter->deferred = true;

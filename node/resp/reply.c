@@ -10,13 +10,37 @@
 
 #define LINE_SIZE_MAX (1 + NUMBER_INT64_SIZE + 2) /* type byte, number, CR and LF */
 
-/* Room for `size` bytes at the end, or NULL when there is no memory (the buffer says so itself). */
-static inline char *make_room(struct buf *out, size_t size)
+static __attribute__((noinline)) bool grow(struct reply_writer *writer, size_t size)
 {
-    if (TORC_UNLIKELY(out->failed || buf_room(out) < size) && buf_reserve(out, size) != 0) {
+    struct buf *out = writer->out;
+    struct meter *meter = writer->meter;
+    const bool is_dropping = writer->dropped > 0;
+    const uint64_t total = buf_size(out) + writer->dropped + size;
+    if (meter != NULL && (is_dropping || (!out->failed && total >= METER_BYTES_SMALL)) &&
+        (!meter->check(meter, METER_REPLY, total) || is_dropping)) {
+        /* Most numbers are short. */
+        writer->dropped += size >= LINE_SIZE_MAX ? size - NUMBER_INT64_SIZE + 2 : size;
+        out->failed = true;
+    }
+    return buf_reserve(out, size) == 0;
+}
+
+/* Room for `size` bytes at the end, or NULL when there is no memory (the buffer says so itself). */
+static inline char *make_room(struct reply_writer *writer, size_t size)
+{
+    struct buf *out = writer->out;
+    if (TORC_UNLIKELY(out->failed || buf_room(out) < size) && !grow(writer, size)) {
         return NULL;
     }
     return buf_tail(out);
+}
+
+void reply_drop(struct reply_writer *writer, size_t size)
+{
+    struct buf *out = writer->out;
+    out->failed = out->failed && writer->dropped == 0;
+    out->end = out->start + size;
+    writer->dropped = 0;
 }
 
 static inline char *put_line_end(char *at)
@@ -49,21 +73,21 @@ static inline char *put_number_line(char *at, char type, uint64_t number)
 }
 
 /* A line known when the program is written, its end included. */
-static inline void append_literal(struct buf *out, const char *text, size_t size)
+static inline void append_literal(struct reply_writer *writer, const char *text, size_t size)
 {
-    char *at = make_room(out, size);
+    char *at = make_room(writer, size);
     if (at != NULL) {
         memcpy(at, text, size);
-        buf_commit(out, size);
+        buf_commit(writer->out, size);
     }
 }
-#define APPEND_LITERAL(out, text) append_literal((out), (text), sizeof(text) - 1)
+#define APPEND_LITERAL(writer, text) append_literal((writer), (text), sizeof(text) - 1)
 
-static void append_number_line(struct buf *out, char type, uint64_t number)
+static void append_number_line(struct reply_writer *writer, char type, uint64_t number)
 {
-    char *start = make_room(out, LINE_SIZE_MAX);
+    char *start = make_room(writer, LINE_SIZE_MAX);
     if (start != NULL) {
-        buf_commit(out, (size_t)(put_number_line(start, type, number) - start));
+        buf_commit(writer->out, (size_t)(put_number_line(start, type, number) - start));
     }
 }
 
@@ -72,7 +96,7 @@ void reply_simple(struct reply_writer *writer, const char *text)
     size_t size = strlen(text);
     assert(memchr(text, '\r', size) == NULL);
     assert(memchr(text, '\n', size) == NULL);
-    char *at = make_room(writer->out, size + 3);
+    char *at = make_room(writer, size + 3);
     if (at != NULL) {
         *at = '+';
         put_line_end(put_bytes(at + 1, text, size));
@@ -82,7 +106,7 @@ void reply_simple(struct reply_writer *writer, const char *text)
 
 void reply_ok(struct reply_writer *writer)
 {
-    APPEND_LITERAL(writer->out, "+OK\r\n");
+    APPEND_LITERAL(writer, "+OK\r\n");
 }
 
 /* Prints at `at`, which has room for `size` bytes and a terminating zero. */
@@ -108,7 +132,7 @@ void reply_error(struct reply_writer *writer, const char *format, ...)
     va_copy(measured, arguments);
     size_t size = measure(format, measured);
     va_end(measured);
-    char *at = make_room(writer->out, size + 3);
+    char *at = make_room(writer, size + 3);
     if (at != NULL) {
         *at++ = '-';
         print_at(at, size, format, arguments);
@@ -130,7 +154,7 @@ int reply_shown_size(struct bytes argument)
 
 void reply_integer(struct reply_writer *writer, int64_t value)
 {
-    char *start = make_room(writer->out, LINE_SIZE_MAX);
+    char *start = make_room(writer, LINE_SIZE_MAX);
     if (start == NULL) {
         return;
     }
@@ -149,7 +173,7 @@ void reply_named_count(struct reply_writer *writer, const char *name, uint64_t c
 void reply_bulk(struct reply_writer *writer, struct bytes bytes)
 {
     assert(bytes.size <= SIZE_MAX / 2);
-    char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);
+    char *start = make_room(writer, LINE_SIZE_MAX + bytes.size + 2);
     if (start == NULL) {
         return;
     }
@@ -162,7 +186,7 @@ void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct b
 {
     const size_t size = first.size + second.size;
     assert(size <= SIZE_MAX / 2);
-    char *start = make_room(writer->out, LINE_SIZE_MAX + size + 2);
+    char *start = make_room(writer, LINE_SIZE_MAX + size + 2);
     if (start == NULL) {
         return;
     }
@@ -174,19 +198,19 @@ void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct b
 void reply_bulk_begin(struct reply_writer *writer, size_t size)
 {
     assert(size <= SIZE_MAX / 2);
-    if (make_room(writer->out, LINE_SIZE_MAX + size + 2) != NULL) {
-        append_number_line(writer->out, '$', size);
+    if (make_room(writer, LINE_SIZE_MAX + size + 2) != NULL) {
+        append_number_line(writer, '$', size);
     }
 }
 
 void reply_bulk_end(struct reply_writer *writer)
 {
-    APPEND_LITERAL(writer->out, "\r\n");
+    APPEND_LITERAL(writer, "\r\n");
 }
 
 void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes)
 {
-    char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);
+    char *start = make_room(writer, LINE_SIZE_MAX + bytes.size + 2);
     if (start == NULL) {
         return;
     }
@@ -214,7 +238,7 @@ void reply_bulk_format(struct reply_writer *writer, const char *format, ...)
     va_copy(measured, arguments);
     size_t size = measure(format, measured);
     va_end(measured);
-    char *start = make_room(writer->out, LINE_SIZE_MAX + size + 2);
+    char *start = make_room(writer, LINE_SIZE_MAX + size + 2);
     if (start != NULL) {
         char *at = put_number_line(start, '$', size);
         print_at(at, size, format, arguments);
@@ -227,54 +251,54 @@ void reply_bulk_format(struct reply_writer *writer, const char *format, ...)
 void reply_null(struct reply_writer *writer)
 {
     if (writer->protocol >= 3) {
-        APPEND_LITERAL(writer->out, "_\r\n");
+        APPEND_LITERAL(writer, "_\r\n");
     } else {
-        APPEND_LITERAL(writer->out, "$-1\r\n");
+        APPEND_LITERAL(writer, "$-1\r\n");
     }
 }
 
 void reply_null_array(struct reply_writer *writer)
 {
     if (writer->protocol >= 3) {
-        APPEND_LITERAL(writer->out, "_\r\n");
+        APPEND_LITERAL(writer, "_\r\n");
     } else {
-        APPEND_LITERAL(writer->out, "*-1\r\n");
+        APPEND_LITERAL(writer, "*-1\r\n");
     }
 }
 
 void reply_array(struct reply_writer *writer, size_t count)
 {
-    append_number_line(writer->out, '*', count);
+    append_number_line(writer, '*', count);
 }
 
 void reply_map(struct reply_writer *writer, size_t pairs)
 {
     assert(pairs <= SIZE_MAX / 2);
     if (writer->protocol >= 3) {
-        append_number_line(writer->out, '%', pairs);
+        append_number_line(writer, '%', pairs);
     } else {
-        append_number_line(writer->out, '*', 2 * pairs);
+        append_number_line(writer, '*', 2 * pairs);
     }
 }
 
 void reply_set(struct reply_writer *writer, size_t count)
 {
-    append_number_line(writer->out, writer->protocol >= 3 ? '~' : '*', count);
+    append_number_line(writer, writer->protocol >= 3 ? '~' : '*', count);
 }
 
 void reply_push(struct reply_writer *writer, size_t count)
 {
-    append_number_line(writer->out, writer->protocol >= 3 ? '>' : '*', count);
+    append_number_line(writer, writer->protocol >= 3 ? '>' : '*', count);
 }
 
 void reply_boolean(struct reply_writer *writer, bool value)
 {
     if (writer->protocol < 3) {
-        append_number_line(writer->out, ':', value ? 1 : 0);
+        append_number_line(writer, ':', value ? 1 : 0);
     } else if (value) {
-        APPEND_LITERAL(writer->out, "#t\r\n");
+        APPEND_LITERAL(writer, "#t\r\n");
     } else {
-        APPEND_LITERAL(writer->out, "#f\r\n");
+        APPEND_LITERAL(writer, "#f\r\n");
     }
 }
 
@@ -291,7 +315,7 @@ void reply_double_text(struct reply_writer *writer, struct bytes text)
         reply_bulk(writer, text);
         return;
     }
-    char *at = make_room(writer->out, size + 3);
+    char *at = make_room(writer, size + 3);
     if (at != NULL) {
         *at = ',';
         put_line_end(put_bytes(at + 1, text.data, size));
@@ -307,7 +331,7 @@ void reply_verbatim(struct reply_writer *writer, const char *format3, struct byt
         reply_bulk(writer, text);
         return;
     }
-    char *start = make_room(writer->out, LINE_SIZE_MAX + text.size + 6);
+    char *start = make_room(writer, LINE_SIZE_MAX + text.size + 6);
     if (start == NULL) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,7 +18,15 @@ struct reply_writer {
     struct buf *out; /* borrowed */
     int protocol;    /* 2 or 3 */
     uint64_t errors; /* error replies written through this writer */
+    /* Is asked before a large reply grows; may be NULL. If it refuses, the buffer fails as if there
+     * were no memory, and `dropped` counts about how many bytes are missing. */
+    struct meter *meter;
+    uint64_t dropped;
 };
+
+/* Removes what was written after the buffer had `size` bytes, and forgets a refusal of the meter.
+ */
+void reply_drop(struct reply_writer *writer, size_t size);
 
 void reply_simple(struct reply_writer *writer, const char *text); /* +text */
 void reply_ok(struct reply_writer *writer);

@@ -33,7 +33,8 @@ struct cross_execution {
     struct script_worker *own;
     struct script_run *run;        /* while a helper runs it; else NULL */
     uint64_t slice_ends_us;        /* monotonic clock */
-    size_t unasked;                /* bytes allocated since the last call of headroom_await */
+    size_t unasked;                /* bytes allocated since the last check of its memory */
+    uint64_t held, largest_read;   /* bytes, from one helper to the next: see core/headroom.h */
     struct open_function function; /* for FUNCTION STATS; registered only for a function */
     enum stop stop;
     enum engine_result result;
@@ -50,7 +51,7 @@ static struct worker *thread_of(const struct cross_execution *self)
 static bool has_to_end(const struct cross_execution *self)
 {
     return self->stop != STOP_NONE || self->script->calls.misled ||
-           thread_of(self)->headroom.refused;
+           thread_of(self)->headroom.refusal != NULL;
 }
 
 /* False: the script has to end. */
@@ -67,18 +68,14 @@ static bool make_room(void *context, size_t size)
 {
     struct cross_execution *self = context;
     self->unasked += size;
-    if (!thread_of(self)->is_helper) {
-        if (self->unasked < UNASKED_MAX) {
-            return true;
-        }
-        if (!suspend(self, CROSS_WANTS_HELPER)) {
-            return false;
-        }
+    if (self->unasked < UNASKED_MAX) {
+        return true;
     }
-    assert(thread_of(self)->is_helper);
-    const size_t unasked = self->unasked;
+    if (!thread_of(self)->is_helper && !suspend(self, CROSS_WANTS_HELPER)) {
+        return false;
+    }
     self->unasked = 0;
-    return headroom_await(thread_of(self), unasked, 0);
+    return headroom_allow(thread_of(self), METER_MEMORY, size);
 }
 
 static void look_for_kill(struct cross_execution *self)
@@ -93,8 +90,9 @@ static bool must_stop(void *context)
     struct cross_execution *self = context;
     struct worker *thread = thread_of(self);
     if (self->run != NULL) {
-        activity_advance(&thread->activity); /* for the watchdog: killable, so not stuck */
-        headroom_pass_turn(thread);
+        if (!headroom_allow(thread, METER_MEMORY, 0)) {
+            return true;
+        }
         look_for_kill(self);
         if (atomic_load_explicit(&thread->node->stopping, memory_order_relaxed)) {
             self->stop = STOP_NODE_STOPS;
@@ -131,7 +129,12 @@ static bool call_in_round(struct cross_execution *self, const struct script_call
     }
     calls->no_memory = calls->no_memory || out->failed;
     check_footprint(self);
-    return step == CALL_AWAITS ? suspend(self, CROSS_WANTS_ROUND) : !has_to_end(self);
+    const bool goes_on = step == CALL_AWAITS ? suspend(self, CROSS_WANTS_ROUND) : !has_to_end(self);
+    if (!self->called.has_written && buf_size(out) > self->largest_read) {
+        self->largest_read = buf_size(out);
+        headroom_entitle(thread_of(self), self->largest_read);
+    }
+    return goes_on;
 }
 
 /* The end of a list that LMOVE names: 'L' or 'R'; 0 = none. */
@@ -268,8 +271,8 @@ static enum cross_state end_unfinished(const struct cross_execution *self)
         reply_error(reply, SCRIPT_KILLED " script: %s", name);
     } else if (self->stop == STOP_NODE_STOPS) {
         reply_error(reply, STOPPING_ERROR);
-    } else if (thread_of(self)->headroom.refused) {
-        reply_error(reply, HEADROOM_ERROR);
+    } else if (thread_of(self)->headroom.refusal != NULL) {
+        reply_error(reply, "%s", thread_of(self)->headroom.refusal);
     } else if (self->stop == STOP_ABANDONED || calls->misled || calls->has_guessed) {
         calls->misled = calls->misled || self->stop != STOP_ABANDONED;
         return CROSS_ENDED;
@@ -304,7 +307,12 @@ static void resume(void *context, bool abandons)
         self->run = called_script_show(&self->called, script->home);
     }
     self->slice_ends_us = clock_monotonic_us() + (on_helper ? HELPER_SLICE_US : SCRIPT_SLICE_US);
+    if (on_helper) {
+        headroom_open(thread_of(self), self->called.call, self->held);
+        headroom_entitle(thread_of(self), self->largest_read);
+    }
     const bool has_ended = fiber_resume(self->own->fiber);
+    self->held = on_helper ? headroom_close(thread_of(self)) : self->held;
     assert(has_ended || !abandons);
     if (self->run != NULL) {
         script_run_end(self->run);

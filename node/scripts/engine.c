@@ -9,7 +9,9 @@
 #define SCRIPT_BYTES_MAX (8 * 1024 * 1024) /* limit of the cache of compiled scripts */
 #define SCRIPT_COUNT_MAX 1024
 #define REPLY_KEPT 4096
-#define GARBAGE_MAX (8 * 1024 * 1024)
+/* Garbage that outlives its script is overhead, and costs keys. */
+#define GARBAGE_KEPT (256 * 1024)
+#define GARBAGE_MAX (1024 * 1024) /* see engine_is_bloated */
 #define CHUNK_NAME "@user_script"
 #define PIECE_SIZE 512 /* of text that is compiled between two checks */
 
@@ -515,7 +517,7 @@ static void tidy(struct engine *engine, bool may_collect)
 {
     lua_settop(engine->lua, 0);
     buf_reset(&engine->reply, REPLY_KEPT);
-    if (may_collect && engine_is_bloated(engine)) {
+    if (may_collect && engine->used > 2 * engine->used_after_collection + GARBAGE_KEPT) {
         (void)lua_cpcall(engine->lua, collect_garbage, NULL);
         lua_settop(engine->lua, 0);
         engine->used_after_collection = engine->used;

@@ -9,6 +9,7 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/outcome.h"
+#include "node/resp/request_text.h"
 #include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/keys/databases.h"
@@ -20,14 +21,6 @@
 
 #define WANTED_KEPT (64 * 1024) /* bytes of the buffer for the wanted key */
 #define QUICK_COMMANDS_MAX 16   /* quick commands between two readings of the clock */
-
-#define SMALL_WRITE_SIZE 4096 /* commands that copy more reserve their memory themselves */
-
-/* The memory that grows with a script's commands, in bytes. */
-struct footprint {
-    uint64_t writes; /* the slot's keys, their journal, and the effects */
-    uint64_t lists;  /* of messages and of keys */
-};
 
 /* A script that is being executed. */
 struct execution_of_script {
@@ -46,8 +39,8 @@ struct execution_of_script {
     bool was_quick;          /* the command that was just executed */
     bool wants_key;          /* has no slot, and has asked for the key in own->wanted */
     bool crosses;            /* needs another slot, and will restart as a transaction */
-    bool killed, stopping, too_long, too_large;
-    struct footprint first, last; /* on a helper: at the start, and after the last command */
+    bool killed, stopping, too_long;
+    uint64_t first_footprint; /* on a helper: at the start */
 };
 
 /* ---- commands of a script ---- */
@@ -155,9 +148,7 @@ static void roll_back(struct execution_of_script *execution)
 
 static bool make_room(void *context, size_t size)
 {
-    const struct call *call = ((struct execution_of_script *)context)->call;
-    return headroom_await(call->worker, size,
-                          call->keys == NULL ? 0 : databases_memory(call->keys));
+    return meter_reserve(&((struct execution_of_script *)context)->call->meter, size);
 }
 
 static void call_command(void *context, const struct bytes *argv, size_t argc,
@@ -183,6 +174,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         return;
     }
     called_script_show_command(&execution->called, &request);
+    call->meter.steps_left -= (int64_t)(arguments_size(argv, argc) / METER_STEP_BYTES);
     inner_command_run_tallied(call, execution->called.tally, command, argv, argc, reply,
                               call->may_defer);
     if (command->first_key == 0) {
@@ -192,42 +184,23 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         (command->flags & COMMAND_FAST) != 0 && execution->quick_commands++ < QUICK_COMMANDS_MAX;
 }
 
-static struct footprint measure(const struct execution_of_script *execution)
+/* The memory that grows with a script's commands, in bytes. */
+static uint64_t footprint(const struct call *call)
 {
-    const struct call *call = execution->call;
-    struct footprint footprint = {.writes = call->effects == NULL ? 0 : buf_size(call->effects),
-                                  .lists = buf_size(&call->worker->messages) + call->log.size};
-    struct keyspace *keys = call->keys == NULL ? NULL : keyspace_find_in(call->keys, 0);
-    for (; keys != NULL; keys = keyspace_next(keys)) {
-        footprint.writes += keyspace_memory(keys) + keyspace_journal_memory(keys);
-    }
-    return footprint;
+    return (call->effects == NULL ? 0 : buf_size(call->effects)) + call->log.size +
+           buf_size(&call->worker->messages) +
+           (call->keys == NULL ? 0 : databases_footprint(keyspace_find_in(call->keys, 0)));
 }
 
-static uint64_t growth(uint64_t before, uint64_t now)
-{
-    return now > before ? now - before : 0;
-}
-
-/* Calls a command on a helper, where a script may run for ever. If the script's memory exceeds
- * FOOTPRINT_MAX, it is aborted and undone. */
+/* Calls a command on a helper, where a script may run for ever, also without --memory. */
 static void call_and_measure(void *context, const struct bytes *argv, size_t argc,
                              struct reply_writer *reply)
 {
     struct execution_of_script *execution = context;
-    struct worker *helper = execution->call->worker;
     call_command(execution, argv, argc, reply);
-    const struct footprint now = measure(execution);
-    const uint64_t total =
-        growth(execution->first.writes + execution->first.lists, now.writes + now.lists);
-    if (total > FOOTPRINT_MAX) {
-        execution->too_large = helper->headroom.refused = true;
-        return;
+    if (footprint(execution->call) > execution->first_footprint + FOOTPRINT_MAX) {
+        execution->call->worker->headroom.refusal = FOOTPRINT_ERROR;
     }
-    const uint64_t written = growth(execution->last.writes, now.writes);
-    (void)make_room(execution, growth(execution->last.lists, now.lists) +
-                                   (written < SMALL_WRITE_SIZE ? written : SMALL_WRITE_SIZE));
-    execution->last = now;
 }
 
 static void write_log(void *context, int level, struct bytes text)
@@ -241,7 +214,7 @@ static bool must_stop(void *context)
     struct execution_of_script *execution = context;
     const struct node *node = execution->call->worker->node;
     if (call_is_deferred(execution->call) || execution->wants_key || execution->crosses ||
-        execution->call->worker->headroom.refused) {
+        execution->call->worker->headroom.refusal != NULL) {
         return true;
     }
     if (execution->was_quick) { /* reading the clock would cost as much as the command */
@@ -253,9 +226,9 @@ static bool must_stop(void *context)
         execution->too_long = clock_monotonic_us() >= execution->ends_us;
         return execution->too_long;
     }
-    /* For the watchdog: killable, so not stuck. */
-    activity_advance(&execution->call->worker->activity);
-    headroom_pass_turn(execution->call->worker);
+    if (!headroom_allow(execution->call->worker, METER_MEMORY, 0)) {
+        return true;
+    }
     execution->killed = execution->run != NULL && !execution->called.has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);
     execution->stopping = atomic_load_explicit(&node->stopping, memory_order_relaxed);
@@ -278,9 +251,10 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
 {
     struct call *call = execution->call;
     const char *name = execution->called.script->name;
-    if (call->worker->headroom.refused) {
+    if (call->worker->headroom.refusal != NULL) {
         roll_back(execution);
-        reply_error(call->reply, "%s", execution->too_large ? FOOTPRINT_ERROR : HEADROOM_ERROR);
+        call->outcome = CALL_REPLIED;
+        reply_error(call->reply, "%s", call->worker->headroom.refusal);
         return SCRIPT_REPLIED;
     }
     if (execution->wants_key) {
@@ -333,7 +307,7 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     execution->ends_us = briefly ? clock_monotonic_us() + SCRIPT_SLICE_US : 0;
     execution->run = called_script_show(&execution->called, execution->slot);
     if (!briefly) {
-        execution->first = execution->last = measure(execution);
+        execution->first_footprint = footprint(call);
     }
     const struct messages_mark messages = worker_mark_messages(call->worker);
     const size_t reply_at = buf_size(call->reply->out);
@@ -345,8 +319,8 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     } else {
         outcome = end_unfinished(execution, result);
         *key = buf_bytes(&own->wanted);
-        is_undone =
-            outcome != SCRIPT_REPLIED || execution->stopping || call->worker->headroom.refused;
+        is_undone = outcome != SCRIPT_REPLIED || execution->stopping ||
+                    call->worker->headroom.refusal != NULL;
     }
     if (is_undone) {
         worker_cut_messages(call->worker, messages);

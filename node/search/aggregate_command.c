@@ -57,7 +57,7 @@ static int write_part(void *state, struct query_part *part, struct buf *out, str
 {
     const struct aggregate_plan *plan = state;
     struct part_run run = {.part = part};
-    aggregation_init(&run.aggregation, plan, part->work, AGGREGATE_BYTES_MAX);
+    aggregation_init(&run.aggregation, plan, part->meter, AGGREGATE_BYTES_MAX);
     /* Without counts of words all scores are equal, so the best hits are the first by key. */
     const size_t limit =
         part->statistics == NULL ? aggregate_plan_hits_needed(plan) : INDEX_ALL_HITS;
@@ -80,18 +80,18 @@ static int write_part(void *state, struct query_part *part, struct buf *out, str
 }
 
 /* Rows take more room than their encoding, and the last steps may add groups. */
-static bool await_room(void *bounds, size_t size)
+static bool await_room(void *meter, size_t size)
 {
-    return query_work_await_room(bounds, size);
+    return meter_reserve(meter, size);
 }
 
 static int merge_parts(void *state, const struct query_merge *merge, struct reply_writer *reply,
                        struct buf *error)
 {
     struct aggregation aggregation;
-    aggregation_init(&aggregation, state, merge->work, AGGREGATE_BYTES_MAX);
+    aggregation_init(&aggregation, state, merge->meter, AGGREGATE_BYTES_MAX);
     aggregation.allowance.make_room = await_room;
-    aggregation.allowance.context = merge->bounds;
+    aggregation.allowance.context = merge->meter;
     int result = TORC_OK;
     for (size_t i = 0; i < merge->count && result == TORC_OK; i++) {
         result = aggregation_merge(&aggregation, merge->parts[i]);

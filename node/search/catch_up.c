@@ -7,7 +7,7 @@
 #include "node/search/search_state.h"
 
 #define WAIT_NS 100000
-#define ROUND_WORK_STEPS 100000 /* what a step of the feed or a wait costs: see index/work.h */
+#define ROUND_WORK_STEPS 100000 /* what a step of the feed or a wait costs: see base/meter.h */
 
 /* Takes a step towards the goal if that is needed and possible. FEED_DONE: the caller has become a
  * reader. `goal` may be NULL. *held_slot is set only by a step. */
@@ -51,7 +51,7 @@ static void await_slot(struct node *node, uint16_t *awaited, uint16_t slot)
 }
 
 static int enter_on_helper(struct worker *helper, struct search_index *index,
-                           const struct feed_goal *goal, struct work *work)
+                           const struct feed_goal *goal, struct meter *meter)
 {
     struct node *node = helper->node;
     uint16_t awaited = SLOT_COUNT;
@@ -67,7 +67,7 @@ static int enter_on_helper(struct worker *helper, struct search_index *index,
             result = TORC_ENOMEM;
             break;
         }
-        if (!work_spend(work, ROUND_WORK_STEPS) || atomic_load(&node->stopping)) {
+        if (!meter_spend(meter, ROUND_WORK_STEPS) || atomic_load(&node->stopping)) {
             result = TORC_ETOOBIG;
             break;
         }
@@ -85,27 +85,27 @@ static int enter_on_helper(struct worker *helper, struct search_index *index,
 }
 
 static int enter(struct worker *thread, struct search_index *index, const struct feed_goal *goal,
-                 struct work *work)
+                 struct meter *meter)
 {
     if (thread->is_helper) {
-        return enter_on_helper(thread, index, goal, work);
+        return enter_on_helper(thread, index, goal, meter);
     }
     uint16_t held_slot;
     return try_to_enter(thread, index, goal, &held_slot) == FEED_DONE ? TORC_OK : TORC_ETOOBIG;
 }
 
 int search_index_enter(struct worker *thread, struct search_index *index, struct index_scope scope,
-                       struct work *work)
+                       struct meter *meter)
 {
     const struct feed_goal goal = {.marks = {scope.slots, marks_next_number(index)},
                                    .now_ms = scope.now_ms};
-    return enter(thread, index, &goal, work);
+    return enter(thread, index, &goal, meter);
 }
 
 int search_index_enter_as_it_is(struct worker *thread, struct search_index *index,
-                                struct work *work)
+                                struct meter *meter)
 {
-    return enter(thread, index, NULL, work);
+    return enter(thread, index, NULL, meter);
 }
 
 void search_index_leave(struct search_index *index)

@@ -20,14 +20,14 @@ struct worker;
  *
  * 0: call search_index_leave. Slots may be locked until then, but the index is not fed meanwhile.
  * TORC_ETOOBIG on a worker: catching up takes long, or must wait; a helper has to do it.
- * TORC_ETOOBIG on a helper: `work` has refused, which is also asked while waiting; or the node
+ * TORC_ETOOBIG on a helper: `meter` has refused, which is also asked while waiting; or the node
  * stops. TORC_ENOMEM: the index is incomplete, and no room can be made for the rest.
  */
 int search_index_enter(struct worker *thread, struct search_index *index, struct index_scope scope,
-                       struct work *work) TORC_MUST_USE;
+                       struct meter *meter) TORC_MUST_USE;
 /* The same without catching up, for figures about an index that is still being built. */
 int search_index_enter_as_it_is(struct worker *thread, struct search_index *index,
-                                struct work *work) TORC_MUST_USE;
+                                struct meter *meter) TORC_MUST_USE;
 void search_index_leave(struct search_index *index);
 
 #endif

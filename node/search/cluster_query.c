@@ -489,18 +489,12 @@ static void merge(struct cluster_query *query, struct worker *thread)
         size += parts.parts[i].size;
     }
     query_work_init(&work, thread, query->until_ms);
-    parts.work = &work.work;
-    parts.bounds = &work;
+    parts.meter = &work.meter;
     buf_reset(reply.out, REQUEST_BUFFER_KEPT);
     buf_reset(&query->error, 0);
-    if (!thread->is_helper && size >= CALL_REPLY_SMALL &&
-        ledger_is_under_pressure(&thread->node->ledger)) {
-        query->merged = TORC_ETOOBIG; /* only a helper can wait for room */
-    } else {
-        query->merged = query_work_await_room(&work, size)
-                            ? query->type->merge(query->state, &parts, &reply, &query->error)
-                            : TORC_ENOMEM;
-    }
+    query->merged = meter_reserve(parts.meter, size)
+                        ? query->type->merge(query->state, &parts, &reply, &query->error)
+                        : TORC_ETOOBIG;
     query->merged = query->merged == TORC_OK && reply.out->failed ? TORC_ENOMEM : query->merged;
     if (query->merged != TORC_OK && query->merged != TORC_EINVAL) {
         buf_reset(&query->error, 0);
@@ -512,7 +506,9 @@ static void merge_on_helper(struct offload *work, struct worker *helper, bool st
 {
     struct cluster_query *query = (struct cluster_query *)work;
     if (!stopping && !atomic_load(&query->request->is_abandoned)) {
+        headroom_open(helper, NULL, 0);
         merge(query, helper); /* otherwise the worker's failure stands */
+        (void)headroom_close(helper);
     }
     drop_replies(query);
 }

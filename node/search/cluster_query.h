@@ -16,7 +16,7 @@
 
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "node/index/work.h"
+#include "base/meter.h"
 #include "node/resp/reply.h"
 
 #include <stdbool.h>
@@ -52,14 +52,12 @@ struct query_needs {
 struct query_merge {
     const struct bytes *parts; /* what write_part has written at each node; not to be trusted */
     size_t count;
-    struct work *work;
-    /* The owner of `work`. Room for the parts' size is reserved already. */
-    struct query_work *bounds;
+    struct meter *meter;
 };
 
 /*
  * The functions run on workers and helpers, one at a time for a state. They return 0; TORC_ENOMEM;
- * TORC_ETOOBIG if `work` has refused; or TORC_EINVAL, after appending the whole text of an error
+ * TORC_ETOOBIG if `meter` has refused; or TORC_EINVAL, after appending the whole text of an error
  * reply to *error. What a failed function has written is dropped. After TORC_ETOOBIG, write_part is
  * called again with a new state, and merge with the same state, on a helper.
  */

@@ -59,14 +59,14 @@ static int judge_and_unlock(struct part *part, struct slot *slot, struct bytes k
     struct document *document = &call->worker->node->search->threads[call->worker->index].document;
     struct keyspace *keys = keyspace_find_in(slot_keys(slot), call->database);
     const struct object *object = keys == NULL ? NULL : keyspace_find(keys, key, key_hash(key));
-    int result = object == NULL
-                     ? TORC_ENOTFOUND
-                     : document_read(document, part->schema, object, call->now_ms, &WORK_UNLIMITED);
+    int result = object == NULL ? TORC_ENOTFOUND
+                                : document_read(document, part->schema, object, call->now_ms,
+                                                &METER_UNLIMITED);
     slot_unlock(slot);
     if (result == TORC_OK) {
         struct analyzer *analyzer = search_analyzer(call->worker);
         result =
-            analyzer == NULL ? TORC_ENOMEM : document_analyze(document, analyzer, &WORK_UNLIMITED);
+            analyzer == NULL ? TORC_ENOMEM : document_analyze(document, analyzer, &METER_UNLIMITED);
     }
     document_clear(document);
     return result;

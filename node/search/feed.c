@@ -18,7 +18,7 @@
 #define HELPER_STEP_US 2000
 /* Keys, or parts of a rebuild. It ends a step if the clock stands still. */
 #define STEP_TURNS_MAX 2048
-#define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see index/work.h */
+#define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see base/meter.h */
 #define SCAN_KEYS 64         /* looked at under one lock of a slot */
 #define CLEAR_ENTRIES 16     /* removed at a time; one from a graph */
 #define KEYS_BYTES_KEPT 4096
@@ -90,16 +90,16 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
     struct keyspace *keys = keyspace_find_in(slot_keys(slot), schema->database);
     const struct object *object =
         keys == NULL ? NULL : keyspace_find_with_expiry(keys, key->name, hash, &key->expire_at_ms);
-    struct work work = {.steps_left = KEY_WORK_STEPS};
+    struct meter meter = {.steps_left = KEY_WORK_STEPS};
     int result = object == NULL ? TORC_ENOTFOUND
-                                : document_read(document, schema, object, step->now_ms, &work);
+                                : document_read(document, schema, object, step->now_ms, &meter);
     if (result != TORC_ETOOBIG || !step->thread->is_helper) {
         slot_unlock(slot);
         return result;
     }
     slot_is_long(slot);
     node_count_task(node, slot, 1);
-    result = document_read(document, schema, object, step->now_ms, &WORK_UNLIMITED);
+    result = document_read(document, schema, object, step->now_ms, &METER_UNLIMITED);
     node_count_task(node, slot, -1);
     slot_unlock_long(slot);
     workers_look_again(node);
@@ -109,8 +109,9 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
 static int analyze(struct step *step)
 {
     struct analyzer *analyzer = search_analyzer(step->thread);
-    struct work work = {.steps_left = step->thread->is_helper ? INT64_MAX : KEY_WORK_STEPS};
-    return analyzer == NULL ? TORC_ENOMEM : document_analyze(&step->own->document, analyzer, &work);
+    struct meter meter = {.steps_left = step->thread->is_helper ? INT64_MAX : KEY_WORK_STEPS};
+    return analyzer == NULL ? TORC_ENOMEM
+                            : document_analyze(&step->own->document, analyzer, &meter);
 }
 
 /* Gives the index the key's present value. `mark` may be NULL. False: the key is left for later. */

@@ -49,7 +49,7 @@ static int parse(void *state, const struct query_command *command, struct query_
 static int write_figures(const struct query_part *part, struct buf *out)
 {
     struct index_counts counts = {0};
-    const int result = index_count_scope(part->source->entries, part->scope, part->work, &counts);
+    const int result = index_count_scope(part->source->entries, part->scope, part->meter, &counts);
     const struct index_sizes sizes = index_sizes(part->source->entries);
     const uint64_t figures[FIGURES] = {
         [DOCUMENTS] = counts.documents,
@@ -79,7 +79,7 @@ static int write_part(void *state, struct query_part *part, struct buf *out, str
     if (!part->is_behind) {
         return write_figures(part, out);
     }
-    int result = search_index_enter_as_it_is(part->call->worker, part->source, part->work);
+    int result = search_index_enter_as_it_is(part->call->worker, part->source, part->meter);
     if (result == TORC_OK) {
         result = write_figures(part, out);
         search_index_leave(part->source);

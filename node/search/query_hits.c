@@ -60,7 +60,7 @@ static struct index_search search_of(const struct walk *walk, const struct query
                                  .order = walk->visit->order,
                                  .limit = limit,
                                  .statistics = part->statistics,
-                                 .work = part->work};
+                                 .meter = part->meter};
 }
 
 /* ---- a key that has changed ---- */
@@ -75,11 +75,11 @@ static int index_alone(struct walk *walk, const struct hit *hit, const struct ob
         return TORC_ENOMEM;
     }
     int result =
-        work_spend(part->work, STEPS_PER_CHANGED)
-            ? document_read(&walk->document, part->schema, object, part->scope.now_ms, part->work)
+        meter_spend(part->meter, STEPS_PER_CHANGED)
+            ? document_read(&walk->document, part->schema, object, part->scope.now_ms, part->meter)
             : TORC_ETOOBIG;
     if (result == TORC_OK) {
-        result = document_analyze(&walk->document, analyzer, part->work);
+        result = document_analyze(&walk->document, analyzer, part->meter);
     }
     const struct index_key key = {.slot = hit->slot, .name = hit->key};
     return result == TORC_OK ? index_put(walk->scratch, &key, &walk->document) : result;
@@ -188,16 +188,11 @@ static int read_key(struct walk *walk, const struct hit *hit)
 static int make_room(struct query_part *part)
 {
     const size_t size = buf_size(part->out) + part->held;
-    struct worker *thread = part->call->worker;
-    if (size < part->reserved + CALL_REPLY_SMALL) {
+    if (size < part->reserved + METER_BYTES_SMALL) {
         return TORC_OK;
     }
-    if (!thread->is_helper) { /* only a helper can wait for room */
-        return ledger_is_under_pressure(&thread->node->ledger) ? TORC_ETOOBIG : TORC_OK;
-    }
-    const bool has_room = query_work_await_room(part->bounds, size - part->reserved);
     part->reserved = size;
-    return has_room ? TORC_OK : TORC_ENOMEM;
+    return meter_reserve(part->meter, METER_BYTES_SMALL) ? TORC_OK : TORC_ETOOBIG;
 }
 
 /* ---- the hits ---- */
@@ -224,7 +219,7 @@ static int visit_found(struct walk *walk, const struct hits *hits)
     int result = TORC_OK;
     for (size_t i = 0; i < hits->count && result == TORC_OK; i++) {
         const struct hit *hit = &hits->items[i];
-        if (!work_spend(walk->part->work, walk->visit->reads_keys ? STEPS_PER_KEY : 1)) {
+        if (!meter_spend(walk->part->meter, walk->visit->reads_keys ? STEPS_PER_KEY : 1)) {
             return TORC_ETOOBIG;
         }
         if (!walk->visit->reads_keys) {
@@ -303,8 +298,8 @@ static int find_first(struct walk *walk, const struct query *query, size_t count
     if (!thread->is_helper) {
         return TORC_ETOOBIG;
     }
-    if (!query_work_await_room(part->bounds, needed * HIT_BYTES)) {
-        return TORC_ENOMEM;
+    if (!meter_reserve(part->meter, needed * HIT_BYTES)) {
+        return TORC_ETOOBIG;
     }
     search.limit = count;
     return query_part_enter_index(part) ? index_search(part->index, &search, hits) : TORC_EAGAIN;

@@ -123,7 +123,7 @@ static bool enter_index(struct run *run)
     query_work_init(&work, call->worker,
                     until_ms < run->work.until_ms ? until_ms : run->work.until_ms);
     const int result =
-        search_index_enter(call->worker, run->part.source, run->part.scope, &work.work);
+        search_index_enter(call->worker, run->part.source, run->part.scope, &work.meter);
     if (result == TORC_OK) {
         run->part.index = run->part.source->entries;
         run->work.locked = run->part.source;
@@ -187,7 +187,7 @@ static int count_words(struct run *run)
     const int result =
         run->needs.ranked == NULL || part->is_behind
             ? TORC_ECORRUPT
-            : index_count_words(part->index, run->needs.ranked, part->scope, part->work, &own);
+            : index_count_words(part->index, run->needs.ranked, part->scope, part->meter, &own);
     if (result == TORC_OK) {
         word_statistics_encode(&own, &run->out);
     }
@@ -212,7 +212,7 @@ static void reply_part(struct run *run)
                                          key_groups_switches(call->worker->view->groups),
                                      .slots = run->part.scope.slots,
                                      .body = buf_bytes(&run->out)};
-    if (!call_defer_copy(call, reply.body.size)) {
+    if (!call_defer_memory(call, reply.body.size)) {
         reply_bulk_begin(call->reply, PART_REPLY_HEAD_SIZE + reply.body.size);
         part_reply_encode(&reply, call->reply->out);
         reply_bulk_end(call->reply);
@@ -231,8 +231,7 @@ void torc_ft_part_command(struct call *call)
     struct run run = {.call = call,
                       .began_ms =
                           thread->is_helper ? helpers_posted_ms(thread) : clock_monotonic_ms()};
-    run.part = (struct query_part){
-        .work = &run.work.work, .call = call, .out = &run.out, .bounds = &run.work};
+    run.part = (struct query_part){.meter = &run.work.meter, .call = call, .out = &run.out};
     const bool is_written = read_request(&run) && catalog_is_ready(call) && find_index(&run) &&
                             parse(&run) && catch_up(&run) && write_body(&run);
     query_part_leave_index(&run.part);

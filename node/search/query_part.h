@@ -16,7 +16,6 @@
 
 struct call;
 struct object;
-struct query_work;
 struct search_index;
 
 /* The index has not caught up in the time that the coordinator has allowed. */
@@ -27,8 +26,7 @@ struct query_part {
     const struct schema *schema;
     const struct index *index; /* NULL if is_behind, and after query_part_visit_hits */
     struct index_scope scope;  /* the slots that this node answers for, and the time */
-    struct work *work;
-    struct query_work *bounds;   /* the owner of `work` */
+    struct meter *meter;
     bool is_behind;              /* see catch_up_ms in cluster_query.h */
     struct search_index *source; /* the owner of `index`; also if is_behind */
 

@@ -127,8 +127,8 @@ static int add_named_fields(struct search_state *state, const struct hit *hit,
         }
         /* RETURN can name one large field a thousand times. */
         const size_t size = buf_size(state->out) - state->row.fields_at;
-        if (size > HIT_FIELD_SIZE_MAX || !query_work_could_hold(state->part->bounds, size)) {
-            return size > HIT_FIELD_SIZE_MAX ? TORC_ETOOBIG : TORC_ENOMEM;
+        if (size > HIT_FIELD_SIZE_MAX) {
+            return TORC_ETOOBIG;
         }
     }
     return TORC_OK;
@@ -141,7 +141,7 @@ static int add_row(void *context, const struct hit *hit, const struct object *ob
                                       .object = object,
                                       .now_ms = state->part->scope.now_ms,
                                       .dialect = state->options.common.dialect,
-                                      .work = state->part->work};
+                                      .meter = state->part->meter};
     state->row = search_row_begin(state->out, hit);
     const int result = !state->shows_fields               ? TORC_OK
                        : state->options.return_count == 0 ? add_all_fields(state, hit, &source)
@@ -175,7 +175,7 @@ static int merge_rows(void *context, const struct query_merge *merge, struct rep
 {
     (void)error;
     const struct search_state *state = context;
-    return search_reply(&state->options, merge->parts, merge->count, merge->work, reply);
+    return search_reply(&state->options, merge->parts, merge->count, merge->meter, reply);
 }
 
 const struct cluster_query_type search_query = {.name = "ft.search",
@@ -208,7 +208,7 @@ static int parse_tag_field(void *context, const struct query_command *command,
 static int write_tags(void *context, struct query_part *part, struct buf *out, struct buf *error)
 {
     (void)error;
-    return index_tag_values(part->index, *(const size_t *)context, part->scope, part->work, out);
+    return index_tag_values(part->index, *(const size_t *)context, part->scope, part->meter, out);
 }
 
 static int merge_tags(void *context, const struct query_merge *merge, struct reply_writer *reply,
@@ -216,7 +216,7 @@ static int merge_tags(void *context, const struct query_merge *merge, struct rep
 {
     (void)context;
     (void)error;
-    return tag_values_reply(merge->parts, merge->count, merge->work, reply);
+    return tag_values_reply(merge->parts, merge->count, merge->meter, reply);
 }
 
 const struct cluster_query_type tag_values_query = {.name = "ft.tagvals",

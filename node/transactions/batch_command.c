@@ -8,8 +8,7 @@
 #include "node/transactions/batch.h"
 #include "node/transactions/full_node.h"
 
-#define STEPS_EACH 8             /* the overhead of one command */
-#define LARGE_BYTES (64u * 1024) /* commands on a smaller value never take long */
+#define STEPS_EACH 8 /* the overhead of one command */
 
 void torc_state_command(struct call *call)
 {
@@ -48,7 +47,7 @@ static bool is_allowed(const struct command *command)
 }
 
 /* Executes one command of the batch as part of `call`. */
-static void run_one(struct call *call, const struct bytes *argv, size_t argc, bool may_defer)
+static void run_one(struct call *call, const struct bytes *argv, size_t argc)
 {
     const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
     command = command == NULL ? NULL : command_resolve(command, argv, argc);
@@ -58,27 +57,12 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc, bo
         return;
     }
     inner_command_run_tallied(call, &call->worker->tally, command, argv, argc, call->reply,
-                              may_defer);
-}
-
-/* True if a key is so large that a command may take long, and force the whole batch to a helper.
- * The first command needs no such check: it can defer itself before anything has changed. */
-static bool may_take_long(struct call *call, size_t keys_end)
-{
-    for (size_t i = 2; i < keys_end; i++) {
-        const struct object *object =
-            keyspace_find(call->keys, call->argv[i], key_hash(call->argv[i]));
-        if (object != NULL && object_memory(object) >= LARGE_BYTES) {
-            return true;
-        }
-    }
-    return false;
+                              call->may_defer);
 }
 
 /* What a batch has to know before it executes anything. */
 struct survey {
     size_t count, bytes;
-    bool has_scripts; /* scripts may run for ever */
     bool needs_coordinator;
     bool clears; /* a command empties the whole slot */
 };
@@ -98,7 +82,6 @@ static bool survey_batch(const struct call *call, struct batch_reader reader, st
         out->count++;
         out->bytes += arguments_size(argv, argc);
         if (command != NULL && command->first_key > 0) {
-            out->has_scripts = out->has_scripts || (command->flags & COMMAND_SCRIPT) != 0;
             out->clears = out->clears || command->handler == torc_clearslot_command;
         } else if (command != NULL && (command = command_resolve(command, argv, argc)) != NULL) {
             out->needs_coordinator =
@@ -108,32 +91,40 @@ static bool survey_batch(const struct call *call, struct batch_reader reader, st
     return !reader.failed;
 }
 
-/* Executes all commands. False: one of them takes long, needs another slot, or has no room. */
-static bool run_all(struct call *call, struct batch_reader *reader, bool may_defer)
+/* Executes all commands. False: one of them takes long, needs another slot, or has no room; or they
+ * were only sized (core/headroom.h). */
+static bool run_all(struct call *call, struct batch_reader *reader)
 {
+    const struct headroom *headroom = &call->worker->headroom;
     const struct bytes *argv;
     size_t argc;
     while (batch_next(reader, &argv, &argc)) {
-        run_one(call, argv, argc, may_defer);
-        if (call_is_deferred(call) || call->worker->headroom.refused) {
+        run_one(call, argv, argc);
+        if (headroom->work.is_sizing && call->outcome == CALL_TAKES_LONG) {
+            call->outcome = CALL_REPLIED;
+        }
+        if (call_is_deferred(call) || headroom->refusal != NULL) {
             return false;
         }
     }
-    return true;
+    return !headroom->work.is_sizing;
 }
 
-static void run_with_journal(struct call *call, struct batch_reader *reader)
+/* Any command may turn out to take long or to need too much, so all of them must be undoable. */
+static void run_with_journal(struct call *call, struct batch_reader *reader, size_t count)
 {
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
     const struct messages_mark messages = worker_mark_messages(call->worker);
     const struct call before = *call;
-    const bool has_journal = call->must_wait == NULL; /* a call with `must_wait` writes nothing */
+    /* A call with `must_wait` writes nothing. */
+    const bool has_journal = call->keys != NULL && call->must_wait == NULL;
     if (has_journal && keyspace_journal_begin(call->keys) != TORC_OK) {
-        (void)run_all(call, reader, false);
+        reply_error(call->reply, EXEC_ABORTED "ERR out of memory");
         return;
     }
-    call->may_cross = !before.inner;
-    const bool is_done = run_all(call, reader, before.may_defer);
+    call->may_cross = call->keys != NULL;
+    reply_array(call->reply, count);
+    const bool is_done = run_all(call, reader);
     if (has_journal) {
         is_done ? keyspace_journal_end(call->keys) : keyspace_journal_undo(call->keys);
     }
@@ -186,16 +177,11 @@ void torc_batch_command(struct call *call)
         return;
     }
     struct keyspace *keys = call->keys;
-    reply_array(call->reply, survey.count);
-    if (call->keys != NULL && call->clock != NULL) {
-        (void)run_all(call, &reader, call->may_defer); /* the transaction's journal can undo it */
-    } else if (call->keys != NULL &&
-               ((survey.has_scripts && !call->inner) ||
-                (call->may_defer &&
-                 may_take_long(call, command_keys_end(call->command, call->argv, call->argc))))) {
-        run_with_journal(call, &reader);
+    if (call->inner || call->clock != NULL) {
+        reply_array(call->reply, survey.count);
+        (void)run_all(call, &reader); /* the transaction's journal can undo it */
     } else {
-        (void)run_all(call, &reader, false);
+        run_with_journal(call, &reader, survey.count);
     }
     inner_commands_settle(call, !call_is_deferred(call));
     call->keys = keys; /* the client's node applies SELECT: see exec_command */

@@ -132,12 +132,12 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
         if (self->state == PLAN_STEPS && self->is_long && !stopping && !step->asked &&
-            !step->is_executed && step->command == NULL && !helper->headroom.refused) {
+            !step->is_executed && step->command == NULL && helper->headroom.refusal == NULL) {
             prepare_step(self, step, helper);
         }
     }
-    if (helper->headroom.refused) {
-        self->state = plan_fail(self->plan, HEADROOM_ERROR);
+    if (helper->headroom.refusal != NULL) {
+        self->state = plan_fail(self->plan, helper->headroom.refusal);
     }
 }
 

@@ -277,8 +277,8 @@ static enum plan_state go_on_with_script(struct script_steps *script, struct buf
     } else {
         execute(script);
     }
-    if (script->origin.worker->headroom.refused) {
-        return fail(reply, HEADROOM_ERROR);
+    if (script->origin.worker->headroom.refusal != NULL) {
+        return fail(reply, script->origin.worker->headroom.refusal);
     }
     if (script_calls_lack_memory(&shared->calls) || script->reply.failed) {
         return fail(reply, NO_MEMORY);

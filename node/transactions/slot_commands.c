@@ -21,6 +21,7 @@
 #include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/replica_read.h"
 #include "node/resp/request_text.h"
+#include "node/store/keys/databases.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/slot_steps.h"
@@ -188,6 +189,41 @@ static bool may_grow(const struct call *call, const struct slot_step *step)
            !headroom_is_used_up(call->worker->node, 2 * arguments_size(step->argv, step->argc));
 }
 
+/* Executes the step's command. Sets *refusal if the transaction must fail for lack of memory. */
+static enum call_outcome execute_within_memory(struct worker *worker, const struct slot_step *step,
+                                               const struct execution *execution,
+                                               struct transaction_clock *clock,
+                                               const char **refusal)
+{
+    struct slot *slot = step->slot;
+    const unsigned flags = step->command->flags;
+    const bool is_shared = step->head.mode != LOCK_EXCLUSIVE;
+    /* The nodes' own steps only store what another slot has. */
+    const bool is_counted = !is_shared && (flags & COMMAND_DENYOOM) != 0 &&
+                            (flags & (COMMAND_INTERNAL | COMMAND_BATCH)) != COMMAND_INTERNAL;
+    /* The transaction's other steps are on their way, and would pile up before it is undone. */
+    _Atomic uint64_t *refused = &worker->node->ledger.refused_transaction;
+    const uint64_t name = step->head.name.run ^ step->head.name.number;
+    if (is_counted && atomic_load_explicit(refused, memory_order_relaxed) == name) {
+        *refusal = WORKING_MEMORY_ERROR;
+        return CALL_REPLIED;
+    }
+    const int64_t before = is_counted ? (int64_t)databases_footprint(slot_keys(slot)) : 0;
+    worker->headroom.can_undo = true;
+    const enum call_outcome outcome = execute_held(worker, slot, execution, clock, is_shared);
+    worker->headroom.can_undo = false;
+    *refusal = worker->headroom.refusal;
+    if (is_counted && *refusal == NULL && outcome == CALL_REPLIED &&
+        !headroom_count_step(worker->node, slot, step->argv, step->argc,
+                             (int64_t)databases_footprint(slot_keys(slot)) - before)) {
+        *refusal = WORKING_MEMORY_ERROR;
+    }
+    if (*refusal != NULL) {
+        atomic_store_explicit(refused, name, memory_order_relaxed);
+    }
+    return outcome;
+}
+
 /* Executes the step, and replies. `slot_us`: see step_times. False: the reply is a refusal. */
 static bool run(struct call *call, const struct slot_step *step, uint64_t slot_us)
 {
@@ -216,21 +252,19 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     const size_t reply_at = buf_size(out);
     const bool lacks_replicas = (step->command->flags & COMMAND_WRITE) != 0 &&
                                 slot_lacks_replicas(worker->node, slot, step->command);
-    const bool is_used_up = !may_grow(call, step);
-    worker->headroom.can_undo = true;
+    const char *refusal = may_grow(call, step) ? NULL : HEADROOM_ERROR;
     const enum call_outcome outcome =
-        step->has_room && !is_used_up && !lacks_replicas
-            ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
+        step->has_room && refusal == NULL && !lacks_replicas
+            ? execute_within_memory(worker, step, &execution, &clock, &refusal)
             : CALL_REPLIED;
-    worker->headroom.can_undo = false;
     if (lacks_replicas) {
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
     } else if (!step->has_room) {
         call_reply_no_memory(call);
-    } else if (is_used_up || worker->headroom.refused) {
+    } else if (refusal != NULL) {
         /* An error in place of the step's replies aborts the transaction. */
         out->end = out->start + reply_at;
-        reply_error(call->reply, HEADROOM_ERROR);
+        reply_error(call->reply, "%s", refusal);
     } else if (outcome != CALL_REPLIED) {
         slot_release(worker, slot, &head->name);
         out->end = out->start + before;

@@ -49,9 +49,9 @@ static void make_row(const struct aggregate_plan *plan, unsigned number, struct 
 static int write_part(const struct aggregate_plan *plan, unsigned first, unsigned stride,
                       struct buf *out)
 {
-    struct work work = {.steps_left = STEPS_MAX};
+    struct meter meter = {.steps_left = STEPS_MAX};
     struct aggregation aggregation;
-    aggregation_init(&aggregation, plan, &work, BYTES_MAX);
+    aggregation_init(&aggregation, plan, &meter, BYTES_MAX);
     int status = 0;
     for (unsigned number = first; number < ROW_COUNT && status == 0; number += stride) {
         struct cell cells[AGGREGATE_COLUMNS_MAX];
@@ -66,9 +66,9 @@ static int write_part(const struct aggregate_plan *plan, unsigned first, unsigne
 static int merge(const struct aggregate_plan *plan, const struct buf *parts, size_t count,
                  struct buf *reply)
 {
-    struct work work = {.steps_left = STEPS_MAX};
+    struct meter meter = {.steps_left = STEPS_MAX};
     struct aggregation aggregation;
-    aggregation_init(&aggregation, plan, &work, BYTES_MAX);
+    aggregation_init(&aggregation, plan, &meter, BYTES_MAX);
     int status = 0;
     for (size_t i = 0; i < count && status == 0; i++) {
         status = aggregation_merge(&aggregation, buf_bytes(&parts[i]));

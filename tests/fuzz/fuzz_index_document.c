@@ -93,7 +93,7 @@ static void check_reply(const struct schema *schema, const struct schema_field *
     struct schema_error error;
     int status = hit_field_init(&field, schema, declared->name, &error);
     assert(status == 0);
-    const struct hit_source source = {schema, object, 1, 3, &WORK_UNLIMITED};
+    const struct hit_source source = {schema, object, 1, 3, &METER_UNLIMITED};
     struct buf text = {0};
     status = hit_field_read(&field, &source, &text);
     assert(status == 0);
@@ -114,8 +114,8 @@ static void index_key(const struct object *object)
         define(object_type(object) == OBJECT_HASH ? hash_definition : json_definition);
     struct analyzer *analyzer = analyzer_create();
     struct document document = {0};
-    int status = document_read(&document, schema, object, 1, &WORK_UNLIMITED);
-    status = status != 0 ? status : document_analyze(&document, analyzer, &WORK_UNLIMITED);
+    int status = document_read(&document, schema, object, 1, &METER_UNLIMITED);
+    status = status != 0 ? status : document_analyze(&document, analyzer, &METER_UNLIMITED);
     assert(status == (document.error[0] == '\0' ? 0 : TORC_EINVAL));
     for (uint32_t i = 0; status == 0 && i < schema->field_count; i++) {
         const struct document_field *field = &document.fields[i];

@@ -34,8 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                            .with_sort_keys = (*data & 32) != 0};
     struct buf out = {0};
     struct reply_writer reply = {.out = &out, .protocol = (*data & 64) != 0 ? 3 : 2};
-    check_reply(search_reply(&options, parts, 2, &WORK_UNLIMITED, &reply), &out);
-    check_reply(tag_values_reply(parts, 2, &WORK_UNLIMITED, &reply), &out);
+    check_reply(search_reply(&options, parts, 2, &METER_UNLIMITED, &reply), &out);
+    check_reply(tag_values_reply(parts, 2, &METER_UNLIMITED, &reply), &out);
 
     struct part_request request;
     if (part_request_decode(input, &request) == TORC_OK) {

@@ -46,10 +46,10 @@ static struct outcome evaluate(const struct json_path *path, struct json_value r
                                uint64_t budget)
 {
     struct outcome outcome = {0};
-    uint64_t left = budget;
+    struct json_budget left = {.steps_left = budget};
     outcome.status = json_path_find(path, root, &left, note, &outcome);
     assert(outcome.status == 0 || outcome.status == TORC_ETOOBIG);
-    outcome.steps = budget - left;
+    outcome.steps = budget - left.steps_left;
     return outcome;
 }
 
@@ -83,7 +83,7 @@ static void check(const struct json_path *path, struct bytes text, struct json_v
     assert(evaluate(path, root, outcome.steps - 1).status == TORC_ETOOBIG);
 
     struct outcome members = {0};
-    uint64_t left = JSON_PATH_STEPS_MAX;
+    struct json_budget left = {.steps_left = JSON_PATH_STEPS_MAX};
     if (json_path_last_name(path, &members.name)) {
         members.status = json_path_find_parents(path, root, &left, note_member, &members);
         assert(members.status == 0);

@@ -11,12 +11,12 @@
 #define ROOM_AT_FIRST (64u << 10)
 
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
-                      struct work *work, size_t bytes_max)
+                      struct meter *meter, size_t bytes_max)
 {
     *aggregation = (struct aggregation){
         .plan = plan,
         .bytes_max = bytes_max,
-        .allowance = {.work = work, .bytes_left = bytes_max, .room = ROOM_AT_FIRST},
+        .allowance = {.meter = meter, .bytes_left = bytes_max, .room = ROOM_AT_FIRST},
         .groups = {.grouping = &plan->collector->grouping, .allowance = &aggregation->allowance},
     };
 }
@@ -34,10 +34,10 @@ size_t aggregation_memory(const struct aggregation *aggregation)
 }
 
 /* For APPLY and FILTER. False if the work is refused. */
-static bool evaluate(const struct step *step, struct cell *cells, struct work *work, bool *passes)
+static bool evaluate(const struct step *step, struct cell *cells, struct meter *meter, bool *passes)
 {
     struct cell result;
-    if (!expression_evaluate(&step->expression, cells, work, &result)) {
+    if (!expression_evaluate(&step->expression, cells, meter, &result)) {
         return false;
     }
     if (step->kind == STEP_APPLY) {
@@ -62,7 +62,7 @@ int aggregation_add(struct aggregation *aggregation, struct cell *cells)
     const struct aggregate_plan *plan = aggregation->plan;
     for (const struct step *step = plan->steps; step < plan->collector; step++) {
         bool passes;
-        if (!evaluate(step, cells, aggregation->allowance.work, &passes)) {
+        if (!evaluate(step, cells, aggregation->allowance.meter, &passes)) {
             return TORC_ETOOBIG;
         }
         if (!passes) {
@@ -82,7 +82,7 @@ void aggregation_count_hits(struct aggregation *aggregation, uint64_t total)
 int aggregation_encode(const struct aggregation *aggregation, struct buf *out)
 {
     const struct aggregate_plan *plan = aggregation->plan;
-    if (!work_spend(aggregation->allowance.work, aggregation_memory(aggregation) / 64)) {
+    if (!meter_spend(aggregation->allowance.meter, aggregation_memory(aggregation) / 64)) {
         return TORC_ETOOBIG;
     }
     if (plan->collector->kind == STEP_GROUP) {
@@ -112,8 +112,8 @@ static int merge_rows(struct aggregation *aggregation, struct reader *reader)
         for (uint32_t column = 0; column < width; column++) {
             cells[column] = cell_read(reader);
         }
-        status = work_spend(aggregation->allowance.work, width) ? collect_row(aggregation, cells)
-                                                                : TORC_ETOOBIG;
+        status = meter_spend(aggregation->allowance.meter, width) ? collect_row(aggregation, cells)
+                                                                  : TORC_ETOOBIG;
     }
     return status;
 }
@@ -136,7 +136,7 @@ static int evaluate_all(struct aggregation *aggregation, const struct step *step
     for (size_t i = 0; i < rows->count; i++) {
         struct row *row = rows->at[i];
         bool passes;
-        if (!evaluate(step, row->cells, aggregation->allowance.work, &passes)) {
+        if (!evaluate(step, row->cells, aggregation->allowance.meter, &passes)) {
             return TORC_ETOOBIG;
         }
         if (passes) {
@@ -246,7 +246,7 @@ static int make_room_for_reply(struct aggregation *aggregation)
         if (size > aggregation->bytes_max) {
             return TORC_EOVERLOAD;
         }
-        if (!work_spend(aggregation->allowance.work, plan->property_count + walk.size / 8)) {
+        if (!meter_spend(aggregation->allowance.meter, plan->property_count + walk.size / 8)) {
             return TORC_ETOOBIG;
         }
     }

@@ -6,7 +6,7 @@
  *      at each node         init ──► add ...   ──► encode ──► deinit
  *      at the coordinator   init ──► merge ... ──► reply  ──► deinit
  *
- * Functions that return an int give 0; TORC_ENOMEM; TORC_ETOOBIG if `work` stops them; or
+ * Functions that return an int give 0; TORC_ENOMEM; TORC_ETOOBIG if `meter` stops them; or
  * TORC_EOVERLOAD beyond `bytes_max` or AGGREGATE_ROWS_MAX. After a failure, only deinit is allowed.
  * The encoding is in docs/internals/protocol.md.
  */
@@ -35,7 +35,7 @@ struct aggregation {
 /* The plan and the work are borrowed until the deinit. The caller may then set the allowance's
  * make_room. */
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
-                      struct work *work, size_t bytes_max);
+                      struct meter *meter, size_t bytes_max);
 void aggregation_deinit(struct aggregation *aggregation);
 
 /* Bytes that the rows and groups take now. */

@@ -40,7 +40,7 @@ static inline size_t cell_size(const struct cell *cell)
     return cell->kind == CELL_TEXT || cell->kind == CELL_LIST ? cell->bytes.size : 0;
 }
 
-/* The steps of `struct work` that it takes to look at the whole cell. */
+/* The steps of `struct meter` that it takes to look at the whole cell. */
 static inline uint64_t cell_steps(const struct cell *cell)
 {
     return 1 + cell_size(cell) / (cell->kind == CELL_LIST ? 8 : 64);

@@ -401,7 +401,7 @@ static struct cell apply_prefix(const struct instruction *instruction, const str
 }
 
 bool expression_evaluate(const struct expression *expression, const struct cell *row,
-                         struct work *work, struct cell *result)
+                         struct meter *meter, struct cell *result)
 {
     struct cell stack[EXPRESSION_DEPTH_MAX];
     size_t height = 0;
@@ -420,7 +420,7 @@ bool expression_evaluate(const struct expression *expression, const struct cell 
             height--;
             stack[height - 1] = apply_infix(next->opcode, &stack[height - 1], &stack[height]);
         }
-        if (!work_spend(work, cell_steps(&stack[height - 1]))) {
+        if (!meter_spend(meter, cell_steps(&stack[height - 1]))) {
             return false;
         }
     }

@@ -13,9 +13,9 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 #include "node/index/aggregate/cell.h"
 #include "node/index/query/query_options.h"
-#include "node/index/work.h"
 
 #include <stdint.h>
 
@@ -47,8 +47,8 @@ int expression_compile(struct expression *expression, struct bytes text,
                        struct expression_error *error) TORC_MUST_USE;
 void expression_deinit(struct expression *expression);
 
-/* The result borrows from the row, the expression or a parameter. False if `work` refuses. */
+/* The result borrows from the row, the expression or a parameter. False if `meter` refuses. */
 bool expression_evaluate(const struct expression *expression, const struct cell *row,
-                         struct work *work, struct cell *result) TORC_MUST_USE;
+                         struct meter *meter, struct cell *result) TORC_MUST_USE;
 
 #endif

@@ -74,7 +74,7 @@ static int encode_cells(struct group_table *table, const struct cell *cells, uin
     if (size > table->allowance->bytes_left) {
         return TORC_EOVERLOAD;
     }
-    if (!work_spend(table->allowance->work, 2 + count + size / 64)) {
+    if (!meter_spend(table->allowance->meter, 2 + count + size / 64)) {
         return TORC_ETOOBIG;
     }
     buf_reset(&table->scratch, SIZE_MAX);
@@ -208,7 +208,7 @@ static int reduce(struct group_table *table, struct row_group *group, const stru
         const struct reducer reducer = table->grouping->reducers[i];
         const struct cell *cell = &row[reducer.column];
         struct tally single = {.count = 1};
-        if (!work_spend(table->allowance->work, cell_steps(cell))) {
+        if (!meter_spend(table->allowance->meter, cell_steps(cell))) {
             return TORC_ETOOBIG;
         }
         if (reducer.kind == REDUCE_TOLIST) {
@@ -288,7 +288,7 @@ static int merge_tally(struct group_table *table, struct tally *tally, enum redu
             other.lost = read_number(reader);
         }
         combine(tally, kind, &other);
-        return work_spend(table->allowance->work, 1) ? 0 : TORC_ETOOBIG;
+        return meter_spend(table->allowance->meter, 1) ? 0 : TORC_ETOOBIG;
     }
     int status = 0;
     for (uint64_t i = 0; i < other.count && status == 0 && !reader->failed; i++) {

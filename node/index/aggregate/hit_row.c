@@ -32,7 +32,7 @@ static int read_value(struct hit_row *row, const struct load *load, const struct
         double number;
         *cell = parse_double(text, &number) ? cell_of_number(number) : (struct cell){0};
     } else if (load->form == LOAD_AS_SORT_VALUE && sorts_folded(load->field.declared)) {
-        if (!work_spend(source->work, text.size / 4)) {
+        if (!meter_spend(source->meter, text.size / 4)) {
             return TORC_ETOOBIG;
         }
         analyzer_fold_for_sorting(text, &row->texts);
@@ -71,7 +71,7 @@ static int read_load(struct hit_row *row, const struct load *load, const struct 
 int hit_row_read(struct hit_row *row, const struct aggregate_plan *plan, const struct hit *hit,
                  const struct object *object, uint64_t now_ms, const struct allowance *allowance)
 {
-    if (!work_spend(allowance->work, plan->hit_width)) {
+    if (!meter_spend(allowance->meter, plan->hit_width)) {
         return TORC_ETOOBIG;
     }
     memset(row->cells, 0, plan->hit_width * sizeof(row->cells[0]));
@@ -85,7 +85,7 @@ int hit_row_read(struct hit_row *row, const struct aggregate_plan *plan, const s
         }
     }
     const struct hit_source source = {plan->schema, object, now_ms, plan->options.dialect,
-                                      allowance->work};
+                                      allowance->meter};
     buf_reset(&row->texts, SIZE_MAX);
     for (uint32_t i = 0; i < plan->load_count; i++) {
         const int status = read_load(row, &plan->loads[i], &source);

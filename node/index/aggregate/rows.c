@@ -29,7 +29,7 @@ int allowance_allocate(struct allowance *allowance, size_t size, void **out)
     if (size + ALLOCATION_OVERHEAD > allowance->bytes_left) {
         return TORC_EOVERLOAD;
     }
-    if (!work_spend(allowance->work, 4 + size / 64)) {
+    if (!meter_spend(allowance->meter, 4 + size / 64)) {
         return TORC_ETOOBIG;
     }
     *out = allowance_make_room(allowance, size + ALLOCATION_OVERHEAD) == 0 ? malloc(size) : NULL;
@@ -113,7 +113,7 @@ struct heap {
     struct row **at;
     size_t count;
     struct row_order order;
-    struct work *work;
+    struct meter *meter;
     bool stopped; /* the work was refused */
 };
 
@@ -123,7 +123,7 @@ static bool precedes(struct heap *heap, const struct cell *a, const struct cell 
         const struct sort_key key = heap->order.keys[i];
         const struct cell *left = &a[key.column];
         const struct cell *right = &b[key.column];
-        heap->stopped |= !work_spend(heap->work, cell_steps(left));
+        heap->stopped |= !meter_spend(heap->meter, cell_steps(left));
         const int order = cell_compare(left, right);
         if (order != 0) {
             const bool has_null = left->kind == CELL_NULL || right->kind == CELL_NULL;
@@ -166,7 +166,7 @@ int rows_offer(struct rows *rows, const struct cell *cells, uint32_t width, stru
     if (status != 0 || rows->count < keep || keep == 0) {
         return status;
     }
-    struct heap heap = {rows->at, rows->count, order, allowance->work, false};
+    struct heap heap = {rows->at, rows->count, order, allowance->meter, false};
     if (!was_full) {
         make_heap(&heap);
     } else if (precedes(&heap, cells, rows->at[0]->cells)) {
@@ -191,7 +191,7 @@ static void swap(struct row **a, struct row **b)
 int rows_sort(struct rows *rows, struct row_order order, uint64_t keep, struct allowance *allowance)
 {
     const size_t kept = keep < rows->count ? (size_t)keep : rows->count;
-    struct heap heap = {rows->at, kept, order, allowance->work, false};
+    struct heap heap = {rows->at, kept, order, allowance->meter, false};
     make_heap(&heap);
     for (size_t i = kept; kept > 0 && i < rows->count && !heap.stopped; i++) {
         if (precedes(&heap, rows->at[i]->cells, rows->at[0]->cells)) {

@@ -2,15 +2,15 @@
  * The rows that FT.AGGREGATE holds in memory: it copies them, keeps the first so many in an order,
  * and sorts them. Every step and every byte comes out of an allowance. Pure.
  *
- * Functions that return an int give 0; TORC_ENOMEM; TORC_ETOOBIG if `work` stops them; or
+ * Functions that return an int give 0; TORC_ENOMEM; TORC_ETOOBIG if `meter` stops them; or
  * TORC_EOVERLOAD beyond the allowed bytes or AGGREGATE_ROWS_MAX.
  */
 #ifndef TORC_NODE_INDEX_AGGREGATE_ROWS_H
 #define TORC_NODE_INDEX_AGGREGATE_ROWS_H
 
 #include "base/attributes.h"
+#include "base/meter.h"
 #include "node/index/aggregate/cell.h"
-#include "node/index/work.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,7 +23,7 @@
 
 /* What an aggregation may still use. */
 struct allowance {
-    struct work *work;
+    struct meter *meter;
     size_t bytes_left;
     /* May be NULL. Asks the node for more bytes; false fails with TORC_ENOMEM. May wait. */
     bool (*make_room)(void *context, size_t size);

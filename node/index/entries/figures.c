@@ -37,7 +37,7 @@ size_t index_count(const struct index *index)
 }
 
 /* The store soon removes expired keys, so few entries have to be subtracted. */
-int index_tally(const struct index *index, struct index_scope scope, struct work *work,
+int index_tally(const struct index *index, struct index_scope scope, struct meter *meter,
                 struct tally *out)
 {
     *out = tallies_sum(&index->tallies, scope.slots);
@@ -45,7 +45,7 @@ int index_tally(const struct index *index, struct index_scope scope, struct work
     pair_cursor_init(&cursor, &index->expiries, times_until(scope.now_ms));
     for (struct pair pair; pair_cursor_next(&cursor, &pair);) {
         const struct entry *entry = index_entry(index, pair.number);
-        if (!work_spend(work, 1)) {
+        if (!meter_spend(meter, 1)) {
             return TORC_ETOOBIG;
         }
         if (slot_set_has(scope.slots, entry->slot)) {
@@ -56,11 +56,11 @@ int index_tally(const struct index *index, struct index_scope scope, struct work
     return 0;
 }
 
-int index_count_scope(const struct index *index, struct index_scope scope, struct work *work,
+int index_count_scope(const struct index *index, struct index_scope scope, struct meter *meter,
                       struct index_counts *out)
 {
     struct tally tally;
-    if (index_tally(index, scope, work, &tally) != 0) {
+    if (index_tally(index, scope, meter, &tally) != 0) {
         return TORC_ETOOBIG;
     }
     *out = (struct index_counts){.documents = tally.documents, .records = tally.records};
@@ -68,7 +68,7 @@ int index_count_scope(const struct index *index, struct index_scope scope, struc
     pair_cursor_init(&cursor, &index->failures, (struct key_range){0, PAIR_KEY_MAX});
     for (struct pair pair; pair_cursor_next(&cursor, &pair);) {
         const struct entry *entry = index_entry(index, pair.number);
-        if (!work_spend(work, 1)) {
+        if (!meter_spend(meter, 1)) {
             return TORC_ETOOBIG;
         }
         if (entry_is_in_scope(entry, scope) &&
@@ -82,13 +82,13 @@ int index_count_scope(const struct index *index, struct index_scope scope, struc
 }
 
 int index_tag_values(const struct index *index, size_t field, struct index_scope scope,
-                     struct work *work, struct buf *out)
+                     struct meter *meter, struct buf *out)
 {
     assert(index->schema->fields[field].type == FIELD_TAG);
     struct order_cursor terms = lexicon_seek(&index->fields[field].lexicon, (struct bytes){0});
     for (const struct term *term; (term = lexicon_next(&terms)) != NULL;) {
         for (uint32_t place = 0; place < term->entries.count; place++) {
-            if (!work_spend(work, 2)) {
+            if (!meter_spend(meter, 2)) {
                 return TORC_ETOOBIG;
             }
             if (entry_is_in_scope(index_entry(index, *postings_at(&term->entries, place)), scope)) {

@@ -13,9 +13,9 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 #include "node/index/entries/hits.h"
 #include "node/index/entries/statistics.h"
-#include "node/index/work.h"
 #include "ring/slot_set.h"
 
 #include <stdbool.h>
@@ -85,7 +85,7 @@ struct index_compaction {
  * change between the calls. False at the end of the index. */
 bool index_compact(struct index *index, struct index_compaction *at, size_t *moved);
 
-/* ---- searching: each function returns 0, TORC_ENOMEM, or TORC_ETOOBIG if `work` stops it ---- */
+/* ---- searching: each function returns 0, TORC_ENOMEM, or TORC_ETOOBIG if `meter` stops it ---- */
 
 /* The entries that count: those of these slots that have not expired by that time. */
 struct index_scope {
@@ -105,7 +105,7 @@ struct index_search {
     size_t limit; /* the first so many hits in that order; 0 = only count; or INDEX_ALL_HITS */
     /* The sum over all nodes. NULL: words add nothing, and a hit has its document's own score. */
     const struct word_statistics *statistics;
-    struct work *work;
+    struct meter *meter;
 };
 
 /* Fills `out`, which the caller frees with hits_deinit, also after a failure. The hits are not
@@ -120,13 +120,13 @@ int index_search(const struct index *index, const struct index_search *search,
 /* Counts this node's share of the statistics, which are of use if the query ranks_by_text. The
  * caller frees `out` with word_statistics_deinit, also after a failure. */
 int index_count_words(const struct index *index, const struct query *query,
-                      struct index_scope scope, struct work *work,
+                      struct index_scope scope, struct meter *meter,
                       struct word_statistics *out) TORC_MUST_USE;
 
 /* Appends each distinct value of a TAG field with write_bytes32, in bytewise order. `field` is a
  * position in the schema. */
 int index_tag_values(const struct index *index, size_t field, struct index_scope scope,
-                     struct work *work, struct buf *out) TORC_MUST_USE;
+                     struct meter *meter, struct buf *out) TORC_MUST_USE;
 
 /* The figures of a scope. They can be added up over nodes. */
 struct index_counts {
@@ -137,7 +137,7 @@ struct index_counts {
     struct bytes failed_key, failure;
 };
 
-int index_count_scope(const struct index *index, struct index_scope scope, struct work *work,
+int index_count_scope(const struct index *index, struct index_scope scope, struct meter *meter,
                       struct index_counts *out) TORC_MUST_USE;
 
 /* The figures of this node's index, over all slots. */

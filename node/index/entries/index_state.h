@@ -61,7 +61,7 @@ static inline struct key_range times_until(uint64_t now_ms)
 }
 
 /* The counts of a scope's entries. 0 or TORC_ETOOBIG. */
-int index_tally(const struct index *index, struct index_scope scope, struct work *work,
+int index_tally(const struct index *index, struct index_scope scope, struct meter *meter,
                 struct tally *out) TORC_MUST_USE;
 
 #endif

@@ -104,7 +104,7 @@ static bool has_phrase_in(struct search_plan *plan, const struct query_node *nod
     }
     const bool found = phrase_occurs(&node->phrase, node->child_count,
                                      PLAN_ITEMS(&plan->scratch, struct phrase_place),
-                                     PLAN_COUNT(&plan->scratch, struct phrase_place), plan->work);
+                                     PLAN_COUNT(&plan->scratch, struct phrase_place), plan->meter);
     return plan_spend(plan, 0) && found;
 }
 

@@ -77,7 +77,7 @@ static bool augment(struct matching *matching, uint64_t words)
 }
 
 static bool occurs_in_any_order(const struct phrase_place *places, size_t count,
-                                uint32_t word_count, uint64_t reach, struct work *work)
+                                uint32_t word_count, uint64_t reach, struct meter *meter)
 {
     struct matching matching = {0};
     size_t end = 0;
@@ -86,7 +86,7 @@ static bool occurs_in_any_order(const struct phrase_place *places, size_t count,
         matching.placed = 0;
         for (end = first; end < count && places[end].position - places[first].position <= reach;
              end++) {
-            if (!work_spend(work, 1 + placed / 8)) {
+            if (!meter_spend(meter, 1 + placed / 8)) {
                 return false;
             }
             matching.tried = 0;
@@ -99,14 +99,14 @@ static bool occurs_in_any_order(const struct phrase_place *places, size_t count,
 }
 
 bool phrase_occurs(const struct query_phrase *phrase, uint32_t word_count,
-                   struct phrase_place *places, size_t count, struct work *work)
+                   struct phrase_place *places, size_t count, struct meter *meter)
 {
     assert(word_count <= QUERY_PHRASE_WORDS_MAX);
-    if (!work_spend(work, count * SORT_STEPS)) {
+    if (!meter_spend(meter, count * SORT_STEPS)) {
         return false;
     }
     const uint64_t reach = (uint64_t)phrase->slop + word_count - 1;
     count = merge_places(places, count);
     return phrase->in_order ? occurs_in_order(places, count, word_count, reach)
-                            : occurs_in_any_order(places, count, word_count, reach, work);
+                            : occurs_in_any_order(places, count, word_count, reach, meter);
 }

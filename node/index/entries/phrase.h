@@ -2,8 +2,8 @@
 #ifndef TORC_NODE_INDEX_ENTRIES_PHRASE_H
 #define TORC_NODE_INDEX_ENTRIES_PHRASE_H
 
+#include "base/meter.h"
 #include "node/index/query/query.h"
-#include "node/index/work.h"
 
 #include <stddef.h>
 
@@ -14,8 +14,8 @@ struct phrase_place {
 };
 
 /* `places` (at least one) are in any order, may repeat a position, and are overwritten. Also false
- * if `work` refuses. */
+ * if `meter` refuses. */
 bool phrase_occurs(const struct query_phrase *phrase, uint32_t word_count,
-                   struct phrase_place *places, size_t count, struct work *work);
+                   struct phrase_place *places, size_t count, struct meter *meter);
 
 #endif

@@ -223,7 +223,7 @@ static void find_nearest(struct finder *finder)
         .ef = query->knn.ef,
         .precedes = precedes_by_key,
         .context = plan,
-        .work = plan->work,
+        .meter = plan->meter,
     };
     struct buf neighbours = {0};
     set_filter(plan, &search);
@@ -302,7 +302,7 @@ static void find(struct finder *finder)
         find_nearest(finder);
     } else if (plan->query->root->kind == QUERY_ALL && search->limit == 0) {
         struct tally tally;
-        plan_note(plan, index_tally(plan->index, plan->scope, plan->work, &tally));
+        plan_note(plan, index_tally(plan->index, plan->scope, plan->meter, &tally));
         finder->total = tally.documents;
     } else {
         find_best(finder);
@@ -316,7 +316,7 @@ int index_search(const struct index *index, const struct index_search *search, s
     assert(order->kind != HITS_BY_DISTANCE || order->position < search->query->distance_count);
     struct finder finder = {.search = search};
     *out = (struct hits){0};
-    search_plan_init(&finder.plan, index, search->query, search->scope, search->work);
+    search_plan_init(&finder.plan, index, search->query, search->scope, search->meter);
     if (finder.plan.error == 0) {
         find(&finder);
     }
@@ -349,12 +349,12 @@ static void count_words(struct search_plan *plan, const struct query_node *node,
 }
 
 int index_count_words(const struct index *index, const struct query *query,
-                      struct index_scope scope, struct work *work, struct word_statistics *out)
+                      struct index_scope scope, struct meter *meter, struct word_statistics *out)
 {
     struct search_plan plan;
     struct tally tally;
-    search_plan_init(&plan, index, query, scope, work);
-    plan_note(&plan, index_tally(index, scope, work, &tally));
+    search_plan_init(&plan, index, query, scope, meter);
+    plan_note(&plan, index_tally(index, scope, meter, &tally));
     *out = (struct word_statistics){
         .documents = tally.documents,
         .length = tally.length,

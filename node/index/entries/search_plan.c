@@ -6,7 +6,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-/* In the steps of node/index/work.h. */
+/* In the steps of base/meter.h. */
 #define SEEK_STEPS 8u     /* finding a key in a tree or a table */
 #define SORT_STEPS 4u     /* for each item that is sorted */
 #define LISTED_PER_STEP 8 /* candidates */
@@ -257,9 +257,9 @@ static void estimate(struct search_plan *plan, const struct query_node *node)
 }
 
 void search_plan_init(struct search_plan *plan, const struct index *index,
-                      const struct query *query, struct index_scope scope, struct work *work)
+                      const struct query *query, struct index_scope scope, struct meter *meter)
 {
-    *plan = (struct search_plan){.index = index, .query = query, .scope = scope, .work = work};
+    *plan = (struct search_plan){.index = index, .query = query, .scope = scope, .meter = meter};
     plan->clauses = calloc(query->node_count, sizeof(*plan->clauses));
     if (plan->clauses == NULL) {
         plan->error = TORC_ENOMEM;
@@ -305,7 +305,7 @@ static void measure(struct search_plan *plan, const struct query_node *range, bo
         .candidate_count = PLAN_COUNT(&plan->candidates, uint32_t),
         .admits = plan_admits,
         .context = plan,
-        .work = plan->work,
+        .meter = plan->meter,
     };
     struct clause *clause = clause_of(plan, range);
     clause->first = PLAN_COUNT(&plan->neighbours, struct vector_neighbour);

@@ -41,7 +41,7 @@ struct search_plan {
     const struct index *index;
     const struct query *query;
     struct index_scope scope;
-    struct work *work;
+    struct meter *meter;
     int error;
 
     struct clause *clauses; /* by the number of the query's node */
@@ -56,7 +56,7 @@ struct search_plan {
 
 /* Stage 1. Call search_plan_deinit also after a failure. */
 void search_plan_init(struct search_plan *plan, const struct index *index,
-                      const struct query *query, struct index_scope scope, struct work *work);
+                      const struct query *query, struct index_scope scope, struct meter *meter);
 void search_plan_deinit(struct search_plan *plan);
 
 /* Stage 2: fills `candidates` for a node of the query. True if all of them match the node. They may
@@ -80,7 +80,7 @@ static inline void plan_note(struct search_plan *plan, int result)
 /* False if the search has to end. */
 static inline bool plan_spend(struct search_plan *plan, uint64_t steps)
 {
-    if (TORC_UNLIKELY(!work_spend(plan->work, steps))) {
+    if (TORC_UNLIKELY(!meter_spend(plan->meter, steps))) {
         plan_note(plan, TORC_ETOOBIG);
     }
     return plan->error == 0;

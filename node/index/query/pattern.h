@@ -33,7 +33,7 @@ struct pattern {
 /* Every term that matches begins with these bytes. May be empty. Borrowed from the pattern. */
 struct bytes pattern_prefix(const struct pattern *pattern);
 bool pattern_matches(const struct pattern *pattern, struct bytes term);
-/* What pattern_matches() costs at most, in the steps of node/index/work.h. */
+/* What pattern_matches() costs at most, in the steps of base/meter.h. */
 uint64_t pattern_steps(const struct pattern *pattern, struct bytes term);
 
 #endif

@@ -148,18 +148,18 @@ static struct page choose_page(const struct search_options *options, struct sear
 }
 
 int search_reply(const struct search_options *options, const struct bytes *parts, size_t part_count,
-                 struct work *work, struct reply_writer *reply)
+                 struct meter *meter, struct reply_writer *reply)
 {
     struct buf rows = {0};
     uint64_t total = 0;
     int result = TORC_OK;
     for (size_t i = 0; i < part_count && result == TORC_OK; i++) {
-        result = work_spend(work, parts[i].size / STEP_BYTES)
+        result = meter_spend(meter, parts[i].size / STEP_BYTES)
                      ? search_rows_decode(parts[i], &rows, &total)
                      : TORC_ETOOBIG;
     }
     const size_t count = buf_size(&rows) / sizeof(struct search_row);
-    if (result == TORC_OK && !work_spend(work, count * STEPS_PER_SORT)) {
+    if (result == TORC_OK && !meter_spend(meter, count * STEPS_PER_SORT)) {
         result = TORC_ETOOBIG;
     }
     if (result == TORC_OK) {
@@ -177,14 +177,14 @@ static int compare_tags(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-static int decode_tags(struct bytes part, struct work *work, struct buf *tags)
+static int decode_tags(struct bytes part, struct meter *meter, struct buf *tags)
 {
     struct reader reader;
     reader_init(&reader, part);
     while (reader_left(&reader) > 0) {
         const struct bytes tag = read_bytes32(&reader, UINT32_MAX);
         buf_append(tags, &tag, sizeof(tag));
-        if (!work_spend(work, STEPS_PER_SORT + tag.size / STEP_BYTES)) {
+        if (!meter_spend(meter, STEPS_PER_SORT + tag.size / STEP_BYTES)) {
             return TORC_ETOOBIG;
         }
     }
@@ -208,13 +208,13 @@ static void reply_distinct(struct bytes *tags, size_t count, struct reply_writer
     }
 }
 
-int tag_values_reply(const struct bytes *parts, size_t part_count, struct work *work,
+int tag_values_reply(const struct bytes *parts, size_t part_count, struct meter *meter,
                      struct reply_writer *reply)
 {
     struct buf tags = {0};
     int result = TORC_OK;
     for (size_t i = 0; i < part_count && result == TORC_OK; i++) {
-        result = decode_tags(parts[i], work, &tags);
+        result = decode_tags(parts[i], meter, &tags);
     }
     if (result == TORC_OK) {
         reply_distinct((void *)buf_head(&tags), buf_size(&tags) / sizeof(struct bytes), reply);

@@ -13,9 +13,9 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "base/meter.h"
 #include "node/index/schema/analyzer.h"
 #include "node/index/schema/schema.h"
-#include "node/index/work.h"
 #include "node/store/algorithms/geohash.h"
 #include "node/store/store.h"
 
@@ -81,17 +81,17 @@ size_t document_memory(const struct document *document); /* bytes allocated */
  * compressed. Fields of a hash that have expired at `now_ms` are absent.
  *
  * 0; TORC_ENOTFOUND: the key has another type, or all its fields have expired; TORC_EINVAL: the key
- * cannot be indexed; TORC_ETOOBIG: `work` has refused; TORC_ENOMEM.
+ * cannot be indexed; TORC_ETOOBIG: `meter` has refused; TORC_ENOMEM.
  */
 int document_read(struct document *document, const struct schema *schema,
-                  const struct object *object, uint64_t now_ms, struct work *work) TORC_MUST_USE;
+                  const struct object *object, uint64_t now_ms, struct meter *meter) TORC_MUST_USE;
 
 /* A hash of what document_read has copied. While it is the same, so is the key's index entry. */
 uint64_t document_digest(const struct document *document);
 
 /* Fills document->fields, after document_read has returned 0. 0; TORC_EINVAL: the key cannot be
- * indexed; TORC_ETOOBIG: `work` has refused, and the call may be repeated; TORC_ENOMEM. */
+ * indexed; TORC_ETOOBIG: `meter` has refused, and the call may be repeated; TORC_ENOMEM. */
 int document_analyze(struct document *document, struct analyzer *analyzer,
-                     struct work *work) TORC_MUST_USE;
+                     struct meter *meter) TORC_MUST_USE;
 
 #endif

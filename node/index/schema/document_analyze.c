@@ -16,7 +16,7 @@
 struct analysis {
     struct document *document;
     struct analyzer *analyzer;
-    struct work *work;
+    struct meter *meter;
     const struct schema_field *field; /* the one that is being analyzed */
     struct document_field *out;       /* for that field */
     uint32_t position;                /* of the field's next word */
@@ -28,7 +28,7 @@ static inline int add_item(struct analysis *analysis, const void *item, size_t s
     if (analysis->field->no_index) {
         return 0;
     }
-    if (!work_spend(analysis->work, STEPS_PER_ITEM)) {
+    if (!meter_spend(analysis->meter, STEPS_PER_ITEM)) {
         return TORC_ETOOBIG;
     }
     write_fixed(&document->items, item, size);
@@ -108,7 +108,7 @@ static int add_word(struct analysis *analysis, struct bytes word)
     struct document_word item = {.word = word, .stem = word, .position = analysis->position++};
     int status = 0;
     if (!analysis->field->no_stem) {
-        if (!work_spend(analysis->work, STEPS_PER_STEM)) {
+        if (!meter_spend(analysis->meter, STEPS_PER_STEM)) {
             return TORC_ETOOBIG;
         }
         status = analyzer_stem(analysis->analyzer, analysis->document->schema->language, word,
@@ -127,7 +127,7 @@ static int add_words(struct analysis *analysis, struct bytes value)
     struct bytes word;
     while (status == 0 && analyzer_next_word(&value, &document->scratch, &word)) {
         if (schema_is_stop_word(document->schema, word)) {
-            status = work_spend(analysis->work, STEPS_PER_ITEM) ? 0 : TORC_ETOOBIG;
+            status = meter_spend(analysis->meter, STEPS_PER_ITEM) ? 0 : TORC_ETOOBIG;
             continue;
         }
         status = buf_contains(&document->scratch, word.data) ? document_keep(document, &word) : 0;
@@ -193,7 +193,7 @@ static int add_vector(struct analysis *analysis, struct bytes value)
 
 static int add_value(struct analysis *analysis, struct bytes value, bool is_first)
 {
-    if (!work_spend(analysis->work, 1 + value.size / SCANNED_BYTES_PER_STEP)) {
+    if (!meter_spend(analysis->meter, 1 + value.size / SCANNED_BYTES_PER_STEP)) {
         return TORC_ETOOBIG;
     }
     switch (analysis->field->type) {
@@ -249,13 +249,13 @@ static void point_to_items(struct document *document)
     }
 }
 
-int document_analyze(struct document *document, struct analyzer *analyzer, struct work *work)
+int document_analyze(struct document *document, struct analyzer *analyzer, struct meter *meter)
 {
     assert(document->fields != NULL);
     buf_reset(&document->items, SIZE_MAX);
     buf_reset(&document->scratch, SIZE_MAX);
     document->item_count = 0;
-    struct analysis analysis = {.document = document, .analyzer = analyzer, .work = work};
+    struct analysis analysis = {.document = document, .analyzer = analyzer, .meter = meter};
     for (uint32_t i = 0; i < document->schema->field_count; i++) {
         analysis.field = &document->schema->fields[i];
         analysis.out = &document->fields[i];

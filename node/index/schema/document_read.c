@@ -16,7 +16,7 @@ struct reading {
     struct document *document;
     const struct object *object;
     uint64_t now_ms;
-    struct work *work;
+    struct meter *meter;
     const struct schema_field *field; /* the one that is being read */
     struct document_field *out;       /* for that field */
     bool has_live_field;              /* of a hash */
@@ -34,7 +34,7 @@ static int make_value(struct reading *reading, size_t size, char **data)
                         DOCUMENT_SIZE_MAX);
         return TORC_EINVAL;
     }
-    if (!work_spend(reading->work, 1 + size / COPIED_BYTES_PER_STEP)) {
+    if (!meter_spend(reading->meter, 1 + size / COPIED_BYTES_PER_STEP)) {
         return TORC_ETOOBIG;
     }
     *data = document_allocate(document, size);
@@ -73,7 +73,7 @@ static bool note_if_live(struct reading *reading, const struct hash_field *field
 
 static int read_hash_field(struct reading *reading)
 {
-    if (!work_spend(reading->work, STEPS_PER_LOOKUP)) {
+    if (!meter_spend(reading->meter, STEPS_PER_LOOKUP)) {
         return TORC_ETOOBIG;
     }
     struct hash_field found;
@@ -99,7 +99,7 @@ static int find_live_field(struct reading *reading)
     }
     uint64_t cursor = 0;
     do {
-        if (!work_spend(reading->work, SCANNED_FIELDS)) {
+        if (!meter_spend(reading->meter, SCANNED_FIELDS)) {
             return TORC_ETOOBIG;
         }
         cursor =
@@ -129,7 +129,7 @@ static int read_scalar(struct reading *reading, struct json_value value)
     if (status != 0) {
         return status;
     }
-    if (!work_spend(reading->work, STEPS_PER_NUMBER)) {
+    if (!meter_spend(reading->meter, STEPS_PER_NUMBER)) {
         return TORC_ETOOBIG;
     }
     if (type == FIELD_NUMERIC && json_is_number(value)) {
@@ -195,7 +195,7 @@ static int read_vector(struct reading *reading, struct json_value array)
         return document_reject(reading->document, reading->field, "there are more than %d vectors",
                                DOCUMENT_VECTORS_MAX);
     }
-    if (!work_spend(reading->work, count * STEPS_PER_NUMBER)) {
+    if (!meter_spend(reading->meter, count * STEPS_PER_NUMBER)) {
         return TORC_ETOOBIG;
     }
     char *data = NULL;
@@ -244,7 +244,7 @@ static int read_fields(struct reading *reading, int (*read_field)(struct reading
 }
 
 int document_read(struct document *document, const struct schema *schema,
-                  const struct object *object, uint64_t now_ms, struct work *work)
+                  const struct object *object, uint64_t now_ms, struct meter *meter)
 {
     document_clear(document);
     document->schema = schema;
@@ -257,11 +257,11 @@ int document_read(struct document *document, const struct schema *schema,
     }
     document->fields = (struct document_field *)(void *)buf_head(&document->field_array);
     struct reading reading = {
-        .document = document, .object = object, .now_ms = now_ms, .work = work};
+        .document = document, .object = object, .now_ms = now_ms, .meter = meter};
     if (schema->source == OBJECT_JSON) {
         reading.matches = (struct matches){.root = json_root(object),
                                            .steps_left = DOCUMENT_PATH_STEPS_MAX,
-                                           .work = work,
+                                           .meter = meter,
                                            .memory = &document->scratch};
         return read_fields(&reading, read_json_field);
     }

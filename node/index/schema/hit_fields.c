@@ -43,7 +43,7 @@ void hit_field_deinit(struct hit_field *field)
 
 static bool spend_on_copy(const struct hit_source *source, size_t size)
 {
-    return work_spend(source->work, 1 + size / COPIED_BYTES_PER_STEP);
+    return meter_spend(source->meter, 1 + size / COPIED_BYTES_PER_STEP);
 }
 
 static int append_text(const struct hit_source *source, struct bytes text, struct buf *out)
@@ -65,7 +65,7 @@ static int append_json(const struct hit_source *source, const struct json_value 
     for (size_t i = 0; i < count; i++) {
         size += json_size(values[i]);
     }
-    if (size > HIT_FIELD_SIZE_MAX || !work_spend(source->work, count + size / JSON_STEP_BYTES)) {
+    if (size > HIT_FIELD_SIZE_MAX || !meter_spend(source->meter, count + size / JSON_STEP_BYTES)) {
         return TORC_ETOOBIG;
     }
     const size_t size_before = buf_size(out);
@@ -118,7 +118,7 @@ static void choose_first_value(struct matches *matches, struct json_value *value
         }
         struct json_cursor cursor;
         json_cursor_init(&cursor, *value, 0);
-        while (!found && work_spend(matches->work, 1) && json_next(&cursor, value)) {
+        while (!found && meter_spend(matches->meter, 1) && json_next(&cursor, value)) {
             found = json_kind(*value) != JSON_NULL;
         }
     }
@@ -138,14 +138,14 @@ static int read_json(const struct hit_field *field, const struct hit_source *sou
                               .wants_only_first =
                                   source->dialect < DIALECT_WITH_ARRAYS && is_number == NULL,
                               .steps_left = HIT_PATH_STEPS_MAX,
-                              .work = source->work,
+                              .meter = source->meter,
                               .memory = &memory};
     int status = matches_find(&matches, field->has_path ? &field->path : &field->declared->path);
     struct json_value first;
     if (status == 0 && is_number != NULL) {
         choose_first_value(&matches, &first);
         *is_number = matches.count > 0 && json_is_number(first);
-        status = work_spend(source->work, 1) ? 0 : TORC_ETOOBIG;
+        status = meter_spend(source->meter, 1) ? 0 : TORC_ETOOBIG;
     }
     status = status != 0 ? status : append_matches(source, &matches, out);
     buf_deinit(&memory);
@@ -169,7 +169,7 @@ static int visit_json(const struct hit_source *source, member_visitor *visit, vo
 static int read_hash(const struct hit_field *field, const struct hit_source *source,
                      struct buf *out)
 {
-    if (!work_spend(source->work, 1)) {
+    if (!meter_spend(source->meter, 1)) {
         return TORC_ETOOBIG;
     }
     const size_t mark = object_begin_read(source->object);

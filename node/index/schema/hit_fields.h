@@ -10,8 +10,8 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "base/meter.h"
 #include "node/index/schema/schema.h"
-#include "node/index/work.h"
 #include "node/store/store.h"
 
 /* Bytes of one field. A short path can ask for many times the size of its document. */
@@ -42,11 +42,11 @@ struct hit_source {
     const struct object *object; /* if it has another type than the schema's, it has no fields */
     uint64_t now_ms;             /* fields of a hash that have expired are absent */
     unsigned dialect;
-    struct work *work;
+    struct meter *meter;
 };
 
 /* Appends the field's text to `out`. 0; TORC_ENOTFOUND: the key has no such field; TORC_ETOOBIG:
- * `work` has refused (its steps_left is negative), or else a limit above is exceeded; TORC_ENOMEM.
+ * `meter` has refused (its steps_left is negative), or else a limit above is exceeded; TORC_ENOMEM.
  * A failure appends nothing. */
 int hit_field_read(const struct hit_field *field, const struct hit_source *source,
                    struct buf *out) TORC_MUST_USE;

@@ -4,14 +4,14 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
-#include "node/index/work.h"
+#include "base/meter.h"
 #include "node/store/types/json/json_path.h"
 
 struct matches {
     struct json_value root;
     bool wants_only_first;
     uint64_t steps_left; /* for all paths together */
-    struct work *work;
+    struct meter *meter;
     struct buf *memory; /* borrowed; emptied for each path */
 
     /* The result, in `memory`. */
@@ -19,7 +19,7 @@ struct matches {
     size_t count;
 };
 
-/* 0; TORC_EINVAL: steps_left does not suffice; TORC_ETOOBIG: `work` has refused; TORC_ENOMEM. */
+/* 0; TORC_EINVAL: steps_left does not suffice; TORC_ETOOBIG: `meter` has refused; TORC_ENOMEM. */
 int matches_find(struct matches *matches, const struct json_path *path) TORC_MUST_USE;
 
 #endif

@@ -226,7 +226,7 @@ static int find_candidates(const struct graph *graph, const struct stored_vector
         .layer = layer,
         .width = options->ef_construction > options->m ? options->ef_construction : options->m,
         .visits_max = SIZE_MAX,
-        .work = &WORK_UNLIMITED,
+        .meter = &METER_UNLIMITED,
     };
     const int error = graph_search(graph, &search, candidates);
     near_heap_sort(candidates);

@@ -145,7 +145,7 @@ static int search_layer(struct walk *walk, struct near_vector start)
             return TORC_EAGAIN;
         }
         error = follow_links(walk, graph_links(nearest.vector, search->layer));
-        if (!work_spend(search->work, walk->steps + 1)) {
+        if (!meter_spend(search->meter, walk->steps + 1)) {
             return TORC_ETOOBIG;
         }
         walk->steps = 0;

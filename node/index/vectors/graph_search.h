@@ -4,9 +4,9 @@
 #define TORC_NODE_INDEX_VECTORS_GRAPH_SEARCH_H
 
 #include "base/attributes.h"
+#include "base/meter.h"
 #include "node/index/vectors/graph.h"
 #include "node/index/vectors/near_heap.h"
-#include "node/index/work.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ struct graph_search {
      * through the other vertices. NULL admits all. */
     bool (*admits)(const void *context, uint32_t entry);
     const void *context;
-    struct work *work;
+    struct meter *meter;
 };
 
 /* Fills the empty heap `found`. TORC_EAGAIN if the search gave up; TORC_ETOOBIG if the work was

@@ -13,8 +13,8 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 #include "node/index/vectors/vector_options.h"
-#include "node/index/work.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -66,7 +66,7 @@ struct vector_search {
     /* Orders two entries at the same distance. NULL: the lower number comes first. */
     bool (*precedes)(void *context, uint32_t a, uint32_t b);
     void *context;
-    struct work *work;
+    struct meter *meter;
 };
 
 struct vector_neighbour {

@@ -54,7 +54,7 @@ static int measure_entry(struct run *run, struct stored_vector *first)
             best = (struct near_vector){distance, first};
         }
     }
-    if (!work_spend(run->search->work, steps)) {
+    if (!meter_spend(run->search->meter, steps)) {
         return TORC_ETOOBIG;
     }
     return best.vector == NULL ? 0 : near_heap_offer(&run->nearest, best, run->count_max);
@@ -97,8 +97,8 @@ static int scan(struct run *run)
             firsts[count] = entry_table_first(table, entry);
             count += firsts[count] != NULL && is_admitted(search, entry) ? 1 : 0;
         }
-        error = work_spend(search->work, end - begin) ? measure_entries(run, firsts, count)
-                                                      : TORC_ETOOBIG;
+        error = meter_spend(search->meter, end - begin) ? measure_entries(run, firsts, count)
+                                                        : TORC_ETOOBIG;
     }
     return error;
 }
@@ -109,7 +109,7 @@ static int mark_candidates(struct run *run)
 {
     const struct vector_search *search = run->search;
     const size_t bit_count = run->index->table.page_count * ENTRY_PAGE_LENGTH;
-    if (!work_spend(search->work, search->candidate_count / CHAR_BIT)) {
+    if (!meter_spend(search->meter, search->candidate_count / CHAR_BIT)) {
         return TORC_ETOOBIG;
     }
     run->candidate_bits = counted_allocate(&run->memory, bit_count / CHAR_BIT + 1);
@@ -136,7 +136,7 @@ static bool passes_filter(const void *context, uint32_t entry)
 /* `measured` has the first vectors of the entries with several vectors that were taken so far. */
 static int take_vector(struct run *run, struct near_vector found, struct vector_set *measured)
 {
-    if (!work_spend(run->search->work, 1)) {
+    if (!meter_spend(run->search->meter, 1)) {
         return TORC_ETOOBIG;
     }
     if (!passes_filter(run, found.vector->entry)) {
@@ -187,7 +187,7 @@ static int search_graph(struct run *run)
         .visits_max = passing / SCANNED_PER_VISIT,
         .admits = search->has_candidates || search->admits != NULL ? passes_filter : NULL,
         .context = run,
-        .work = search->work,
+        .meter = search->meter,
     };
     const double visits_per_found = VISITS_PER_FOUND * (double)entries / (double)passing;
     /* Several vertices may belong to one entry, and then a wider search is needed. */
@@ -216,7 +216,7 @@ static int write_neighbours(struct run *run, struct buf *neighbours)
         return TORC_ENOMEM;
     }
     while (run->nearest.count > 0) {
-        if (!work_spend(run->search->work, SORT_STEPS)) {
+        if (!meter_spend(run->search->meter, SORT_STEPS)) {
             return TORC_ETOOBIG;
         }
         const struct near_vector farthest = near_heap_pop(&run->nearest);

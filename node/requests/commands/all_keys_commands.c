@@ -95,14 +95,15 @@ static void reply_keys(struct call *call, struct keys_search *search)
         call_reply_no_memory(call);
     } else {
         reply_array(call->reply, search->found);
-        buf_append(call->reply->out, buf_head(found), buf_size(found));
+        buf_append_consuming(call->reply->out, buf_head(found), buf_size(found));
     }
     buf_deinit(found);
 }
 
 void keys_command(struct call *call)
 {
-    if (call->may_defer && call_defer(call, node_key_count(worker_node(call->worker)))) {
+    if ((call->may_defer && call_defer(call, node_key_count(worker_node(call->worker)))) ||
+        call_defer_copy(call, 0)) { /* the names are stored data; the meter finds their size */
         return;
     }
     struct slot *slots = call_slots(call);
@@ -110,6 +111,7 @@ void keys_command(struct call *call)
     struct keys_search search = {.pattern = call->argv[1],
                                  .all = bytes_equal(call->argv[1], BYTES_LITERAL("*")),
                                  .writer = {.out = &found, .protocol = call->reply->protocol}};
+    search.writer.meter = call_meter(call);
     struct slot_visit visit = {.call = call};
     bool complete = true;
     for (uint32_t i = 0; i < SLOT_COUNT && complete; i++) {

@@ -274,6 +274,7 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
         .reply = writer,
         .session = execution->session,
         .worker = worker,
+        .meter = {CALL_METER_STEPS, headroom_check},
         .prng = &worker->prng,
         .effects = slot_effects_buffer(worker, slot),
         .events = worker->events,
@@ -281,13 +282,6 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
         .no_touch = execution->no_touch ||
                     atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
         .copy = &slot->copy};
-}
-
-/* What a handler has replied before it called call_defer is dropped. */
-static void drop_reply(const struct execution *execution, size_t before)
-{
-    struct buf *out = &execution->answer->bytes;
-    out->end = out->start + before;
 }
 
 /* Switches to a database other than 0. False after it has replied that there is no memory. */
@@ -426,7 +420,7 @@ static void suspend(struct slot *slot, const struct execution *execution, struct
 {
     if (call->outcome != CALL_BLOCKS) {
         assert(call_is_deferred(call));
-        drop_reply(execution, before);
+        reply_drop(call->reply, before);
     } else if (run.waiter != NULL &&
                run.waiter->begin(run.waiter, slot, execution, call->wait) != TORC_OK) {
         call->outcome = CALL_REPLIED;
@@ -478,6 +472,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         update_clocks(worker, slot, execution->command);
     }
     struct call call = call_in_slot(worker, slot, execution, &writer);
+    writer.meter = &call.meter;
     struct call_wait wait = {0};
     struct large_value large = {0};
     const bool may_block =
@@ -720,12 +715,14 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
                         .reply = &writer,
                         .session = execution->session,
                         .worker = worker,
+                        .meter = {CALL_METER_STEPS, headroom_check},
                         .database = execution->database,
                         .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
                         .may_consume = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
                         .answer = execution->answer,
                         .attempt = execution->attempt,
                         .sequel = sequel};
+    writer.meter = &call.meter;
     if (command_is_node_wide(execution->command)) {
         answer_guard(execution->answer, worker->term);
     }
@@ -735,7 +732,7 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
     activity_leave(&worker->activity, outer);
     if (TORC_UNLIKELY(call_is_deferred(&call))) {
         assert(!worker->is_helper);
-        drop_reply(execution, before);
+        reply_drop(&writer, before);
         return call.outcome == CALL_WAITS ? CALL_WAITS : CALL_TAKES_LONG;
     }
     take_messages(worker, execution);

@@ -46,17 +46,23 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.may_defer = may_defer;
     one.inner = true;
     one.sequel = NULL;
+    struct meter *outer = reply->meter;
+    const size_t mark = buf_size(reply->out);
+    reply->meter = call_meter(&one);
     if (call->worker == NULL || !snapshot_is_on(call->worker->node) || !snapshot_defers(&one)) {
         headroom_call(&one);
     }
-    if (call->worker != NULL && call->worker->is_helper) {
-        activity_advance(&call->worker->activity); /* a long script is not a stuck thread */
+    reply->meter = outer;
+    if (reply->dropped > 0) {
+        reply_drop(reply, mark);
     }
     log_keys(&one);
     if (one.outcome == CALL_BLOCKS) {
         one.outcome = CALL_REPLIED;
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }
+    call->meter.steps_left = one.meter.steps_left;
+    call->overrun = one.overrun;
     call->changes = one.changes;
     call->hits = one.hits;
     call->misses = one.misses;
@@ -72,6 +78,11 @@ void inner_command_run_tallied(struct call *call, struct call_tally *tally,
                                const struct command *command, const struct bytes *argv, size_t argc,
                                struct reply_writer *reply, bool may_defer)
 {
+    /* A helper checks each time, to see what earlier commands have allocated. */
+    struct meter *meter = call_meter(call);
+    if (call->worker->is_helper ? !meter->check(meter, METER_STEPS, 0) : !meter_spend(meter, 1)) {
+        return;
+    }
     const struct reply_writer before = *reply;
     const size_t at = buf_size(reply->out);
     struct command_stats *stats = &call->worker->command_stats;

@@ -153,7 +153,7 @@ static void seal_chunk(struct connection *connection)
     struct answer *chunk = &worker->chunk;
     const bool is_plain = buf_size(&chunk->messages) == 0 && !answer_is_incomplete(chunk);
     if (buf_size(&chunk->bytes) == 0 && is_plain && chunk->acks.count == 0) {
-        answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
+        answer_reset(chunk, CHUNK_KEPT); /* for instance if the client wants no replies */
         return;
     }
     struct request *last = connection->last;

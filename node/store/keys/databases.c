@@ -105,6 +105,15 @@ size_t databases_memory(struct keyspace *all)
     return memory;
 }
 
+size_t databases_footprint(struct keyspace *all)
+{
+    size_t memory = 0;
+    for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
+        memory += keyspace_memory(keys) + keyspace_journal_memory(keys);
+    }
+    return memory;
+}
+
 void databases_discard(struct keyspace *all)
 {
     for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {

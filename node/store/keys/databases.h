@@ -27,6 +27,8 @@ struct keyspace *keyspace_next(struct keyspace *keys);
 size_t databases_count(struct keyspace *all);
 size_t databases_expiry_count(struct keyspace *all);
 size_t databases_memory(struct keyspace *all);
+/* The same with their journals. */
+size_t databases_footprint(struct keyspace *all);
 /* keyspace_discard in each. */
 void databases_discard(struct keyspace *all);
 

@@ -21,6 +21,8 @@ set_source_files_properties(${top}/node/transactions/pop_queue.c PROPERTIES
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
                             PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history
                             "HISTORY_SLOT_BYTES_MIN=64;HISTORY_USUAL_BYTES_MIN=2048;HISTORY_BLOCK_BYTES=512")
+set_source_files_properties(${top}/node/core/headroom.c PROPERTIES
+                            COMPILE_DEFINITIONS WORK_FREE_BYTES=131072) # for a --memory of 4 MiB
 set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
                             COMPILE_DEFINITIONS SNAPSHOT_STEP_BYTES=256u) # so that writes meet its scan
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)

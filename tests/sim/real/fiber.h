@@ -39,6 +39,7 @@ struct fiber {
     uint64_t polls_since; /* it has waited in no other way than by sleeps since; 0 = it has */
 
     struct expansions expansions; /* thread-local in a real node */
+    int64_t allocated;            /* see allocator_thread_bytes */
 
     /* While it waits for a lock. */
     const char *lock_kind;

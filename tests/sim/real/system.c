@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,22 +96,50 @@ static bool allocation_fails(void)
     return true;
 }
 
+/* Counts a block for the thread, as jemalloc does. `sign`: 1 if it was allocated, -1 if freed. */
+static void *count_block(void *block, int sign)
+{
+    if (fiber_self() != NULL && !world_is_allocating()) {
+        fiber_self()->allocated += sign * (int64_t)malloc_usable_size(block);
+    }
+    return block;
+}
+
 void *__real_malloc(size_t size);
 REPLACE(void *, malloc, size_t size)
 {
-    return allocation_fails() ? NULL : __real_malloc(size);
+    return allocation_fails() ? NULL : count_block(__real_malloc(size), 1);
 }
 
 void *__real_calloc(size_t count, size_t size);
 REPLACE(void *, calloc, size_t count, size_t size)
 {
-    return allocation_fails() ? NULL : __real_calloc(count, size);
+    return allocation_fails() ? NULL : count_block(__real_calloc(count, size), 1);
 }
 
 void *__real_realloc(void *block, size_t size);
 REPLACE(void *, realloc, void *block, size_t size)
 {
-    return allocation_fails() ? NULL : __real_realloc(block, size);
+    return allocation_fails() ? NULL : count_block(__real_realloc(count_block(block, -1), size), 1);
+}
+
+int __real_posix_memalign(void **block, size_t alignment, size_t size);
+REPLACE(int, posix_memalign, void **block, size_t alignment, size_t size)
+{
+    const int error = __real_posix_memalign(block, alignment, size);
+    count_block(error == 0 ? *block : NULL, 1);
+    return error;
+}
+
+void __real_free(void *block);
+REPLACE(void, free, void *block)
+{
+    __real_free(count_block(block, -1));
+}
+
+REPLACE(int64_t, allocator_thread_bytes, void)
+{
+    return fiber_self()->allocated;
 }
 
 /* A node that has no memory to keep its copies equal stops on purpose. */
@@ -141,7 +170,8 @@ REPLACE(void *, allocator_huge_table, size_t size)
 REPLACE(uint64_t, allocator_resident_bytes, void)
 {
     const struct node *node = host_self()->node;
-    int64_t bytes = (int64_t)node_memory(node) - atomic_load(&node->ledger.unfilled);
+    int64_t bytes = (int64_t)node_memory(node) - atomic_load(&node->ledger.unfilled) -
+                    atomic_load(&node->ledger.uncommitted);
     for (enum account account = 0; account < ACCOUNTS; account++) {
         bytes += account == ACCOUNT_REFILLS ? 0 : (int64_t)ledger_balance(&node->ledger, account);
     }

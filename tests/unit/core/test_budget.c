@@ -330,6 +330,65 @@ START_TEST(a_node_that_others_overfill_asks_them_and_keeps_its_own_keys)
 }
 END_TEST
 
+/* Grows working memory until it is refused, and then frees it. Returns how much it got. */
+static int64_t work_until_refused(void)
+{
+    int64_t *work = &books.balance[ACCOUNT_WORK];
+    while (budget_work_fits(&books, MB)) {
+        struct budget_waiter waiter;
+        ask(&waiter, (struct need){.account = ACCOUNT_COPIES, .bytes = MB, .is_work = true});
+        const struct room_plan plan = plan_at(0);
+        ck_assert_int_eq(plan.copied_permille, 1000);
+        evict(plan.evict);
+        compact();
+        (void)plan_at(0);
+        ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+        books.balance[ACCOUNT_COPIES] = 0;
+        *work += MB;
+        ck_assert_int_le(budget_taken(&books), 1050 * MB);
+    }
+    const int64_t got = *work;
+    *work = 0;
+    return got;
+}
+
+START_TEST(working_memory_evicts_only_spare_keys_however_often_it_tries)
+{
+    for (int i = 0; i < 5; i++) {
+        ck_assert_int_ge(work_until_refused(), 69 * MB);
+        ck_assert_int_eq((books.led + MB / 2) / MB, 380);
+    }
+}
+END_TEST
+
+START_TEST(working_memory_gets_what_is_free_and_evicts_nothing_then)
+{
+    books.led = 300 * MB;
+    books.kept = 600 * MB;
+    ck_assert_int_eq(work_until_refused(), 250 * MB);
+    ck_assert_int_eq(books.led, 300 * MB);
+}
+END_TEST
+
+START_TEST(working_memory_in_the_margin_stops_no_write)
+{
+    const struct key_limits before = budget_key_limits(&books);
+    books.balance[ACCOUNT_WORK] = 50 * MB;
+    ck_assert_int_eq(budget_key_limits(&books).crowded, before.crowded);
+}
+END_TEST
+
+START_TEST(growth_that_nothing_explains_evicts_only_spare_keys)
+{
+    books.overhead_now += 2000 * MB;
+    for (int i = 0; i < 5; i++) {
+        evict(plan_at(0).evict);
+        compact();
+        ck_assert_int_eq((books.led + MB / 2) / MB, 380);
+    }
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -446,6 +505,10 @@ int main(void)
     tcase_add_test(tests, bytes_without_a_reservation_evict_what_the_margin_cannot_hold);
     tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key);
     tcase_add_test(tests, a_node_that_others_overfill_asks_them_and_keeps_its_own_keys);
+    tcase_add_test(tests, working_memory_evicts_only_spare_keys_however_often_it_tries);
+    tcase_add_test(tests, working_memory_gets_what_is_free_and_evicts_nothing_then);
+    tcase_add_test(tests, working_memory_in_the_margin_stops_no_write);
+    tcase_add_test(tests, growth_that_nothing_explains_evicts_only_spare_keys);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);

@@ -66,7 +66,7 @@ static void expect_reply(struct search_options options, int protocol, const char
         write_parts(division, parts);
         const struct bytes all[] = {buf_bytes(&parts[0]), buf_bytes(&parts[1]),
                                     buf_bytes(&parts[2])};
-        ck_assert_int_eq(search_reply(&options, all, PARTS, &WORK_UNLIMITED, &reply), TORC_OK);
+        ck_assert_int_eq(search_reply(&options, all, PARTS, &METER_UNLIMITED, &reply), TORC_OK);
         expect_text(&out, expected);
         for (size_t i = 0; i < PARTS; i++) {
             buf_deinit(&parts[i]);
@@ -125,15 +125,16 @@ START_TEST(a_bad_part_or_a_lack_of_time_writes_nothing)
     add_row(&part, &samples[0]);
     search_rows_end(&part, 1);
     struct bytes whole = buf_bytes(&part);
-    ck_assert_int_eq(search_reply(&options, &whole, 1, &(struct work){0}, &reply), TORC_ETOOBIG);
+    ck_assert_int_eq(search_reply(&options, &whole, 1, &(struct meter){0}, &reply), TORC_ETOOBIG);
     while (whole.size-- > 0) {
-        ck_assert_int_eq(search_reply(&options, &whole, 1, &WORK_UNLIMITED, &reply), TORC_ECORRUPT);
+        ck_assert_int_eq(search_reply(&options, &whole, 1, &METER_UNLIMITED, &reply),
+                         TORC_ECORRUPT);
     }
     buf_reset(&part, 0);
     add_row(&part, &(struct sample){"a", NAN, 0, 0});
     search_rows_end(&part, 1);
     whole = buf_bytes(&part);
-    ck_assert_int_eq(search_reply(&options, &whole, 1, &WORK_UNLIMITED, &reply), TORC_ECORRUPT);
+    ck_assert_int_eq(search_reply(&options, &whole, 1, &METER_UNLIMITED, &reply), TORC_ECORRUPT);
     ck_assert_uint_eq(buf_size(&out), 0);
     buf_deinit(&part);
 }
@@ -145,7 +146,7 @@ START_TEST(each_tag_comes_once)
                                   BYTES_LITERAL("\1\0\0\0a\1\0\0\0c")};
     struct buf out = {0};
     struct reply_writer reply = {.out = &out, .protocol = 3};
-    ck_assert_int_eq(tag_values_reply(parts, 3, &WORK_UNLIMITED, &reply), TORC_OK);
+    ck_assert_int_eq(tag_values_reply(parts, 3, &METER_UNLIMITED, &reply), TORC_OK);
     expect_text(&out, "~3 $1 a $1 b $1 c ");
 }
 END_TEST

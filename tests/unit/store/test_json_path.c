@@ -54,7 +54,7 @@ static void check_examples(const char *json, const struct example *examples, siz
         struct json_path path = path_of(example->path);
         struct json_document expected = document_of(example->matches);
         struct matches matches = {0};
-        uint64_t steps = JSON_PATH_STEPS_MAX;
+        struct json_budget steps = {.steps_left = JSON_PATH_STEPS_MAX};
         require(json_path_find(&path, json_document_root(&document), &steps, collect, &matches) ==
                 0);
         ck_assert_msg(matches.count == json_count(json_document_root(&expected)), "%s: %zu matches",
@@ -81,11 +81,11 @@ static struct outcome evaluate(const char *text, const struct json_document *doc
 {
     struct json_path path = path_of(text);
     struct matches matches = {0};
-    uint64_t left = budget;
+    struct json_budget left = {.steps_left = budget};
     const int status =
         json_path_find(&path, json_document_root(document), &left, collect, &matches);
     json_path_deinit(&path);
-    return (struct outcome){status, matches.count, budget - left};
+    return (struct outcome){status, matches.count, budget - left.steps_left};
 }
 
 /* Returns `before`, `count` times `part`, and `after`. The caller frees the text. */
@@ -394,7 +394,7 @@ START_TEST(what_a_command_asks_about_a_path)
         require(json_path_last_name(&path, &name) == (cases[i].last_name != NULL));
         require(cases[i].last_name == NULL || bytes_equal(name, bytes_of(cases[i].last_name)));
         struct matches parents = {0};
-        uint64_t steps = 100;
+        struct json_budget steps = {.steps_left = 100};
         require(cases[i].is_root || json_path_find_parents(&path, json_document_root(&document),
                                                            &steps, collect, &parents) == 0);
         require(parents.count == cases[i].parents);
@@ -427,7 +427,7 @@ START_TEST(the_work_in_a_large_array_follows_the_path)
 
     struct json_path path = path_of("$..a");
     struct matches matches = {.enough = 3};
-    uint64_t steps = 100;
+    struct json_budget steps = {.steps_left = 100};
     require(json_path_find(&path, json_document_root(&document), &steps, collect, &matches) == 0);
     ck_assert_uint_eq(matches.count, 3);
     json_document_deinit(&document);

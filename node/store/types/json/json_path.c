@@ -21,7 +21,7 @@
 struct evaluation {
     const struct path_term *terms;
     struct json_value root;
-    uint64_t steps_left;
+    struct json_budget *budget;
     int status;
     struct regex_cache *patterns;
 };
@@ -53,11 +53,8 @@ static const struct path_term *terms_of(const struct json_path *path)
 
 static bool spend(struct evaluation *evaluation, uint64_t steps)
 {
-    if (TORC_UNLIKELY(steps > evaluation->steps_left)) {
-        evaluation->steps_left = 0;
+    if (TORC_UNLIKELY(!json_budget_spend(evaluation->budget, steps))) {
         evaluation->status = TORC_ETOOBIG;
-    } else {
-        evaluation->steps_left -= steps;
     }
     return evaluation->status == 0;
 }
@@ -149,8 +146,7 @@ static bool matches_pattern(struct evaluation *evaluation, const struct operand 
     const struct regex_search search = {
         .pattern = pattern->string, .text = text->string, .whole = whole};
     bool found = false;
-    evaluation->status =
-        regex_find(&evaluation->patterns, &search, &evaluation->steps_left, &found);
+    evaluation->status = regex_find(&evaluation->patterns, &search, evaluation->budget, &found);
     return found;
 }
 
@@ -429,30 +425,28 @@ static bool walk_segment(const struct walk *walk, uint16_t segment, struct json_
 }
 
 static int find_until(const struct json_path *path, uint16_t end, struct json_value root,
-                      uint64_t *steps_left, json_path_visitor *visit, void *context)
+                      struct json_budget *budget, json_path_visitor *visit, void *context)
 {
-    struct evaluation evaluation = {
-        .terms = terms_of(path), .root = root, .steps_left = *steps_left};
+    struct evaluation evaluation = {.terms = terms_of(path), .root = root, .budget = budget};
     const struct walk walk = {&evaluation, end, JSON_PATH_MATCH_STEPS, visit, context};
     walk_segment(&walk, path->first_segment, root);
     if (evaluation.patterns != NULL) {
         regex_cache_destroy(evaluation.patterns);
     }
-    *steps_left = evaluation.steps_left;
     return evaluation.status;
 }
 
-int json_path_find(const struct json_path *path, struct json_value root, uint64_t *steps_left,
+int json_path_find(const struct json_path *path, struct json_value root, struct json_budget *budget,
                    json_path_visitor *visit, void *context)
 {
-    return find_until(path, TERM_NONE, root, steps_left, visit, context);
+    return find_until(path, TERM_NONE, root, budget, visit, context);
 }
 
 int json_path_find_parents(const struct json_path *path, struct json_value root,
-                           uint64_t *steps_left, json_path_visitor *visit, void *context)
+                           struct json_budget *budget, json_path_visitor *visit, void *context)
 {
     assert(!json_path_is_root(path));
-    return find_until(path, path->last_segment, root, steps_left, visit, context);
+    return find_until(path, path->last_segment, root, budget, visit, context);
 }
 
 bool json_path_last_name(const struct json_path *path, struct bytes *name)

@@ -10,6 +10,7 @@
 #define TORC_NODE_STORE_TYPES_JSON_JSON_PATH_H
 
 #include "base/attributes.h"
+#include "node/store/types/json/json_budget.h"
 #include "node/store/types/json/json_parse.h"
 #include "node/store/types/json/json_path_term.h"
 #include "node/store/types/json/json_value.h"
@@ -17,7 +18,7 @@
 #define JSON_PATH_SIZE_MAX 65535 /* bytes; parsing takes about a millisecond at most */
 #define JSON_PATH_NESTING_MAX 32 /* filters, parentheses and calls inside each other: the stack */
 #define JSON_PATH_INLINE_TERMS 8
-/* A step is about the work of visiting one value. A command spends at most this many steps on its
+/* A command spends at most this many steps on its
  * paths, which take a few seconds. */
 #define JSON_PATH_STEPS_MAX (UINT64_C(1) << 26)
 #define JSON_PATH_MATCH_STEPS 8 /* for each match; so the budget also bounds a list of matches */
@@ -53,15 +54,14 @@ typedef bool json_path_visitor(void *context, struct json_value match);
  * Visits the matches in the order of RFC 9535, which is not always the document's order. A value
  * may match more than once, and a match may lie inside another match.
  *
- * Subtracts the work from *steps_left. To learn whether a path takes long, evaluate it with few
- * steps first. The same path on the same document always takes the same steps, except that those of
- * a regular expression depend on the version of PCRE2. So replicas must not evaluate a client's
- * path.
+ * Pays for the work from the budget. The same path on the same document always takes the same
+ * steps, except that those of a regular expression depend on the version of PCRE2. So replicas must
+ * not evaluate a client's path.
  *
- * 0; TORC_ETOOBIG: the steps did not suffice; TORC_ENOMEM. Some matches may have been visited
+ * 0; TORC_ETOOBIG: the budget has refused; TORC_ENOMEM. Some matches may have been visited
  * before a failure.
  */
-int json_path_find(const struct json_path *path, struct json_value root, uint64_t *steps_left,
+int json_path_find(const struct json_path *path, struct json_value root, struct json_budget *budget,
                    json_path_visitor *visit, void *context) TORC_MUST_USE;
 
 /* True if the path ends in one name, as `$.a[*].b` does and `$..b` does not. The name is valid
@@ -69,7 +69,7 @@ int json_path_find(const struct json_path *path, struct json_value root, uint64_
 bool json_path_last_name(const struct json_path *path, struct bytes *name);
 /* As json_path_find, but without the path's last segment. The path must not be the root's. */
 int json_path_find_parents(const struct json_path *path, struct json_value root,
-                           uint64_t *steps_left, json_path_visitor *visit,
+                           struct json_budget *budget, json_path_visitor *visit,
                            void *context) TORC_MUST_USE;
 
 #endif

@@ -36,19 +36,12 @@ struct regex_cache {
     struct pattern patterns[PATTERNS_CACHED];
 };
 
-struct meter {
+struct matching {
     const struct pattern *pattern;
-    uint64_t steps_left;
+    struct json_budget *budget;
     size_t position; /* in the text, at the last callback */
     uint64_t weight; /* of the last item, for each character */
 };
-
-static bool spend(uint64_t *steps_left, uint64_t steps)
-{
-    const bool enough = steps <= *steps_left;
-    *steps_left = enough ? *steps_left - steps : 0;
-    return enough;
-}
 
 static bool contains(struct bytes text, const char *part)
 {
@@ -82,7 +75,7 @@ static bool is_plain_group(struct bytes item)
     return at < item.size && (item.data[at] == ':' || item.data[at] == ')');
 }
 
-/* Returns 1 for an item that Redis does not know either. The meter could not see its work. */
+/* Returns 1 for an item that Redis does not know either. The matching could not see its work. */
 static int refuse_extension(pcre2_callout_enumerate_block *block, void *context)
 {
     const struct pattern *pattern = context;
@@ -124,7 +117,7 @@ static int compile(const struct regex_cache *cache, struct pattern *pattern)
 }
 
 static int find_pattern(struct regex_cache *cache, const struct regex_search *search,
-                        uint64_t *steps_left, const struct pattern **out)
+                        struct json_budget *budget, const struct pattern **out)
 {
     for (size_t i = 0; i < PATTERNS_CACHED && i < cache->compiled_count; i++) {
         const struct pattern *pattern = &cache->patterns[i];
@@ -133,7 +126,7 @@ static int find_pattern(struct regex_cache *cache, const struct regex_search *se
             return 0;
         }
     }
-    if (!spend(steps_left, compile_steps(search->pattern))) {
+    if (!json_budget_spend(budget, compile_steps(search->pattern))) {
         return TORC_ETOOBIG;
     }
     struct pattern *pattern = &cache->patterns[cache->compiled_count++ % PATTERNS_CACHED];
@@ -165,17 +158,17 @@ static uint64_t least_repeats(struct bytes item)
  * characters costs more for each character. */
 static int before_item(pcre2_callout_block *block, void *context)
 {
-    struct meter *meter = context;
-    const struct bytes item = {meter->pattern->text.data + block->pattern_position,
+    struct matching *matching = context;
+    const struct bytes item = {matching->pattern->text.data + block->pattern_position,
                                block->next_item_length};
     const size_t position = block->current_position;
-    const uint64_t scanned = position > meter->position ? position - meter->position : 0;
+    const uint64_t scanned = position > matching->position ? position - matching->position : 0;
     const uint64_t weight = 1 + item.size / STEP_BYTES;
-    const uint64_t steps = meter->pattern->item_steps * weight +
-                           (scanned * meter->weight + least_repeats(item) * weight) / STEP_BYTES;
-    meter->position = position;
-    meter->weight = weight;
-    return spend(&meter->steps_left, steps) ? 0 : PCRE2_ERROR_CALLOUT;
+    const uint64_t steps = matching->pattern->item_steps * weight +
+                           (scanned * matching->weight + least_repeats(item) * weight) / STEP_BYTES;
+    matching->position = position;
+    matching->weight = weight;
+    return json_budget_spend(matching->budget, steps) ? 0 : PCRE2_ERROR_CALLOUT;
 }
 
 static struct regex_cache *cache_create(void)
@@ -209,28 +202,26 @@ void regex_cache_destroy(struct regex_cache *cache)
     free(cache);
 }
 
-int regex_find(struct regex_cache **cache, const struct regex_search *search, uint64_t *steps_left,
-               bool *found)
+int regex_find(struct regex_cache **cache, const struct regex_search *search,
+               struct json_budget *budget, bool *found)
 {
     *found = false;
     /* PCRE2 checks the text's UTF-8, and searches for a first character, without calling back. */
     if (search->pattern.size > PATTERN_SIZE_MAX ||
-        !spend(steps_left, 1 + (search->text.size + search->pattern.size) / STEP_BYTES)) {
+        !json_budget_spend(budget, 1 + (search->text.size + search->pattern.size) / STEP_BYTES)) {
         return TORC_ETOOBIG;
     }
     if (*cache == NULL && (*cache = cache_create()) == NULL) {
         return TORC_ENOMEM;
     }
-    struct meter meter = {.weight = 1};
-    const int status = find_pattern(*cache, search, steps_left, &meter.pattern);
-    if (status != 0 || meter.pattern->code == NULL) {
+    struct matching matching = {.budget = budget, .weight = 1};
+    const int status = find_pattern(*cache, search, budget, &matching.pattern);
+    if (status != 0 || matching.pattern->code == NULL) {
         return status;
     }
-    meter.steps_left = *steps_left;
-    pcre2_set_callout((*cache)->matching, before_item, &meter);
-    const int result = pcre2_match(meter.pattern->code, (PCRE2_SPTR)search->text.data,
+    pcre2_set_callout((*cache)->matching, before_item, &matching);
+    const int result = pcre2_match(matching.pattern->code, (PCRE2_SPTR)search->text.data,
                                    search->text.size, 0, 0, (*cache)->match, (*cache)->matching);
-    *steps_left = meter.steps_left;
     *found = result >= 0;
     if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
         return 0;

@@ -11,6 +11,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
+#include "node/store/types/json/json_budget.h"
 
 #include <stdint.h>
 
@@ -23,10 +24,10 @@ struct regex_search {
     bool whole; /* the pattern must match all of the text, not only a part */
 };
 
-/* Creates *cache if need be, and subtracts the work from *steps_left. 0, with the answer in *found;
- * TORC_ETOOBIG: the steps do not suffice, or backtracking needs too much memory; TORC_ENOMEM. */
-int regex_find(struct regex_cache **cache, const struct regex_search *search, uint64_t *steps_left,
-               bool *found) TORC_MUST_USE;
+/* Creates *cache if need be, and pays for the work from the budget. 0, with the answer in *found;
+ * TORC_ETOOBIG: the budget has refused, or backtracking needs too much memory; TORC_ENOMEM. */
+int regex_find(struct regex_cache **cache, const struct regex_search *search,
+               struct json_budget *budget, bool *found) TORC_MUST_USE;
 void regex_cache_destroy(struct regex_cache *cache);
 
 #endif

@@ -37,7 +37,7 @@ static struct buf out;
 static struct setting {
     int protocol;
     size_t bytes_max;
-    struct work work;
+    struct meter meter;
     struct prng *prng;  /* chooses the parts; NULL: one part */
     int key_count;      /* of made-up keys; 0: the keys above */
     size_t allocations; /* that succeed */
@@ -49,7 +49,7 @@ static void set_up(void)
                        "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2");
     analyzer = analyzer_create();
     store = store_create();
-    setting = (struct setting){2, AGGREGATE_BYTES_MAX, WORK_UNLIMITED, NULL, 0, SIZE_MAX};
+    setting = (struct setting){2, AGGREGATE_BYTES_MAX, METER_UNLIMITED, NULL, 0, SIZE_MAX};
 }
 
 static void tear_down(void)
@@ -87,7 +87,7 @@ static int run_plan(const struct aggregate_plan *plan)
 {
     struct aggregation nodes[PARTS_MAX + 1];
     for (size_t i = 0; i <= PARTS_MAX; i++) {
-        aggregation_init(&nodes[i], plan, &setting.work, setting.bytes_max);
+        aggregation_init(&nodes[i], plan, &setting.meter, setting.bytes_max);
     }
     const int count = setting.key_count > 0           ? setting.key_count
                       : schema->source == OBJECT_JSON ? COUNT(documents)
@@ -393,12 +393,12 @@ START_TEST(stops_cleanly_anywhere)
     int status;
     int64_t steps = 0;
     do {
-        setting.work = (struct work){.steps_left = steps += 13};
+        setting.meter = (struct meter){.steps_left = steps += 13};
         status = run(pipelines[_i]);
         require(status == 0 || (status == TORC_ETOOBIG && buf_size(&out) == 0));
     } while (status != 0);
     ck_assert_int_gt(steps, 100);
-    setting.work = WORK_UNLIMITED;
+    setting.meter = METER_UNLIMITED;
     setting.bytes_max = 0;
     do {
         setting.bytes_max += 40;
@@ -437,7 +437,7 @@ END_TEST
 
 START_TEST(limits_the_rows)
 {
-    struct allowance allowance = {.work = &setting.work, .bytes_left = SIZE_MAX};
+    struct allowance allowance = {.meter = &setting.meter, .bytes_left = SIZE_MAX};
     struct rows rows = {0};
     const struct cell cell = {0};
     for (size_t i = 0; i < AGGREGATE_ROWS_MAX; i++) {

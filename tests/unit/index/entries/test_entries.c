@@ -177,7 +177,7 @@ static void count_in_halves(struct index_scope scope, struct word_statistics *su
         struct buf encoded = {0};
         require(index_count_words(tested, &model.query,
                                   (struct index_scope){.slots = &slots, .now_ms = scope.now_ms},
-                                  &WORK_UNLIMITED, &part) == 0);
+                                  &METER_UNLIMITED, &part) == 0);
         word_statistics_encode(&part, &encoded);
         require(word_statistics_add(sum, buf_bytes(&encoded)) == 0);
         encoded.end--;
@@ -193,7 +193,7 @@ static void check_shares(struct index_search search, uint64_t total)
     bool *is_hit = calloc(model.key_count, sizeof(bool));
     require(is_hit != NULL);
     search.limit = INDEX_ALL_HITS;
-    search.work = &WORK_UNLIMITED;
+    search.meter = &METER_UNLIMITED;
     search.scope.share_count = 3;
     for (; search.scope.share < search.scope.share_count; search.scope.share++) {
         struct hits hits;
@@ -214,8 +214,8 @@ static void check_shares(struct index_search search, uint64_t total)
 static void search_once(void)
 {
     struct word_statistics statistics = {0};
-    struct work work = WORK_UNLIMITED;
-    struct index_search search = {.query = &model.query, .scope = random_scope(), .work = &work};
+    struct meter meter = METER_UNLIMITED;
+    struct index_search search = {.query = &model.query, .scope = random_scope(), .meter = &meter};
     random_query();
     search.limit = below(3) == 0 ? INDEX_ALL_HITS : below(12);
     search.order.kind = (enum hit_order_kind)below(4);
@@ -240,8 +240,8 @@ static void search_once(void)
     hits_deinit(&hits);
 
     /* A search that is refused its work, at any point, gives no part of an answer. */
-    if (work.steps_left < INT64_MAX) {
-        work = (struct work){.steps_left = below((uint64_t)(INT64_MAX - work.steps_left))};
+    if (meter.steps_left < INT64_MAX) {
+        meter = (struct meter){.steps_left = below((uint64_t)(INT64_MAX - meter.steps_left))};
         require(index_search(tested, &search, &hits) == TORC_ETOOBIG);
         hits_deinit(&hits);
     }
@@ -262,7 +262,7 @@ static void check_counts(struct index_scope scope)
             expected.failed_key = key->key.name;
         }
     }
-    require(index_count_scope(tested, scope, &WORK_UNLIMITED, &counts) == 0);
+    require(index_count_scope(tested, scope, &METER_UNLIMITED, &counts) == 0);
     require(counts.documents == expected.documents && counts.failures == expected.failures);
     require(bytes_equal(counts.failed_key, expected.failed_key));
     require(bytes_equal(counts.failure, expected.failed_key)); /* the model's reason */
@@ -283,7 +283,7 @@ static void check_tag_values(struct index_scope scope)
             write_bytes32(&expected, tag.tag.text);
         }
     }
-    require(index_tag_values(tested, tag.field, scope, &WORK_UNLIMITED, &values) == 0);
+    require(index_tag_values(tested, tag.field, scope, &METER_UNLIMITED, &values) == 0);
     require(bytes_equal(buf_bytes(&values), buf_bytes(&expected)));
     buf_deinit(&values);
     buf_deinit(&expected);
@@ -379,17 +379,17 @@ static int64_t steps_for_tag(const char *tag, uint64_t total)
         .vector = random_vector(), .radius = 1000, .distance = QUERY_NO_DISTANCE};
     tags->field = FIELD_TAG;
     tags->tag.text = bytes_of(tag);
-    struct work work = WORK_UNLIMITED;
+    struct meter meter = METER_UNLIMITED;
     struct hits hits;
     slot_set_put(&model.slots, 0, true);
     const struct index_search search = {.query = &model.query,
                                         .scope = {.slots = &model.slots, .now_ms = NOW_MS},
                                         .limit = 10,
-                                        .work = &work};
+                                        .meter = &meter};
     ck_assert_int_eq(index_search(tested, &search, &hits), 0);
     ck_assert_uint_eq(hits.total, total);
     hits_deinit(&hits);
-    return INT64_MAX - work.steps_left;
+    return INT64_MAX - meter.steps_left;
 }
 
 START_TEST(a_search_costs_what_its_rarest_clause_costs)
@@ -437,7 +437,7 @@ START_TEST(a_key_that_is_put_again_allocates_only_its_entry)
     slot_set_put(&model.slots, 0, true);
     ck_assert_int_eq(
         index_count_scope(tested, (struct index_scope){.slots = &model.slots, .now_ms = NOW_MS},
-                          &WORK_UNLIMITED, &counts),
+                          &METER_UNLIMITED, &counts),
         0);
     ck_assert_uint_eq(counts.records, 3);
     end();
@@ -462,7 +462,7 @@ START_TEST(a_graph_heeds_a_broad_filter)
     slot_set_put(&model.slots, 0, true);
     const struct index_search search = {.query = &model.query,
                                         .scope = {.slots = &model.slots, .now_ms = NOW_MS},
-                                        .work = &WORK_UNLIMITED};
+                                        .meter = &METER_UNLIMITED};
     struct hits hits;
     ck_assert_int_eq(index_search(tested, &search, &hits), 0);
     ck_assert_uint_eq(hits.count, 50);

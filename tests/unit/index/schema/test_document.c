@@ -36,15 +36,16 @@ static void define(const char *arguments)
     schema = schema_of(arguments);
 }
 
-static int read_within(uint64_t now_ms, struct work work)
+static int read_within(uint64_t now_ms, struct meter meter)
 {
-    return document_read(&document, schema, keyspace_find(keys, KEY, key_hash(KEY)), now_ms, &work);
+    return document_read(&document, schema, keyspace_find(keys, KEY, key_hash(KEY)), now_ms,
+                         &meter);
 }
 
 static int index_at(uint64_t now_ms)
 {
-    const int status = read_within(now_ms, WORK_UNLIMITED);
-    return status != 0 ? status : document_analyze(&document, analyzer, &WORK_UNLIMITED);
+    const int status = read_within(now_ms, METER_UNLIMITED);
+    return status != 0 ? status : document_analyze(&document, analyzer, &METER_UNLIMITED);
 }
 
 static void describe_item(const struct schema_field *declared, const struct document_field *field,
@@ -195,12 +196,12 @@ START_TEST(the_analysis_needs_only_the_copy_of_a_compressed_hash)
     define("SCHEMA a TAG");
     put_key(keys, OBJECT_HASH, "a red b 0123456789012345678901234567890123456789012345678901234");
     struct dictionary *dictionary = compress_key(keys);
-    ck_assert_int_eq(read_within(NOW_MS, WORK_UNLIMITED), 0);
+    ck_assert_int_eq(read_within(NOW_MS, METER_UNLIMITED), 0);
     ck_assert_uint_eq(expansions_of_thread()->depth, 0);
     expansions_deinit(expansions_of_thread());
     ck_assert(keyspace_delete(keys, KEY, key_hash(KEY)));
     dictionary_destroy(dictionary);
-    ck_assert_int_eq(document_analyze(&document, analyzer, &WORK_UNLIMITED), 0);
+    ck_assert_int_eq(document_analyze(&document, analyzer, &METER_UNLIMITED), 0);
     assert_text(document.fields[0].tags[0], "red");
 }
 END_TEST
@@ -208,7 +209,7 @@ END_TEST
 static uint64_t digest_of(const char *json)
 {
     put_key(keys, OBJECT_JSON, json);
-    ck_assert_int_eq(read_within(NOW_MS, WORK_UNLIMITED), 0);
+    ck_assert_int_eq(read_within(NOW_MS, METER_UNLIMITED), 0);
     return document_digest(&document);
 }
 
@@ -287,7 +288,7 @@ START_TEST(the_steps_of_paths_are_limited)
     append_repeated(&text, "]", 100);
     put_key(keys, OBJECT_JSON, text_of(&text));
     assert_rejected("the paths take more than 4194304 steps");
-    ck_assert_int_eq(read_within(NOW_MS, (struct work){.steps_left = 10000}), TORC_ETOOBIG);
+    ck_assert_int_eq(read_within(NOW_MS, (struct meter){.steps_left = 10000}), TORC_ETOOBIG);
 }
 END_TEST
 
@@ -296,11 +297,11 @@ START_TEST(refused_work_can_be_repeated)
     define("SCHEMA a TEXT");
     append_numbered(&text, "Word", " ", 1000);
     put_field(keys, "a", buf_bytes(&text), 0);
-    ck_assert_int_eq(read_within(NOW_MS, (struct work){.steps_left = 10}), TORC_ETOOBIG);
-    ck_assert_int_eq(read_within(NOW_MS, WORK_UNLIMITED), 0);
-    ck_assert_int_eq(document_analyze(&document, analyzer, &(struct work){.steps_left = 5000}),
+    ck_assert_int_eq(read_within(NOW_MS, (struct meter){.steps_left = 10}), TORC_ETOOBIG);
+    ck_assert_int_eq(read_within(NOW_MS, METER_UNLIMITED), 0);
+    ck_assert_int_eq(document_analyze(&document, analyzer, &(struct meter){.steps_left = 5000}),
                      TORC_ETOOBIG);
-    ck_assert_int_eq(document_analyze(&document, analyzer, &WORK_UNLIMITED), 0);
+    ck_assert_int_eq(document_analyze(&document, analyzer, &METER_UNLIMITED), 0);
     ck_assert_uint_eq(document.fields[0].count, 1000);
     assert_text(document.fields[0].words[999].stem, "word999");
 }

@@ -4,14 +4,14 @@
 static struct store *store;
 static struct keyspace *keys;
 static struct schema *schema;
-static struct work work;
+static struct meter meter;
 static struct buf text;
 
 static void setup(void)
 {
     store = store_create();
     keys = store_keyspace(store, 0);
-    work = WORK_UNLIMITED;
+    meter = METER_UNLIMITED;
 }
 
 static void teardown(void)
@@ -27,7 +27,7 @@ static struct hit_source source_in(unsigned dialect)
                                .object = keyspace_find(keys, KEY, key_hash(KEY)),
                                .now_ms = 1000,
                                .dialect = dialect,
-                               .work = &work};
+                               .meter = &meter};
 }
 
 static int read_field(const char *name, unsigned dialect)
@@ -159,7 +159,7 @@ START_TEST(a_short_path_cannot_ask_for_too_much)
     ck_assert_int_eq(read_field("$..*..*", 3), TORC_ETOOBIG);
     ck_assert_int_eq(read_field("$..*..*..*..*..*..x", 2), TORC_ETOOBIG);
     ck_assert_int_eq(read_field("$", 2), 0);
-    work = (struct work){.steps_left = 1000};
+    meter = (struct meter){.steps_left = 1000};
     ck_assert_int_eq(read_field("$", 2), TORC_ETOOBIG);
 }
 END_TEST
@@ -171,7 +171,7 @@ START_TEST(the_walk_over_a_large_hash_is_paid)
     put_key(keys, OBJECT_HASH, text_of(&text));
     ck_assert_int_eq(visit_all(2), 0);
     ck_assert_uint_eq(buf_size(&text), 10 + 90 * 2 + 900 * 3 + 1000 * strlen("=v;"));
-    work = (struct work){.steps_left = 500};
+    meter = (struct meter){.steps_left = 500};
     ck_assert_int_eq(visit_all(2), TORC_ETOOBIG);
 }
 END_TEST

@@ -59,8 +59,8 @@ END_TEST
 
 static int index_key(void)
 {
-    const int status = document_read(&document, schema, object, 1, &WORK_UNLIMITED);
-    return status != 0 ? status : document_analyze(&document, analyzer, &WORK_UNLIMITED);
+    const int status = document_read(&document, schema, object, 1, &METER_UNLIMITED);
+    return status != 0 ? status : document_analyze(&document, analyzer, &METER_UNLIMITED);
 }
 
 static int index_key_afresh(void)
@@ -79,7 +79,7 @@ static int read_tags(void)
     if (status != 0) {
         return status;
     }
-    const struct hit_source source = {schema, object, 1, 3, &WORK_UNLIMITED};
+    const struct hit_source source = {schema, object, 1, 3, &METER_UNLIMITED};
     struct buf text = {0};
     status = hit_field_read(&field, &source, &text);
     require(bytes_equal(buf_bytes(&text), bytes_of(status == 0 ? "[\"B\",\"a\"]" : "")));

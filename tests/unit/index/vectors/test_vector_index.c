@@ -75,7 +75,7 @@ static struct vector_index *vectors;
 static struct point points[ENTRIES_MAX][PER_ENTRY_MAX];
 static size_t point_counts[ENTRIES_MAX];
 static struct buf found;
-static struct work work;
+static struct meter meter;
 
 static uint32_t below(uint32_t bound)
 {
@@ -194,9 +194,9 @@ static bool is_higher(void *context, uint32_t a, uint32_t b)
 static int try_search(const struct point *query, struct vector_search search)
 {
     buf_reset(&found, SIZE_MAX);
-    work = WORK_UNLIMITED;
+    meter = METER_UNLIMITED;
     search.vector = encode(query);
-    search.work = search.work != NULL ? search.work : &work;
+    search.meter = search.meter != NULL ? search.meter : &meter;
     return vector_index_search(vectors, &search, &found);
 }
 
@@ -508,7 +508,7 @@ START_TEST(the_graph_stays_good_while_vectors_are_replaced)
     check_graph();
     /* IP is no metric: among vectors of different lengths a mended graph is a little worse. */
     REQUIRE(recall_of(search, 40) > (options.metric == VECTOR_IP ? 0.93 : 0.98));
-    REQUIRE(INT64_MAX - work.steps_left < 3000); /* less than a scan */
+    REQUIRE(INT64_MAX - meter.steps_left < 3000); /* less than a scan */
     REQUIRE(allocated < memory + memory / 5);
     end();
 }
@@ -671,8 +671,8 @@ START_TEST(refused_work_and_lack_of_memory_end_a_search)
     fill(1200);
     const struct point query = random_point();
     for (int64_t steps = 0;; steps += 1 + steps / 4) {
-        struct work little = {.steps_left = steps};
-        const int error = try_search(&query, (struct vector_search){.k = K, .work = &little});
+        struct meter little = {.steps_left = steps};
+        const int error = try_search(&query, (struct vector_search){.k = K, .meter = &little});
         if (error == 0) {
             REQUIRE(steps > 100);
             break;
@@ -733,7 +733,7 @@ START_TEST(the_same_seed_gives_the_same_graph)
         }
         const struct point query = random_point();
         REQUIRE(try_search(&query, (struct vector_search){.k = K}) == 0);
-        steps_left[run] = work.steps_left;
+        steps_left[run] = meter.steps_left;
         end();
     }
     REQUIRE(steps_left[0] == steps_left[1]);

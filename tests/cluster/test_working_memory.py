@@ -1,0 +1,129 @@
+"""A small request that needs much memory fails alone: it changes nothing, and the keys stay.
+
+test_multiplying_requests.py tries every command. These tests show what is refused, and what is not."""
+
+import json
+
+import pytest
+
+from torc_cluster import encode, parse_info, wait_until
+
+MEGABYTE = 1 << 20
+MEMORY = 64 * MEGABYTE
+VALUE = b"x" * 10_000
+HALF_MEGABYTE = b"y" * 500_000
+
+
+class Cache:
+    """A node with so many keys of 10 KB, and with `{a}large` and the document `{a}doc` among its keys."""
+
+    def __init__(self, node, count):
+        self.node = node
+        self.raw = node.raw(limit=120)
+        for first in range(0, count, 100):
+            self.ask(*[("SET", f"key:{i}", VALUE) for i in range(first, first + 100)])
+        assert self.ask(("SET", "{a}large", HALF_MEGABYTE),
+                        ("JSON.SET", "{a}doc", "$", json.dumps(["z" * 500_000]))) == b"OK"
+        self.count = self.ask(("DBSIZE",))
+
+    def settle(self):
+        """A node that has just filled up still learns its overhead, and evicts for that."""
+        wait_until(lambda: self.node.resident_bytes() < 1.01 * MEMORY)
+        self.count = self.ask(("DBSIZE",))
+
+    def ask(self, *requests):
+        """Returns the last reply."""
+        self.raw.send(b"".join(encode(*words) for words in requests))
+        return [self.raw.reply() for _ in requests][-1]
+
+    def figure(self, name):
+        return int(parse_info(self.node.ask("INFO"))[name])
+
+    def kept(self):
+        wait_until(lambda: self.figure("memory_reserved") == 0)
+        return self.ask(("DBSIZE",)) / self.count
+
+
+@pytest.fixture
+def cache_of(new_cluster):
+    return lambda count, *more: Cache(new_cluster(1, ["--memory", MEMORY, "--threads", 1, *more])[0], count)
+
+
+def multi(requests):
+    return [("MULTI",), *requests, ("EXEC",)]
+
+
+def script(text, *keys):
+    return [("EVAL", text, len(keys), *keys)]
+
+
+REFUSED = {
+    "a value named often": [("MGET", *["{a}large"] * 800)],
+    "a value read often in MULTI": multi([("GET", "{a}large")] * 800),
+    "a value read often in a script": script(
+        "local t = {} for i = 1, 800 do t[i] = redis.call('GET', KEYS[1]) .. i end", "{a}large"),
+    "a path that matches often": [("JSON.RESP", "{a}doc", "$[" + ",".join("0" * 240) + "]")],
+    "filters in MULTI": multi([("BF.RESERVE", f"{{a}}new{i}", 0.01, 600_000) for i in range(400)]),
+    "bits in MULTI": multi([("SETBIT", f"{{a}}new{i}", 480_000, 1) for i in range(4000)]),
+    "bits in MULTI over slots": multi([("SET", "{a}new0", 1)] +
+                                      [("SETBIT", f"new{i}", 480_000, 1) for i in range(2000)]),
+    "large values in MULTI over slots": multi([("SET", "{a}new0", 1)] +
+                                              [("SETRANGE", f"new{i}", 2_000_000, "x") for i in range(100)]),
+    "bits in a script": script(
+        "for i = 0, 4000 do redis.call('SETBIT', '{a}new' .. i, 480000, 1) end", "{a}"),
+    "bits in a script over slots": script(
+        "redis.call('SET', '{a}new0', 1) "
+        "for i = 1, 2000 do redis.call('SETBIT', 'new' .. i, 480000, 1) end", "{a}"),
+    "a string that doubles": script("local s = 'x' while true do s = s .. s end"),
+    "a key that doubles": script("redis.call('SET', '{a}new0', 'x') while true do "
+                                 "redis.call('APPEND', '{a}new0', redis.call('GET', '{a}new0')) end", "{a}"),
+    "messages": script("local s = redis.call('GET', KEYS[1]) while true do redis.call('PUBLISH', 'c', s) end",
+                       "{a}large"),
+}
+
+
+@pytest.mark.parametrize("name", REFUSED)
+@pytest.mark.parametrize("count", [2000, 6000], ids=["half", "full"])
+def test_a_request_that_multiplies_fails_whole_and_gains_nothing_by_trying_again(cache_of, count, name):
+    cache = cache_of(count)
+    cache.settle()
+    for _ in range(4):
+        assert "OOM command not allowed" in str(cache.ask(*REFUSED[name]))
+        assert cache.ask(("EXISTS", "{a}new0")) == 0
+        assert cache.kept() >= 0.9
+
+
+def test_a_reply_that_cannot_fit_is_refused_before_anything_is_evicted(cache_of):
+    cache = cache_of(2000)
+    evicted = cache.figure("evicted_keys")
+    assert str(cache.ask(("MGET", *["{a}large"] * 800))).startswith("OOM")
+    assert cache.figure("evicted_keys") == evicted
+
+
+@pytest.mark.parametrize("eviction", ["s3fifo", "none"])
+def test_plain_reads_and_removals_are_not_refused(cache_of, eviction):
+    cache = cache_of(0, "--eviction", eviction)
+    for _ in range(24):
+        cache.ask(("RPUSH", "{a}list", HALF_MEGABYTE))
+    for first in range(0, 6000, 100):
+        cache.ask(("LLEN", "{a}list"), ("STRLEN", "{a}large"),
+                  *[("SET", f"key:{i}", VALUE) for i in range(first, first + 100)])
+    whole = [HALF_MEGABYTE] * 24
+    assert cache.ask(("MGET", *["{a}large"] * 24)) == whole
+    assert cache.ask(*multi([("GET", "{a}large")] * 24)) == whole
+    assert cache.ask(("LRANGE", "{a}list", 0, -1)) == whole
+    assert cache.ask(*multi([("LPOP", "{a}list", 24), ("EXISTS", "{a}list")])) == [whole, 0]
+
+
+def test_a_transaction_that_fits_may_evict_for_all_that_it_stores(cache_of):
+    cache = cache_of(6000)
+    assert cache.ask(*multi([("SETBIT", f"{{a}}new{i}", 480_000, 1) for i in range(250)])) == [0] * 250
+
+
+@pytest.mark.parametrize("before", [[], [("SET", "{a}x", 1)]])
+def test_a_costly_path_in_multi_leaves_the_worker(cache_of, before):
+    cache = cache_of(0)
+    assert cache.ask(("JSON.SET", "{a}r", "$", json.dumps(["a" * 17 + "!"]))) == b"OK"
+    replies = cache.ask(*multi([*before, ("INCR", "{a}n"), ("JSON.GET", "{a}r", '$[?(@=~"^(a+)+$")]')]))
+    assert replies[len(before):] == [1, b"[]"]
+    assert cache.figure("worker_overrun_steps") == 0
