@@ -19,12 +19,12 @@ REPLACE(bool, part_coverage_is_exact, const struct part_coverage *coverage, unsi
 }
 
 int __real_search_index_enter(struct worker *thread, struct search_index *index,
-                              struct index_scope scope, struct work *work);
+                              struct index_scope scope, struct meter *meter);
 REPLACE(int, search_index_enter, struct worker *thread, struct search_index *index,
-        struct index_scope scope, struct work *work)
+        struct index_scope scope, struct meter *meter)
 {
     if (!is_planted(NO_CATCH_UP)) {
-        return __real_search_index_enter(thread, index, scope, work);
+        return __real_search_index_enter(thread, index, scope, meter);
     }
     if (!spin_try_lock(&index->lock)) {
         return TORC_ETOOBIG;
