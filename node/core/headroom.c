@@ -444,6 +444,9 @@ static void call_with_room(struct call *call)
 {
     struct work_memory *work = &call->worker->headroom.work;
     const bool enters_slot = work->keys == NULL && is_in_led_slot(call);
+    if (enters_slot && call->clock != NULL) { /* one of many steps that have come in one request */
+        work->entitled = work->of_request = entitlement(call->argv, call->argc);
+    }
     if (enters_slot) {
         work->keys = keyspace_find_in(call->keys, 0);
         work->keys_before = (int64_t)databases_footprint(work->keys);

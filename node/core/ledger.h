@@ -76,6 +76,7 @@ struct ledger {
     /* The last decisions: see struct key_limits and struct room_plan. */
     _Atomic int64_t crowded_max, led_max, idle_max, all_max, full_max;
     _Atomic int64_t wanted, evict, victim_max;
+    _Atomic int64_t claimed; /* the part of `evict` that workers are evicting now */
     _Atomic bool starves;
 
     /* The size of the led slots is computed as all data - `copied` + `led_base`, so that writes

@@ -11,8 +11,9 @@
 #include "node/os/clock.h"
 #include "node/resp/request_text.h"
 
-#define STOCK_MS 100     /* between two looks at the slots and at the process */
-#define HURRIED_MS 10    /* between two looks at the process, while room is being made */
+#define STOCK_MS 100  /* between two looks at the slots and at the process */
+#define HURRIED_MS 10 /* between two looks at the process, while room is being made */
+#define CLAIM_BYTES (1024 * 1024)
 #define ASK_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
 
 /* With less --memory, the allowed overshoot is too small for the buffers of threads and peers. */
@@ -173,6 +174,20 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
            admit_within_limits(worker, slot, argv, argc, reserved);
 }
 
+/* Evicts a part of what the ledger's plan asks for. Other workers leave that part out meanwhile,
+ * or it would be evicted twice. */
+static struct eviction evict_planned(struct worker *worker)
+{
+    struct ledger *ledger = &worker->node->ledger;
+    const int64_t left = LOAD(ledger->evict) - atomic_fetch_add(&ledger->claimed, CLAIM_BYTES);
+    const struct room_wish wish = {left < CLAIM_BYTES ? left : CLAIM_BYTES, 0,
+                                   LOAD(ledger->victim_max)};
+    const struct eviction done = left > 0 ? evict(worker, wish) : (struct eviction){0};
+    atomic_fetch_sub(&ledger->evict, (int64_t)done.bytes);
+    atomic_fetch_sub(&ledger->claimed, CLAIM_BYTES);
+    return done;
+}
+
 /* Evicts down to the limit, and what the ledger's plan asks for. True if more is to be evicted. */
 static bool evict_for_a_while(struct worker *worker)
 {
@@ -183,8 +198,7 @@ static bool evict_for_a_while(struct worker *worker)
     bool is_behind = false;
     while (limit_of(node) != 0 && node_may_evict(node)) {
         const int64_t above = node_led_memory(node) - LOAD(ledger->idle_max);
-        const int64_t planned = LOAD(ledger->evict);
-        if (above <= 0 && planned <= 0) {
+        if (above <= 0 && LOAD(ledger->evict) <= LOAD(ledger->claimed)) {
             break;
         }
         if (evict_should_wait(node)) {
@@ -196,10 +210,10 @@ static bool evict_for_a_while(struct worker *worker)
             is_behind = bytes > 0 || compression_will_make_room(node, true);
             break;
         }
-        const struct eviction done =
-            evict(worker, above > 0 ? (struct room_wish){above, 0, INT64_MAX}
-                                    : (struct room_wish){planned, 0, LOAD(ledger->victim_max)});
-        atomic_fetch_sub(&ledger->evict, (int64_t)done.bytes);
+        const struct eviction done = above > 0
+                                         ? evict(worker, (struct room_wish){above, 0, INT64_MAX})
+                                         : evict_planned(worker);
+        atomic_fetch_sub(&ledger->evict, above > 0 ? (int64_t)done.bytes : 0);
         bytes += done.bytes;
         if (done.found_none) {
             break;

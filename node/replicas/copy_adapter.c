@@ -178,13 +178,9 @@ static void data_journal_end(void *context, uint16_t index, bool undo)
 {
     struct slot *slot = slot_of(context, index);
     struct prepared_effects prepared;
+    undo ? keyspace_journal_undo(slot_keys(slot)) : keyspace_journal_end(slot_keys(slot));
     headroom_end_steps(((const struct copy_adapter *)context)->node, slot);
-    if (!undo) {
-        keyspace_journal_end(slot_keys(slot));
-        return;
-    }
-    keyspace_journal_undo(slot_keys(slot));
-    if (!transactions_prepared(slot->copy.transactions, &prepared)) {
+    if (undo && !transactions_prepared(slot->copy.transactions, &prepared)) {
         held_events_drop(slot); /* after a vote, the events must wait for the decision */
     }
 }

@@ -150,12 +150,18 @@ struct slot_step {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
-    bool is_first; /* the transaction has executed nothing in the slot yet */
-    bool has_room; /* the node is not out of memory for the command */
+    bool is_first;   /* the transaction has executed nothing in the slot yet */
+    bool is_refused; /* an earlier step has found no memory, so the transaction fails */
+    bool has_room;   /* the node is not out of memory for the command */
 };
 
 /* How far a step has got with its slot's lock. The other values are those of enum step_refusal. */
 enum { STEP_LOCKED = -1, STEP_QUEUED = -2 };
+
+static uint64_t short_name(const struct slot_step *step)
+{
+    return step->head.name.run ^ step->head.name.number;
+}
 
 /* Completes a step that has its head and its arguments, and evicts for it. False after an error was
  * replied: the command is invalid, or its key is not in the slot. */
@@ -173,7 +179,10 @@ static bool open_step(struct call *call, struct slot_step *step)
     step->command = command;
     step->slot = &node->slots[step->head.slot];
     step->is_first = step->head.hold == 0;
-    step->has_room = (command->flags & COMMAND_DENYOOM) == 0 ||
+    /* After a refusal, the other steps are still on their way, and must add nothing. */
+    step->is_refused = atomic_load_explicit(&node->ledger.refused_transaction,
+                                            memory_order_relaxed) == short_name(step);
+    step->has_room = (command->flags & COMMAND_DENYOOM) == 0 || step->is_refused ||
                      memory_admit(call->worker, step->head.slot, step->argv, step->argc, 0);
     return true;
 }
@@ -201,25 +210,19 @@ static enum call_outcome execute_within_memory(struct worker *worker, const stru
     /* The nodes' own steps only store what another slot has. */
     const bool is_counted = !is_shared && (flags & COMMAND_DENYOOM) != 0 &&
                             (flags & (COMMAND_INTERNAL | COMMAND_BATCH)) != COMMAND_INTERNAL;
-    /* The transaction's other steps are on their way, and would pile up before it is undone. */
-    _Atomic uint64_t *refused = &worker->node->ledger.refused_transaction;
-    const uint64_t name = step->head.name.run ^ step->head.name.number;
-    if (is_counted && atomic_load_explicit(refused, memory_order_relaxed) == name) {
-        *refusal = WORKING_MEMORY_ERROR;
-        return CALL_REPLIED;
-    }
     const int64_t before = is_counted ? (int64_t)databases_footprint(slot_keys(slot)) : 0;
     worker->headroom.can_undo = true;
     const enum call_outcome outcome = execute_held(worker, slot, execution, clock, is_shared);
     worker->headroom.can_undo = false;
-    *refusal = worker->headroom.refusal;
-    if (is_counted && *refusal == NULL && outcome == CALL_REPLIED &&
-        !headroom_count_step(worker->node, slot, step->argv, step->argc,
-                             (int64_t)databases_footprint(slot_keys(slot)) - before)) {
-        *refusal = WORKING_MEMORY_ERROR;
-    }
+    /* What a refused step has stored stays until the transaction is undone, so it counts too. */
+    const bool fits =
+        !is_counted || headroom_count_step(worker->node, slot, step->argv, step->argc,
+                                           (int64_t)databases_footprint(slot_keys(slot)) - before);
+    *refusal = worker->headroom.refusal != NULL || fits || outcome != CALL_REPLIED
+                   ? worker->headroom.refusal
+                   : WORKING_MEMORY_ERROR;
     if (*refusal != NULL) {
-        atomic_store_explicit(refused, name, memory_order_relaxed);
+        atomic_store(&worker->node->ledger.refused_transaction, short_name(step));
     }
     return outcome;
 }
@@ -252,7 +255,9 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     const size_t reply_at = buf_size(out);
     const bool lacks_replicas = (step->command->flags & COMMAND_WRITE) != 0 &&
                                 slot_lacks_replicas(worker->node, slot, step->command);
-    const char *refusal = may_grow(call, step) ? NULL : HEADROOM_ERROR;
+    const char *refusal = step->is_refused       ? WORKING_MEMORY_ERROR
+                          : may_grow(call, step) ? NULL
+                                                 : HEADROOM_ERROR;
     const enum call_outcome outcome =
         step->has_room && refusal == NULL && !lacks_replicas
             ? execute_within_memory(worker, step, &execution, &clock, &refusal)

@@ -63,6 +63,8 @@ REFUSED = {
     "a value read often in a script": script(
         "local t = {} for i = 1, 800 do t[i] = redis.call('GET', KEYS[1]) .. i end", "{a}large"),
     "a path that matches often": [("JSON.RESP", "{a}doc", "$[" + ",".join("0" * 240) + "]")],
+    "many matches": [("JSON.SET", "{a}list", "$", json.dumps([[0] * 1000] * 3)),
+                     ("JSON.TYPE", "{a}list", "$[" + ",".join("0" * 5000) + "][*]")],
     "filters in MULTI": multi([("BF.RESERVE", f"{{a}}new{i}", 0.01, 600_000) for i in range(400)]),
     "bits in MULTI": multi([("SETBIT", f"{{a}}new{i}", 480_000, 1) for i in range(4000)]),
     "bits in MULTI over slots": multi([("SET", "{a}new0", 1)] +

@@ -333,3 +333,59 @@ void memory_with_lent_values(struct client *client)
         fail("outage", "a large value that was acknowledged is lost");
     }
 }
+
+/* ---- small requests that multiply ---- */
+
+void memory_set_up_multiplying(void)
+{
+    set_up(chance(0.5) ? 1 : 3, PERSIST_OFF);
+}
+
+/* Sends one of them, and returns its reply. Each would take several times --memory. */
+static const struct reply *multiply(struct client *client, unsigned kind)
+{
+    enum { COUNT = 300, BITS = 400000 };
+    if (kind == 0) {
+        return client_call(client, "EVAL `local t = {} for i = 1, 9000 do "
+                                   "t[i] = string.rep('x', 2000) .. i end` 1 {m}0");
+    }
+    if (kind == 1) {
+        return client_call(client,
+                           "EVAL `for i = 0, %d do redis.call('setbit', '{m}' .. i, %d, 1) end` "
+                           "1 {m}0",
+                           COUNT, BITS);
+    }
+    client_queue(client, "MULTI");
+    for (unsigned i = 0; i < COUNT; i++) {
+        client_queue(client, kind == 2 || i == 0 ? "SETBIT {m}%u %d 1" : "SETBIT m%u %d 1", i,
+                     BITS);
+    }
+    client_queue(client, "EXEC");
+    return client_read_exec(client, COUNT);
+}
+
+void memory_beside_multiplying_requests(struct client *client)
+{
+    fill_to(client, 120);
+    fiber_sleep(SECOND);
+    memory_watch_nodes();
+    const int64_t before = must(client, client_call(client, "DBSIZE"))->number;
+    for (unsigned i = 0; i < 8; i++) {
+        const struct reply *reply = multiply(client, i % 4);
+        if (reply == NULL || reply->text == NULL || strstr(reply->text, "OOM") == NULL ||
+            must(client, client_call(client, "EXISTS {m}0"))->number != 0) {
+            fail("memory", "request %u is not refused whole", i);
+        }
+        const int64_t left = must(client, client_call(client, "DBSIZE"))->number;
+        if (left < before * 9 / 10) {
+            fail("memory", "%ld of %ld keys are left after request %u", (long)left, (long)before,
+                 i);
+        }
+    }
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        if (atomic_load(&host_at(i)->node->overrun_max) > 0) {
+            fail("memory", "a request has held a worker of %s", host_at(i)->name);
+        }
+    }
+    scenario_end_load(client);
+}

@@ -20,4 +20,7 @@ void memory_beside_a_slow_replica(struct client *client);
 void memory_set_up_one_node(void);
 void memory_with_lent_values(struct client *client);
 
+void memory_set_up_multiplying(void);
+void memory_beside_multiplying_requests(struct client *client);
+
 #endif

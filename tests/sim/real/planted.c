@@ -113,6 +113,7 @@ const struct planted_fault planted_faults[] = {
     [ROOM_UNKEPT] = {"room-unkept", "disks-filled-by-keys"},
     [LOAD_UNTOLD] = {"load-untold", "export-by-the-load"},
     [QUEUE_UNBOUNDED] = {"queue-unbounded", "memory-beside-a-hanging-disk"},
+    [BYTES_UNCOUNTED] = {"bytes-uncounted", "multiplying-requests"},
     [BACKLOG_UNBOUNDED] = {"backlog-unbounded", "memory-beside-a-slow-replica"},
     [WIN_UNSENT] = {"win-unsent", "items-during-a-crash"},
     [TOKEN_UNSENT] = {"token-unsent", "items-during-a-crash"},

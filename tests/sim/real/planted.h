@@ -89,6 +89,7 @@ enum {
     DEATHS_APART,       /* with persistence, nodes that die together go down in one view */
     LOAD_UNTOLD,        /* a node tells the exporting node that it has clients */
     QUEUE_UNBOUNDED,    /* the log's queue stays within what the ledger allows */
+    BYTES_UNCOUNTED,    /* the meter counts what a thread allocates, announced or not */
     BACKLOG_UNBOUNDED,  /* writes wait for a replica whose backlog has outgrown its bound */
     WIN_UNSENT,         /* replicas learn that a client has won an item */
     TOKEN_UNSENT,       /* replicas store the token that the primary has chosen */

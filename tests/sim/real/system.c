@@ -5,6 +5,7 @@
 #include "node/os/cgroup.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/planted.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -139,7 +140,7 @@ REPLACE(void, free, void *block)
 
 REPLACE(int64_t, allocator_thread_bytes, void)
 {
-    return fiber_self()->allocated;
+    return is_planted(BYTES_UNCOUNTED) ? 0 : fiber_self()->allocated;
 }
 
 /* A node that has no memory to keep its copies equal stops on purpose. */

@@ -236,10 +236,7 @@ START_TEST(a_result_that_memory_could_never_hold_is_refused)
     buf_append(&request, "", 1);
     ck_assert_str_eq(run(buf_head(&request)), "+OK\r\n");
     buf_deinit(&request);
-    set_numbers("k", 10000);
     store_set_allocation_max(h.store, 280000);
-    EXPECT(&h, "JSON.TYPE k $[*]", "-OOM the path has too many matches for 'maxmemory'\r\n");
-    ck_assert_int_eq(*run("JSON.TYPE k $[:500]"), '*');
     static const char *const requests[] = {"JSON.MGET long long long long long long $",
                                            "JSON.NUMINCRBY long $[*,*,*,*,*,*] 1"};
     for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
