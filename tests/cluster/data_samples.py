@@ -5,29 +5,83 @@ commit to tools/released_commits.txt, and run
 
 data_files/COMMIT.tar.xz has the state directory of one node for each mode of persistence and each way to
 end. Each has a checkpoint, a recovery, later writes and settings; `contents.txt` lists the node's keys.
+From feature level 3 on it also has JSON documents, Bloom filters, memcached's items and search indexes.
 state_files/COMMIT.state is from the last node of a cluster of three."""
 
 import itertools
 import pathlib
 import shutil
+import struct
 import sys
 import tarfile
 
+from memcached_wire import Memcached
 from persisted import MODES, arguments, contents, fill, kill_all, ok, start_all, stop_all
 from recovery import fast_arguments
 from released import released
 from ring_tool import address
-from torc_cluster import Cluster
+from torc_cluster import MEMCACHED_PORT, Cluster
 
 FOLDER = pathlib.Path(__file__).parent / "data_files"
 STATE_FOLDER = pathlib.Path(__file__).parent / "state_files"
 ENDS = {"crash": kill_all, "stop": stop_all}
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
+PORT = ["--memcached-port", MEMCACHED_PORT]
+# Some are in a checkpoint, and the others only in the log.
+PARTS = ("early", "late")
 
 
-def write_history(cluster, mode):
+def vector(number):
+    return struct.pack("<2f", number, 0)
+
+
+def write_level_3(node, part):
+    for number in range(3):
+        ok(node, "JSON.SET", f"doc:{part}:{number}", "$",
+           f'{{"title": "{part} shoes", "price": 0, "tags": ["gone"], "v": [{number}, 0], "é": [null, 1.5]}}')
+        ok(node, "JSON.NUMINCRBY", f"doc:{part}:{number}", "$.price", number)
+        ok(node, "JSON.ARRAPPEND", f"doc:{part}:{number}", "$.tags", f'"tag{number}"')
+        ok(node, "JSON.DEL", f"doc:{part}:{number}", "$.tags[0]")
+        ok(node, "HSET", f"shop:{part}:{number}", "place", f"{number},50", "v", vector(number))
+    ok(node, "FT.CREATE", f"{part}-docs", "ON", "JSON", "PREFIX", 1, f"doc:{part}:", "STOPWORDS", 1, "red",
+       "SCHEMA", "$.title", "AS", "title", "TEXT", "$.price", "AS", "price", "NUMERIC", "SORTABLE",
+       "$.v", "AS", "v", "VECTOR", "HNSW", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
+    ok(node, "FT.ALTER", f"{part}-docs", "SCHEMA", "ADD", "$.tags[*]", "AS", "tag", "TAG")
+    ok(node, "FT.CREATE", f"{part}-hashes", "PREFIX", 1, f"shop:{part}:", "SCHEMA", "place", "GEO",
+       "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
+    ok(node, "FT.ALIASADD", f"{part}-shops", f"{part}-hashes")
+    ok(node, "BF.RESERVE", f"filter:{part}", 0.01, 50)
+    ok(node, "BF.MADD", f"filter:{part}", *range(200))  # so that it grows
+    ok(node, "XADD", f"events:{part}", "IDMP", "producer", "message", "*", "f", "v")
+    ok(node, "XGROUP", "CREATE", f"events:{part}", "group", 0)
+    with Memcached(node.memcached_port) as client:
+        assert client.ask(f"ms item:{part} 2 F77 E1234\r\nab") == b"HD"
+        assert client.ask(f"ms stale:{part} 2 F4294967295\r\nab") == b"HD"
+        assert client.ask(f"md stale:{part} I") == b"HD"
+        assert client.ask(f"mg stale:{part}") == b"HD X W"
+
+
+def expect_level_3(node, part):
+    """What `contents.txt` does not show."""
+    def search(index, query, *words):
+        found = ok(node, "FT.SEARCH", f"{part}-{index}", query, "NOCONTENT", *words, "DIALECT", 2)
+        return [int(key.split(b":")[2]) for key in found[1:]]
+
+    assert search("docs", "red shoe", "SORTBY", "price", "DESC") == [2, 1, 0]
+    assert search("docs", "@tag:{tag1|gone}") == search("shops", "@place:[1 50 5 km]") == [1]
+    for index in ("docs", "shops"):
+        assert search(index, "*=>[KNN 1 @v $v]", "PARAMS", 2, "v", vector(1.9)) == [2]
+    assert ok(node, "BF.MEXISTS", f"filter:{part}", *range(200)) == [1] * 200
+    with Memcached(node.memcached_port) as client:
+        assert client.ask(f"mg item:{part} f c") == b"HD f77 c1234"
+        assert client.ask(f"mg stale:{part} f") == b"HD f4294967295 Z X"
+
+
+def write_history(cluster, mode, level):
     node = cluster[0]
     fill(node, large=False)
+    if level >= 3:
+        write_level_3(node, PARTS[0])
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -41,14 +95,17 @@ def write_history(cluster, mode):
         for words in (["MULTI"], ["INCR", "left"], ["LPOP", "in pieces"], ["DEL", "set"], ["EXEC"]):
             raw.command(*words)
     ok(node, "XADD", "stream", "3-1", "f", "x")
+    if level >= 3:
+        write_level_3(node, PARTS[1])
 
 
 def make_data_files(programs, name):
+    words = arguments(None, *(PORT if programs.level >= 3 else []))
     with tarfile.open(FOLDER / f"{name}.tar.xz", "x:xz") as archive:
         for mode, end in itertools.product(MODES, ENDS):
-            with Cluster(1, arguments(None), program=programs.node) as cluster:
+            with Cluster(1, words, program=programs.node) as cluster:
                 node = cluster[0]
-                write_history(cluster, mode)
+                write_history(cluster, mode, programs.level)
                 if end == "crash" and mode != "always":
                     ok(node, "SAVE")
                 (node.state_dir / "contents.txt").write_text(repr(contents(node)))

@@ -121,7 +121,10 @@ def _value(raw, key):
         return sorted(raw.command("SMEMBERS", key))
     if kind == b"stream":
         return raw.command("XRANGE", key, "-", "+"), raw.command("XPENDING", key, "group")
-    return raw.command(*{b"string": ("GET", key), b"list": ("LRANGE", key, 0, -1),
+    if kind == b"MBbloom--":
+        return raw.command("BF.INFO", key), raw.command("BF.MEXISTS", key, *range(0, 1000, 7))
+    return raw.command(*{b"string": ("GET", key), b"ReJSON-RL": ("JSON.GET", key),
+                         b"list": ("LRANGE", key, 0, -1),
                          b"zset": ("ZRANGE", key, 0, -1, "WITHSCORES")}[kind])
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from released import COMMITS, released
+from released import of_levels, released
 from ring_tool import well
 from torc_cluster import NODE, SENTINEL_PORT, Raw, key_for, wait_until
 
@@ -33,7 +33,7 @@ def test_no_reply_sends_a_client_to_the_name(new_cluster):
 
 @pytest.mark.failover
 def test_the_addresses_are_listed_once_all_nodes_are_upgraded(new_cluster):
-    old = released(COMMITS[-1])
+    old = released(*of_levels(2))
     cluster = new_cluster(3, NAMED, program=old.node)
     for node in cluster.nodes:
         assert listed_hosts(cluster[0]) == {b"localhost"}

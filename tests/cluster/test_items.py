@@ -11,7 +11,7 @@ import pytest
 from memcached_wire import Memcached, storing
 from persisted import MODES, kill_all, ok, persisting, start_all
 from recovery import fast_arguments
-from released import each_of, from_level, released
+from released import each_of, of_levels, released
 from ring_tool import well
 from torc_cluster import (MEMCACHED_PORT, NODE, Cluster, Raw, encode, key_for, run_node, running_server,
                           slot_of, wait_until)
@@ -306,7 +306,7 @@ def old(request):
 
 
 @failover
-@each_of(from_level(0))
+@each_of(of_levels(0, 1, 2))
 def test_items_are_refused_until_all_nodes_know_them(new_cluster, old):
     cluster = new_cluster(1, program=old.node)
     cluster.program = NODE

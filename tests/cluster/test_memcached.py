@@ -13,7 +13,8 @@ import memcached_wire as wire
 from memcached_wire import Memcached, found, packet, storing
 from netns import Network
 from recovery import fast_arguments
-from released import LATER, each_of, released
+from released import each_of, from_level, of_levels, released
+from ring_tool import well
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
 from test_upgrade_features import upgrade
@@ -375,7 +376,7 @@ def old(request):
 
 
 @pytest.mark.failover
-@each_of(LATER[-1:])
+@each_of(of_levels(2))
 def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
     for node in cluster.nodes:

@@ -8,12 +8,12 @@ import subprocess
 
 import pytest
 
-from data_samples import ENDS, FOLDER as SAMPLES
+from data_samples import ENDS, PARTS, PORT, expect_level_3, FOLDER as SAMPLES
 from disks import SmallDisk
 from http_port import scrape
 from persisted import (MODES, arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe,
                        setting, start, start_all, stop_all, wait_ready)
-from released import from_level
+from released import LEVELS, from_level
 from ring_tool import PROBLEM, run, well
 from torc_cluster import PATIENCE, run_node, slot_of, wait_until
 
@@ -402,7 +402,7 @@ def test_a_disk_that_the_keys_have_filled_heals_when_some_are_deleted(small_disk
 
 def open_sample(new_cluster, archive, folder):
     """Starts a node from that folder of the archive, and compares its keys with those it had."""
-    cluster = new_cluster(1, arguments(None))
+    cluster = new_cluster(1, arguments(None, *PORT))
     node = cluster[0]
     stop_all(cluster)
     shutil.rmtree(node.state_dir)
@@ -421,11 +421,14 @@ def test_the_first_files_of_format_version_1_are_opened(new_cluster):
 
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("mode", MODES)
-@pytest.mark.parametrize("commit", [commit[:12] for commit in from_level(2)])
+@pytest.mark.parametrize("commit", from_level(2), ids=lambda commit: commit[:12])
 def test_the_files_of_a_release_are_opened(new_cluster, commit, mode, end):
     """data_samples.py says what they have."""
-    node = open_sample(new_cluster, commit, f"{mode}-{end}")
+    node = open_sample(new_cluster, commit[:12], f"{mode}-{end}")
     assert (setting(node, "persist"), setting(node, "timeout")) == (mode, "777")
     assert ok(node, "AUTH", "reader", "word") == b"OK"
     assert ok(node, "FCALL", "answer", 0) == 42
     assert ok(node, "CLUSTER", "KEYSLOT", "key:10") == slot_of("jobs")
+    if LEVELS[commit] >= 3:
+        for part in PARTS:
+            expect_level_3(node, part)

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from recovery import fast_arguments
-from released import LATER, each_of, released
+from released import each_of, of_levels, released
 from secure_cluster import Keys, TlsCluster, connect, http_get
 from test_import import serving
 from test_import_sources import replica_of, sentinel_of
@@ -285,7 +285,7 @@ def old(request):
 
 
 @pytest.mark.failover
-@each_of(LATER[-1:])
+@each_of(of_levels(2))
 def test_the_ports_are_listed_once_all_nodes_are_upgraded(new_cluster, old):
     cluster = new_cluster(3, [*fast_arguments(lease_ms=2000), "--sentinel-port", SENTINEL_PORT],
                           program=old.node)

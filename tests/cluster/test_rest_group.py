@@ -11,7 +11,7 @@ from redis.sentinel import Sentinel
 
 import ring_tool
 from persisted import contents as saved_contents, fill, kill_all, ok, persisting, start_all
-from released import each_of, from_level, released
+from released import each_of, of_levels, released
 from test_client import Shell, seeds_of
 from test_key_groups import LIMIT, change, contents, wait_steady
 from torc_cluster import SENTINEL_PORT, Raw, parse_info, slot_of, wait_until
@@ -114,7 +114,7 @@ def test_libtorc_goes_straight_to_the_primary(new_cluster):
         wait_until(goes_straight)
 
 
-@each_of(from_level(2))
+@each_of(of_levels(2))
 def test_the_programs_of_a_release_work_without_seeing_the_group(new_cluster, old):
     cluster = new_cluster(3)
     make(cluster, "ADD", "jobs", "PREFIXES", "q:")

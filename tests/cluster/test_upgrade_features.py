@@ -6,11 +6,12 @@ import subprocess
 
 import pytest
 
+from memcached_wire import Memcached, storing
 from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level, released
 from server_dumps import recorded, value_of
-from torc_cluster import PATIENCE, encode, key_for, slot_of, wait_until
+from torc_cluster import MEMCACHED_PORT, PATIENCE, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 
@@ -204,18 +205,47 @@ def expect_level_3_settings(node, allowed):
         assert not allowed or raw.command("TORC.GROUP", "REMOVE", "main") == b"OK"
 
 
+def expect_level_3_works(cluster, step):
+    """Each node writes documents, filters and items to the slots of all nodes, and every node reads them."""
+    table = cluster.primaries()
+    pairs = [(node, key_for(lambda slot: table[slot] is owner, prefix=f"shared:{step}:{node.index}:"))
+             for node, owner in itertools.product(cluster.nodes, repeat=2)]
+    for number, (node, key) in enumerate(pairs):
+        ok(node, "JSON.SET", key, "$", f'{{"n": 0, "text": "words of step{step}"}}')
+        ok(node, "JSON.NUMINCRBY", key, "$.n", number)
+        ok(node, "BF.MADD", f"filter:{{{key}}}", "in")
+        with Memcached(node.memcached_port) as client:
+            assert client.ask(storing(f"item:{{{key}}}", "v", flags=number)) == b"STORED"
+    for node in cluster.nodes:
+        assert ok(node, "FT.SEARCH", "shared", f"word step{step}", "NOCONTENT", "SORTBY", "n") == [
+            len(pairs), *(key.encode() for _, key in pairs)]
+        rows = ok(node, "FT.AGGREGATE", "shared", "*", "GROUPBY", 0, "REDUCE", "SUM", 1, "@n", "AS", "sum")
+        assert rows == [1, [b"sum", b"%d" % ((step + 1) * sum(range(len(pairs))))]]
+        with Memcached(node.memcached_port) as client:
+            for number, (_, key) in enumerate(pairs):
+                assert ok(node, "BF.MEXISTS", f"filter:{{{key}}}", "in", "out") == [1, 0]
+                assert client.ask(f"mg item:{{{key}}} f") == b"HD f%d" % number
+
+
 @each_of(LATER)
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
-    cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
+    port = ["--memcached-port", MEMCACHED_PORT] if old.level >= 3 else []
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000) + port, program=old.node)
     assert cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept"
+    if old.level >= 3:
+        ok(cluster[0], "FT.CREATE", "shared", "ON", "JSON", "PREFIX", 1, "shared:", "SCHEMA",
+           "$.n", "AS", "n", "NUMERIC", "$.text", "AS", "text", "TEXT")
     for node in cluster.nodes:
         upgrade(cluster, node)
+        if old.level >= 3:
+            expect_level_3_works(cluster, node.index)
         expect_features(cluster)
-        expect_level_3_settings(node, allowed=node is cluster.nodes[-1])
-        expect_bloom_filters(node, allowed=node is cluster.nodes[-1])
-        expect_search(node, allowed=node is cluster.nodes[-1])
-        expect_level_3_streams(cluster, node, allowed=node is cluster.nodes[-1])
-        expect_documents(node, allowed=node is cluster.nodes[-1])
+        allowed = old.level >= 3 or node is cluster.nodes[-1]
+        expect_level_3_settings(node, allowed)
+        expect_bloom_filters(node, allowed)
+        expect_search(node, allowed)
+        expect_level_3_streams(cluster, node, allowed)
+        expect_documents(node, allowed)
         if old.level >= 2:
             expect_level_2_works(cluster)
         elif node is not cluster.nodes[-1]:
@@ -232,14 +262,14 @@ def test_either_version_exports_at_every_step(new_cluster, old, tmp_path):
     path = tmp_path / "all.rdb"
     for node in cluster.nodes:
         upgrade(cluster, node)
-        is_last = node is cluster.nodes[-1]
+        has_level_3 = old.level >= 3 or node is cluster.nodes[-1]
         for programs in (old, NEW):
             programs.run_ring(node, "export", path, "--replace")
-            assert path.read_bytes().startswith(b"REDIS0008" if is_last else b"REDIS0012")
+            assert path.read_bytes().startswith(b"REDIS0008" if has_level_3 else b"REDIS0012")
             assert path.read_bytes().count(b"key:") == 20
         with cluster[0].raw() as raw:
             raw.command("REPLCONF", "capa", "eof", "rdb-only", 1, "rdb-for", "redis-7.0")
-            assert is_last or "needs all nodes to run this release" in str(raw.command("SYNC"))
+            assert has_level_3 or "needs all nodes to run this release" in str(raw.command("SYNC"))
 
 
 @each_of(LATER)
@@ -301,14 +331,15 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         kill_all(cluster)
         # An older release must be able to read the files until the last node has the new one.
         newest = max(data[8] for path in data_files(node) if len(data := path.read_bytes()) > 8)
-        assert newest == (2 if step == 3 else 1)
+        assert newest == (2 if step == 3 or old.level >= 3 else 1)
         start_all(cluster)
         bank.check(None if mode == "always" else saved)
         assert written.items() <= contents(node).items()
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
-    kill_all(cluster)
-    checked = subprocess.run([old.node, "--check-data", cluster[0].state_dir], capture_output=True, text=True,
-                             timeout=10 * PATIENCE, check=False)
-    assert checked.returncode != 0 and "was written by a later version" in checked.stdout
+    if old.level < 3:
+        kill_all(cluster)
+        checked = subprocess.run([old.node, "--check-data", cluster[0].state_dir], capture_output=True,
+                                 text=True, timeout=10 * PATIENCE, check=False)
+        assert checked.returncode != 0 and "was written by a later version" in checked.stdout

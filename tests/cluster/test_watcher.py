@@ -12,7 +12,7 @@ import pytest
 
 from first_process import FirstProcessCluster
 from persisted import ok, setting
-from released import COMMITS, released
+from released import of_levels, released
 from secure_cluster import write_secrets
 from torc_cluster import NODE, Cluster, parse_info, random_keys, wait_until
 
@@ -123,7 +123,7 @@ def test_the_watcher_stays_apart_from_the_node(long_lease):
 
 
 def test_beside_an_older_release_the_watcher_is_silent(long_lease):
-    cluster = long_lease(2, program=released(COMMITS[-1]).node)
+    cluster = long_lease(2, program=released(*of_levels(2)).node)
     cluster.program = NODE
     node = cluster.add()
     cluster.wait_formed()

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define NEWEST_RELEASED 2
+#define NEWEST_RELEASED 3
 
 static const enum feature features_of_level_1[] = {
     FEATURE_FULL_VIEW,      FEATURE_TLS_PORTS,       FEATURE_LEFT_OUT_NODES,
@@ -58,6 +58,15 @@ static const enum feature features_of_level_2[] = {
     FEATURE_MORE_BIT_OPERATIONS,
     FEATURE_STREAM_REFERENCES,
     FEATURE_AGGREGATE_COUNT,
+};
+
+static const enum feature features_of_level_3[] = {
+    FEATURE_MODULE_TYPES,  FEATURE_SWITCHES_SEEN, FEATURE_DISK_HEALTH,   FEATURE_WATCHER,
+    FEATURE_REPLICA_PORTS, FEATURE_CLIENT_LABELS, FEATURE_MARKED_EVENTS, FEATURE_CLIENT_IP,
+    FEATURE_GROUP_CHECKS,  FEATURE_REST_GROUP,    FEATURE_COMPRESSION,   FEATURE_PACKED_KEYS,
+    FEATURE_EXPORT_PACE,   FEATURE_THINNING,      FEATURE_EXPORT_SURVEY, FEATURE_DELAYED_FLUSH,
+    FEATURE_NODE_STEPS,    FEATURE_ITEMS,         FEATURE_STREAM_CLAIM,  FEATURE_EXTENDED_STREAMS,
+    FEATURE_POLYGONS,      FEATURE_SEARCH,
 };
 
 /* A command that nodes never forward, or forward only after they have asked for a feature, may be
@@ -137,6 +146,22 @@ static const struct {
     {2, "torc.export.read torc.group.drop torc.group.find torc.group.put torc.keysslot torc.pass"},
     {2, "torc.placeholder torc.probe torc.slots torc.txn.visit torc.used torc.writeback"},
     {2, "torc.xtrim xackdel xdelex"},
+    {3, "bf.add bf.card bf.debug bf.exists bf.info bf.insert bf.loadchunk bf.madd bf.mexists"},
+    {3, "bf.reserve bf.scandump debug|compress-all ft._list ft.aggregate ft.aliasadd ft.aliasdel"},
+    {3, "ft.aliasupdate ft.alter ft.create ft.dropindex ft.info ft.search ft.tagvals item.del"},
+    {3, "item.flush item.get item.getex item.incr item.mget item.mgets item.noop item.set"},
+    {3, "item.stats json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop"},
+    {3, "json.arrtrim json.clear json.debug json.debug|help json.debug|memory json.del"},
+    {3, "json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultby"},
+    {3, "json.numpowby json.objkeys json.objlen json.resp json.set json.strappend json.strlen"},
+    {3, "json.toggle json.type sentinel|ckquorum sentinel|config sentinel|debug sentinel|failover"},
+    {3, "sentinel|flushconfig sentinel|get-primary-addr-by-name sentinel|info-cache"},
+    {3, "sentinel|is-master-down-by-addr sentinel|is-primary-down-by-addr sentinel|monitor"},
+    {3, "sentinel|pending-scripts sentinel|primaries sentinel|primary sentinel|remove"},
+    {3, "sentinel|reset sentinel|set sentinel|simulate-failure torc.bfinsert torc.dump"},
+    {3, "torc.duplicate torc.export.survey torc.forget torc.ft.delete torc.ft.part torc.item"},
+    {3, "torc.jsoncheck torc.jsonedit torc.release torc.remember torc.rescue torc.txn.end"},
+    {3, "torc.txn.steps xcfgset xidmprecord xnack"},
 };
 
 static bool is_listed(enum feature feature, const enum feature *list, size_t count)
@@ -154,9 +179,11 @@ START_TEST(a_released_level_has_the_features_of_its_release)
     const enum feature feature = (enum feature)_i;
     const bool is_of_1 = is_listed(feature, features_of_level_1, COUNT(features_of_level_1));
     const bool is_of_2 = is_listed(feature, features_of_level_2, COUNT(features_of_level_2));
+    const bool is_of_3 = is_listed(feature, features_of_level_3, COUNT(features_of_level_3));
     ck_assert(!level_has(0, feature));
     ck_assert(level_has(1, feature) == is_of_1);
     ck_assert(level_has(2, feature) == (is_of_1 || is_of_2));
+    ck_assert(level_has(3, feature) == (is_of_1 || is_of_2 || is_of_3));
     ck_assert_msg(level_has(FEATURE_LEVEL, feature), "raise FEATURE_LEVEL");
 }
 END_TEST
