@@ -231,6 +231,15 @@ static inline struct pending take_pending(struct translator *self)
     return pending;
 }
 
+/* Clients read the replies to a series of quiet gets only up to the first one that is no value.
+ * They would take the values behind an error for the replies to their next requests. */
+static bool must_hide_error(const struct pending *pending)
+{
+    const enum operation operation = pending->head.operation;
+    return pending_has(pending, TRAIT_QUIET) &&
+           (operation == OPERATION_GET || operation == OPERATION_TOUCH);
+}
+
 /* Translates the next reply up to its value. Returns as read_reply does. */
 static inline ssize_t begin_reply(struct translator *self, struct bytes input)
 {
@@ -254,6 +263,9 @@ static inline ssize_t begin_reply(struct translator *self, struct bytes input)
         return -EPROTO;
     }
     note_reply(self, pending.head.operation, &reply);
+    if (TORC_UNLIKELY(reply.kind == REPLY_ERROR) && must_hide_error(&pending)) {
+        reply.kind = REPLY_MISS;
+    }
     const bool is_text = self->dialect != DIALECT_BINARY;
     const bool has_value = is_text ? text_write_reply(self, &pending, &reply)
                                    : binary_write_reply(self, &pending, &reply);

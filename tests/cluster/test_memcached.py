@@ -347,6 +347,37 @@ def test_sasl_and_rate_limits(locked):
         assert client.rest() == b""
 
 
+def test_a_quiet_get_that_fails_is_a_miss(locked):
+    """Dalli and python-binary-memcached stop reading at an error. They would take the values behind it for
+    the replies to their next requests."""
+    add_user(locked, "quiet", "~app:*", "+@string")
+    assert locked.ask("MSET", "app:a", "a", "app:hot", "hot", "app:z", "z", "other", "other") == b"OK"
+    assert locked.ask("TORC.LIMIT", "SET", "PREFIX", "app:hot", 1, "BURST", 1) == b"OK"
+    keys = [b"app:a", *[b"app:hot"] * 200, b"other", b"app:z"]
+
+    def expect_values(values):
+        assert [value for value in values if value != b"hot"] == [b"a", b"z"] and len(values) < 200
+
+    with connect(locked) as client:
+        assert client.ask(storing("any", "quiet pw")) == b"STORED"
+        for flags in (b"", b" T0", b" c"):
+            client.send(b"".join(b"mg %s v q%s\r\n" % (key, flags) for key in keys) + b"mn\r\n")
+            lines = client.until(b"MN\r\n").splitlines()
+            assert {line[:3] for line in lines[::2]} == {b"VA "}
+            expect_values(lines[1::2])
+        assert client.ask("mg other v").startswith(b"CLIENT_ERROR NOPERM")
+        assert client.ask("md other q").startswith(b"CLIENT_ERROR NOPERM")
+    with connect(locked) as client:
+        assert client.call(wire.SASL_AUTH, b"PLAIN", b"\0quiet\0pw").status == 0
+        for opcode, extras in ((wire.GETQ, b""), (wire.GETKQ, b""), (wire.GATQ, bytes(4)),
+                               (wire.GATKQ, bytes(4))):
+            client.send(b"".join(packet(opcode, key, extras=extras) for key in keys) + packet(wire.NOOP))
+            responses = list(iter(client.response, (wire.NOOP, 0, 0, 0, b"", b"", b"")))
+            assert {response.status for response in responses} == {0}
+            expect_values([response.value for response in responses])
+    assert locked.ask("TORC.LIMIT", "DEL", "PREFIX", "app:hot") == 1
+
+
 def test_protected_mode():
     with Network(1) as network, network.namespaces[0], Cluster(1, [*OPTIONS, "--bind", "0.0.0.0"]) as cluster:
         for request in storing("key", "default any"), b"version\r\n", packet(wire.SET, b"k", b"1", bytes(8)):
