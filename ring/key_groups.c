@@ -226,14 +226,14 @@ static uint16_t slot_beneath(const struct key_groups *groups, struct bytes key)
     return rest != NULL ? rest->slot : slot_of_key(key);
 }
 
-size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot)
+unsigned key_groups_former_slot(const struct key_groups *groups, struct bytes key, unsigned from)
 {
     if (groups == NULL || slot_is_routing_key(key)) {
-        return 0;
+        return SLOT_COUNT;
     }
     const uint16_t present = key_groups_slot(groups, key);
     const struct group_prefix *listed = find_listed(groups, key);
-    size_t count = 0;
+    unsigned lowest = SLOT_COUNT;
     for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
         const bool is_rest = prefix->size == 0;
@@ -244,41 +244,12 @@ size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key
         const uint16_t ends[] = {prefix->slot,
                                  is_rest ? slot_of_key(key) : slot_beneath(groups, key)};
         for (size_t end = 0; end < 2; end++) {
-            if (ends[end] != present && (count == 0 || ends[end] != *slot)) {
-                *slot = ends[end];
-                count++;
+            if (ends[end] != present && ends[end] >= from && ends[end] < lowest) {
+                lowest = ends[end];
             }
         }
     }
-    return count;
-}
-
-bool key_groups_slot_before(const struct key_groups *groups, struct bytes key, uint16_t *slot)
-{
-    if (groups == NULL || slot_is_routing_key(key)) {
-        return false;
-    }
-    if (find_listed(groups, key) != NULL) {
-        *slot = slot_beneath(groups, key);
-        return true;
-    }
-    /* A prefix that the key has left and that is not `passed` was its last move. */
-    const struct group_prefix *last = NULL;
-    for (size_t i = groups->in_force; i < groups->count; i++) {
-        const struct group_prefix *prefix = &groups->prefixes[i];
-        if (prefix->recent && !prefix->passed && bytes_begin_with(key, group_prefix_text(prefix))) {
-            if (last != NULL && last->size > 0) {
-                return false;
-            }
-            last = prefix; /* the rest sorts first */
-        }
-    }
-    const struct group_prefix *rest = key_groups_rest(groups);
-    if (last == NULL && (rest == NULL || !rest->recent)) {
-        return false;
-    }
-    *slot = last != NULL ? last->slot : slot_of_key(key);
-    return true;
+    return lowest;
 }
 
 /* ---- building ---- */

@@ -63,7 +63,7 @@ struct group_prefix {
     bool in_force; /* false: its keys have yet to move in, or have moved out */
     bool moving;   /* the change under way moves its keys */
     bool recent;   /* its keys have moved lately: a write to them may still be repeated */
-    bool passed;   /* it is `recent` and not in force, and the rest has moved its keys since */
+    bool passed;   /* for 0.3.0: it is `recent`, not in force, and the rest has moved since */
     bool unsaved;  /* data files may still have the copies that the last change has deleted */
     uint16_t slot; /* of its group */
 };
@@ -168,11 +168,9 @@ bool key_groups_protect_key(const struct key_groups *groups, struct bytes key);
 /* True if a group has this slot. With `kept`, only groups whose keys are never evicted count. */
 bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept);
 
-/* Returns the number of other slots in which the key has recently been, and sets *slot to one of
- * them. */
-size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot);
-/* Sets *slot to the slot that the key has left with its last move. False: that is not known. */
-bool key_groups_slot_before(const struct key_groups *groups, struct bytes key, uint16_t *slot);
+/* A key's *former slots* are the other slots in which it may recently have been. Returns the lowest
+ * one from `from` on, or SLOT_COUNT if there is none. */
+unsigned key_groups_former_slot(const struct key_groups *groups, struct bytes key, unsigned from);
 
 /* ---- changes. Each result has one reference, and the next version ---- */
 

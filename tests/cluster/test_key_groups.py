@@ -176,6 +176,26 @@ def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_clus
             assert {b"q:stream", b"q:once"} <= set(seen)
 
 
+def test_a_first_attempt_that_comes_after_its_retry_and_a_move_changes_nothing(new_cluster):
+    cluster = new_cluster(3)
+    writes = [("INCR", "q:count"), ("LMOVE", "q:list", "other", "LEFT", "LEFT"),
+              ("SORT", "q:list", "BY", "q:*", "STORE", "q:sorted"), ("DEL", "q:a", "b")]
+    assert cluster[0].ask("RPUSH", "q:list", *range(9)) == 9
+    attempts = []
+    moves = (add, remove, lambda _: change(cluster[0], "ADD", "new", "PREFIXES", "q:"))
+    for number, move in enumerate(moves):
+        assert cluster[0].ask("MSET", "q:a", 1, "b", 1) == b"OK"
+        for words, wanted in zip(writes, (number + 1, b"%d" % number, 8 - number, 2)):
+            name = ("TORC.ONCE", ORIGIN, len(attempts) + 1, 1)
+            assert cluster[number].ask(*name, 5, *words) == wanted
+            attempts.append(((*name, 0, *words), wanted))
+        move(cluster)
+        wait_steady(cluster)
+        for (words, wanted), node in zip(attempts, itertools.cycle(cluster.nodes)):
+            assert node.ask(*words) == wanted, words
+    assert cluster[0].ask("GET", "q:count") == b"3" and cluster[0].ask("LLEN", "other") == 3
+
+
 def test_libtorc_follows_and_goes_straight_to_the_group(new_cluster):
     cluster = new_cluster(3)
     keys = [f"q:{i}" for i in range(30)]
@@ -187,8 +207,11 @@ def test_libtorc_follows_and_goes_straight_to_the_group(new_cluster):
         counts = itertools.count(1)
 
         def goes_straight():
-            before, count = forwarded(), next(counts)
+            """For some minutes after a move, writes ask the former slots of their keys too."""
+            count = next(counts)
             assert shell.pipeline(*(f"INCR {key}" for key in keys))[2] == [f"({count})"] * len(keys)
+            before = forwarded()
+            assert shell.pipeline(*(f"EXISTS {key}" for key in keys))[2] == ["(1)"] * len(keys)
             assert shell.ask(".mget " + " ".join(keys)).count(str(count)) == len(keys)
             return forwarded() == before
 

@@ -107,8 +107,10 @@ def test_libtorc_goes_straight_to_the_primary(new_cluster):
     make(cluster, "ADD", "main", "REST")
     with Shell(seeds_of(cluster)) as shell:
         def goes_straight():
-            before = total(cluster, "commands_proxied")
+            """For some minutes after a move, writes ask the former slots of their keys too."""
             assert len(set(shell.pipeline(*(f"INCR key{i}" for i in range(30)))[2])) == 1
+            before = total(cluster, "commands_proxied")
+            assert len(set(shell.pipeline(*(f"GET key{i}" for i in range(30)))[2])) == 1
             return total(cluster, "commands_proxied") == before
 
         wait_until(goes_straight)

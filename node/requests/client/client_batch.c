@@ -375,7 +375,6 @@ void client_batch_resume(struct connection *connection)
     connection->turn_wanted = true;
     if (connection->hold != HOLD_NONE) {
         connection->hold = HOLD_NONE;
-        connection->released_ms = connection->worker->now_wall_ms;
         pause_releases(connection->worker->node, &connection->session);
     }
     LIST_APPEND(connection->worker->turns, connection, turn_next, turn_previous);

@@ -25,6 +25,7 @@
 #include "node/requests/machine/named_write.h"
 #include "node/requests/machine/redirect.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/together.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/requests/replies/large_logs.h"
 #include "node/requests/replies/order.h"
@@ -35,8 +36,6 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define HELD_INPUT_MS 1000 /* after a hold, a connection may so long have input from before */
 
 void dispatch_prepare(struct worker *worker, struct prepared *prepared)
 {
@@ -592,34 +591,19 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     large_copy_finish(connection, rewrite);
 }
 
-/* While a connection's input is held, its client may give up and retry on another connection. */
-static bool may_be_overtaken_by_retry(const struct connection *connection)
-{
-    return connection->hold != HOLD_NONE ||
-           connection->worker->now_wall_ms < connection->released_ms + HELD_INPUT_MS;
-}
-
 /* Another attempt of the write may have been applied before its key moved to or from a key group.
- * Only the former slot knows, so the write goes there first. False: the write takes the usual way.
- */
+ * That holds for a first attempt too, since a retry may have overtaken it. Only the key's former
+ * slots know, so the write goes there first: see moving_keys_ask_next_slot. False: the key has
+ * none, and the write takes the usual way. */
 static bool try_former_slot(struct connection *connection, struct execution *execution)
 {
-    if (execution->write_name_age_ms == 0 && !may_be_overtaken_by_retry(connection)) {
-        return false;
-    }
     const struct key_groups *groups = connection->worker->groups.now;
-    const struct bytes key = execution->argv[execution->command->first_key];
-    const size_t count = key_groups_former_slots(groups, key, &execution->slot);
-    if (count == 0) {
+    const unsigned slot =
+        key_groups_former_slot(groups, execution->argv[execution->command->first_key], 0);
+    if (slot == SLOT_COUNT) {
         return false;
     }
-    /* Only the last move has held a first attempt. */
-    const bool knows_last_move =
-        execution->write_name_age_ms == 0 && key_groups_slot_before(groups, key, &execution->slot);
-    if (!knows_last_move && count > 1) {
-        refuse_execution(connection, execution, GROUP_CHANGED_ERROR);
-        return true;
-    }
+    execution->slot = (uint16_t)slot;
     struct request *request = make_request(connection, execution);
     if (request == NULL) {
         refuse_without_memory(connection, execution);
@@ -628,6 +612,7 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
     request->reroute = REROUTE_AT_ONCE;
     request->switches_seen = key_check_switches_seen(groups, true);
     request->is_routed = false;
+    request->is_direct = false; /* no client could route it */
     replies_push(connection, request);
     order_fence(connection, FRAME_NO_SLOT);
     request_start(request);

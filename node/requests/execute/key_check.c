@@ -45,5 +45,5 @@ bool key_check_may_miss_retry(const struct key_groups *groups, const struct exec
     const uint32_t since = (groups->switches - execution->switches_seen) & SWITCHES_MASK;
     const struct bytes key = execution->argv[execution->command->first_key];
     return since >= 2 && since <= SWITCHES_MASK / 2 &&
-           key_groups_former_slots(groups, key, &(uint16_t){0}) > 0;
+           key_groups_former_slot(groups, key, 0) < SLOT_COUNT;
 }

@@ -33,7 +33,7 @@ bool key_check_one(const struct key_groups *groups, struct bytes key, uint16_t s
 /* Request IDs stay in their slot when keys move. An attempt of TORC.ONCE that is delayed while its
  * key moves away and back would therefore miss a retry that was applied in between. So each attempt
  * carries this number: how often keys had changed their slots when it was routed. The number wraps,
- * and 0 means unknown. An attempt for the key's former slot is routed as before the last change. */
+ * and 0 means unknown. An attempt for a former slot is routed as before the last change. */
 uint16_t key_check_switches_seen(const struct key_groups *groups, bool is_for_former_slot);
 /* True if the key may have been in a slot that this attempt has not asked for its request ID. */
 bool key_check_may_miss_retry(const struct key_groups *groups, const struct execution *execution);

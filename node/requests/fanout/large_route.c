@@ -9,6 +9,7 @@
 #include "node/requests/machine/moving_keys.h"
 #include "node/requests/machine/offload.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/together.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
@@ -33,36 +34,6 @@ bool large_route_is_due(const struct worker *worker, size_t count)
 {
     return count >= MANY_ARGUMENTS && worker->has_large_request &&
            node_may_use(worker->node, FEATURE_TRANSACTIONS);
-}
-
-struct bytes together_name(const struct command *command)
-{
-    /* The coordinator decides whether a script or an EXEC is refused for lack of memory. */
-    const bool grows = (command->flags & (COMMAND_DENYOOM | COMMAND_BATCH)) == COMMAND_DENYOOM;
-    return bytes_of(grows                                   ? "torc.all.grow"
-                    : (command->flags & COMMAND_WRITE) != 0 ? "torc.all.write"
-                                                            : "torc.all.read");
-}
-
-/* Writes the request's text; for several slots, wrapped in the command that spans them. */
-static void write_request(struct request *request, const struct bytes *argv, size_t argc,
-                          bool together)
-{
-    const struct command *command = request->command;
-    struct reply_writer writer = {.out = &request->text, .protocol = 2};
-    const size_t wrapping = together ? argv[command->first_key].size : 0;
-    /* Reserve once, because growing would copy the text. The buffer remembers a failure. */
-    (void)!buf_reserve(writer.out,
-                       arguments_size(argv, argc) + wrapping + (argc + 3) * REPLY_FRAMING_MAX);
-    reply_array(&writer, argc + (together ? 2 : 0));
-    if (together) {
-        reply_bulk(&writer, together_name(command));
-        reply_bulk(&writer, argv[command->first_key]);
-        request->command = command_find(request->worker->node->commands, together_name(command));
-    }
-    for (size_t i = 0; i < argc; i++) {
-        reply_bulk(&writer, argv[i]);
-    }
 }
 
 /* Returns an error, or NULL. */
@@ -96,7 +67,7 @@ static const char *route(struct large_route *self, struct worker *helper)
         self->gather = gather_split(request, argv, argc);
         return self->gather != NULL ? NULL : NO_MEMORY;
     }
-    write_request(request, argv, argc, crosses);
+    together_write_request(request, argv, argc, crosses);
     return request->text.failed ? NO_MEMORY : NULL;
 }
 

@@ -27,8 +27,4 @@ bool large_route_is_due(const struct worker *worker, size_t count);
 bool large_route_begin(struct connection *connection, struct request *request,
                        struct rewrite *rewrite) TORC_MUST_USE;
 
-/* The name of the internal command that executes `command` on keys of several slots: see
- * transactions/coordinator.h. */
-struct bytes together_name(const struct command *command);
-
 #endif

@@ -87,17 +87,13 @@ static bool wait_for(struct request *request, enum wait_reason reason)
 /* True if a slot has refused the request because its keys are moving, and it will be retried. */
 static bool is_rerouted(struct request *request)
 {
-    const bool at_once = request->reroute == REROUTE_AT_ONCE;
-    request->reroute = at_once ? REROUTE_NEVER : request->reroute;
     if (!bytes_equal(buf_bytes(&request->answer.bytes),
                      BYTES_LITERAL("-" KEYS_MOVED_ERROR "\r\n"))) {
         return false;
     }
-    if (at_once && !moving_keys_route_anew(request)) {
-        request->uncertain = true; /* an earlier attempt may have run as a transaction */
-        return false;
-    }
-    if (!at_once) {
+    if (request->reroute == REROUTE_AT_ONCE) {
+        moving_keys_ask_next_slot(request);
+    } else {
         if (request->uncertain || request->slot == FRAME_NO_SLOT ||
             (request->command->flags & (COMMAND_BATCH | COMMAND_TOGETHER)) == 0) {
             return false;
@@ -116,7 +112,9 @@ static inline bool replied(struct request *request, enum request_state state)
     struct buf *reply = &request->answer.bytes;
     if (TORC_UNLIKELY(request->reroute != REROUTE_NEVER) && request->state < STATE_EXECUTED &&
         is_rerouted(request)) {
-        return wait_for(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
+        request_wait(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
+        requests_retry_slot(request->worker, request->slot); /* not only at the next tick */
+        return false;
     }
     /* This attempt was not executed, but an earlier attempt may have been. */
     if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {

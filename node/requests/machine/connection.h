@@ -106,7 +106,6 @@ struct connection {
     uint64_t unread_most;          /* peak of unread output since the output was last empty */
     uint32_t unread_looks;         /* checks by unread_tick since the client last read anything */
     struct read_ahead *read_ahead; /* see read_ahead.h; usually NULL */
-    uint64_t released_ms;          /* when `hold` last ended; wall clock; 0 = never */
     uint64_t over_soft_since_ms;   /* since when above the soft output limit; monotonic; 0 = not */
     struct connection *id_next;    /* see client_index.h */
     /* Output position at which the last message to invalidate all keys ended: see

@@ -4,11 +4,13 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/group_search.h"
+#include "node/requests/execute/key_check.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/named_write.h"
 #include "node/requests/machine/prepared.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/together.h"
 
 #include <assert.h>
 
@@ -132,4 +134,35 @@ bool moving_keys_route_anew(struct request *request)
     request->is_direct =
         request->is_direct && !key_groups_use_slot(request->groups, request->slot, false);
     return keys_in_one_slot(request->groups, request->command, argv, argc, request->slot);
+}
+
+void moving_keys_ask_next_slot(struct request *request)
+{
+    assert(request->reroute == REROUTE_AT_ONCE);
+    const struct command *command = request->command;
+    const struct key_groups *newest = request->worker->groups.now;
+    unsigned from = request->slot + 1u;
+    /* Otherwise the request keeps its groups, so that a move that has begun since waits for it. */
+    if (key_groups_switches(newest) != key_groups_switches(request->groups)) {
+        request->groups = newest;
+        from = 0;
+    }
+    const struct key_groups *groups = request->groups;
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    const unsigned former = key_groups_former_slot(groups, argv[command->first_key], from);
+    request->switches_seen = key_check_switches_seen(groups, former < SLOT_COUNT);
+    if (former < SLOT_COUNT) {
+        request->slot = (uint16_t)former;
+        return;
+    }
+    request->reroute = REROUTE_NEVER;
+    request->slot = key_groups_slot(groups, argv[command->first_key]);
+    if (command_leaves_slot(command->flags, groups) ||
+        !keys_in_one_slot(groups, command, argv, argc, request->slot)) {
+        struct buf plain = request->text;
+        buf_init(&request->text);
+        together_write_request(request, argv, argc, true);
+        buf_deinit(&plain);
+    }
 }

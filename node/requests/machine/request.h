@@ -90,7 +90,7 @@ enum wait_reason {
  * see moving_keys.h. */
 enum reroute {
     REROUTE_NEVER,      /* the client gets the error */
-    REROUTE_AT_ONCE,    /* a retried write was sent to its key's former slot: try the new slot */
+    REROUTE_AT_ONCE,    /* a TORC.ONCE was sent to a former slot of its key: try the next one */
     REROUTE_AFTER_MOVE, /* wait for the move; no later request of the client has started */
     REROUTE_DUE,        /* the request was refused, and now waits for the move */
 };

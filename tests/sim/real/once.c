@@ -158,3 +158,31 @@ void once_delayed_past_two_moves(struct client *client)
         fail("once", "a write is applied in a group's slot, and again in its key's own slot");
     }
 }
+
+/* A first attempt is delayed before it reaches its node, for example in a proxy. Meanwhile a retry
+ * is applied, and the key moves up to three times. The first attempt was once applied too. */
+void once_delayed_on_its_way(struct client *client)
+{
+    static const char *const changes[] = {"ADD one PREFIXES late:", "REMOVE one",
+                                          "ADD two PREFIXES late:"};
+    const unsigned moves = (unsigned)draw(1, COUNT_OF(changes));
+    const unsigned retried_at = draw_index(moves);
+    const unsigned key = draw_index(100);
+    scenario.has_groups = true;
+    for (unsigned i = 0; i < moves; i++) {
+        if (i == retried_at) {
+            must(client, client_call(client, "TORC.ONCE %032x 1 1 9 INCR late:%u", 1u, key));
+        }
+        must(client, client_call(client, "TORC.GROUP %s", changes[i]));
+    }
+    client_connect_to(client, scenario_any_host());
+    if (must(client, client_call(client, "TORC.ONCE %032x 1 1 0 INCR late:%u", 1u, key))->number !=
+        1) {
+        fail("once", "a first attempt is applied after its retry, in the key's new slot");
+    }
+    if (must(client, client_call(client, "TORC.ONCE %032x 2 2 0 INCR late:%u", 1u, key))->number !=
+        2) {
+        fail("once", "a new write does not reach the slot of its key");
+    }
+    scenario_end_load(client);
+}

@@ -14,5 +14,6 @@ void once_beside_groups(struct client *client);
 /* For three nodes. */
 void once_overtaken_by_a_retry(struct client *client);
 void once_delayed_past_two_moves(struct client *client);
+void once_delayed_on_its_way(struct client *client);
 
 #endif

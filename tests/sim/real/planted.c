@@ -615,12 +615,13 @@ REPLACE(bool, outcome_answer_again, const struct slot *slot, const struct execut
     return !is_planted(MADE_AGAIN) && __real_outcome_answer_again(slot, execution, writer);
 }
 
-size_t __real_key_groups_former_slots(const struct key_groups *groups, struct bytes key,
-                                      uint16_t *slot);
-REPLACE(size_t, key_groups_former_slots, const struct key_groups *groups, struct bytes key,
-        uint16_t *slot)
+unsigned __real_key_groups_former_slot(const struct key_groups *groups, struct bytes key,
+                                       unsigned from);
+REPLACE(unsigned, key_groups_former_slot, const struct key_groups *groups, struct bytes key,
+        unsigned from)
 {
-    return is_planted(FORMER_UNASKED) ? 0 : __real_key_groups_former_slots(groups, key, slot);
+    return is_planted(FORMER_UNASKED) ? SLOT_COUNT
+                                      : __real_key_groups_former_slot(groups, key, from);
 }
 
 bool __real_key_check_may_miss_retry(const struct key_groups *groups,

@@ -647,6 +647,7 @@ const struct script scripts[] = {
     {"once-beside-groups", once_set_up_groups, once_beside_groups},
     {"once-overtaken-by-a-retry", with_three_nodes, once_overtaken_by_a_retry},
     {"once-delayed-past-two-moves", with_three_nodes, once_delayed_past_two_moves},
+    {"once-delayed-on-its-way", with_three_nodes_and_no_fault, once_delayed_on_its_way},
     {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
     {"forget-the-last-copy", with_one_copy, losses_after_forget},
     {"accept-loss", losses_set_up_damage, losses_after_damage},

@@ -157,12 +157,10 @@ static void compare_keys(const struct key_groups *groups, const struct model *be
             ck_assert(!moves || key_groups_move_any(groups, (struct bytes){key, strlen(key) / 2}));
         }
         /* A repeated write must learn of the slot that its key has just left. */
-        uint16_t former = 0;
-        if (groups->step == GROUPS_CLEAN && model_slot(before, key) != model_slot(now, key)) {
-            const size_t count = key_groups_former_slots(groups, bytes_of(key), &former);
-            ck_assert(count > 1 || (count == 1 && former == model_slot(before, key)));
-            ck_assert(!key_groups_slot_before(groups, bytes_of(key), &former) ||
-                      former == model_slot(before, key));
+        const uint16_t former = model_slot(before, key);
+        if (groups->step == GROUPS_CLEAN && former != model_slot(now, key)) {
+            ck_assert_uint_eq(key_groups_former_slot(groups, bytes_of(key), former), former);
+            ck_assert_uint_le(key_groups_former_slot(groups, bytes_of(key), 0), former);
         }
     }
     expect_decodes(groups);
@@ -222,7 +220,6 @@ START_TEST(each_step_says_what_happens_to_a_key)
         removes ? groups_stepped(groups_changed(NULL, "jobs q:"), GROUPS_NO_FAILURE) : NULL;
     groups = groups_begun(groups, words);
     for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
-        uint16_t former = 0;
         ck_assert_str_eq(key_groups_step_name(groups->step), steps[i].name);
         ck_assert(key_groups_hold_keys(groups) == steps[i].holds);
         ck_assert(key_groups_protect_key(groups, key) == steps[i].holds);
@@ -234,11 +231,12 @@ START_TEST(each_step_says_what_happens_to_a_key)
         ck_assert(!key_groups_move_any(groups, BYTES_LITERAL("q;")));
         ck_assert_uint_eq(key_groups_slot(groups, key), ends[removes != steps[i].has_switched]);
         ck_assert_uint_eq(groups->switches, (unsigned)removes + steps[i].has_switched);
-        ck_assert_uint_eq(key_groups_former_slots(groups, key, &former), steps[i].has_switched);
-        ck_assert_uint_eq(former, steps[i].has_switched ? ends[removes] : 0);
+        ck_assert_uint_eq(key_groups_former_slot(groups, key, 0),
+                          steps[i].has_switched ? ends[removes] : SLOT_COUNT);
+        ck_assert_uint_eq(key_groups_former_slot(groups, key, ends[removes] + 1u), SLOT_COUNT);
         groups = groups_stepped(groups, GROUPS_NO_FAILURE);
     }
-    ck_assert_uint_eq(key_groups_former_slots(groups, key, &(uint16_t){0}), 0);
+    ck_assert_uint_eq(key_groups_former_slot(groups, key, 0), SLOT_COUNT);
     ck_assert_uint_eq(groups->count, !removes);
     ck_assert(key_groups_exist(groups) == !removes);
     key_groups_release(groups);
@@ -380,7 +378,7 @@ START_TEST(deletions_are_unsaved_until_a_cut)
     groups = _i == 0 ? groups_stepped(groups, GROUPS_NO_FAILURE)
                      : groups_at(groups_begun(groups, "mail m:"), GROUPS_DRAIN);
     ck_assert_ptr_null(key_groups_unsaved(groups));
-    ck_assert_uint_eq(key_groups_former_slots(groups, BYTES_LITERAL("q:1"), &(uint16_t){0}), 1);
+    ck_assert_uint_lt(key_groups_former_slot(groups, BYTES_LITERAL("q:1"), 0), SLOT_COUNT);
     key_groups_release(groups);
 }
 END_TEST
