@@ -36,7 +36,7 @@ void audit_read_view(struct audit *audit, size_t index, const redisReply *reply)
 {
     struct audit_node *node = &audit->nodes[index];
     struct view *view = NULL;
-    *node = (struct audit_node){.answers = reply != NULL};
+    *node = (struct audit_node){.answers = reply != NULL, .lacks_slots = node->lacks_slots};
     if (reply == NULL || reply->type != REDIS_REPLY_STRING) {
         return;
     }
@@ -52,8 +52,9 @@ void audit_read_view(struct audit *audit, size_t index, const redisReply *reply)
 
 void audit_read_slots(struct audit *audit, size_t index, const redisReply *reply)
 {
-    for (size_t i = 0; reply != NULL && reply->type == REDIS_REPLY_ARRAY && i < reply->elements;
-         i++) {
+    const bool is_list = reply != NULL && reply->type == REDIS_REPLY_ARRAY;
+    audit->nodes[index].lacks_slots = !is_list;
+    for (size_t i = 0; is_list && i < reply->elements; i++) {
         const redisReply *row = reply->element[i];
         if (row->type != REDIS_REPLY_ARRAY || row->elements == 0 ||
             row->element[0]->type != REDIS_REPLY_INTEGER || row->element[0]->integer < 0 ||
@@ -137,6 +138,18 @@ static bool is_map(const redisReply *reply)
     return reply != NULL && reply->type == REDIS_REPLY_ARRAY && find_field(reply, "run") != NULL;
 }
 
+/* Nodes before 0.4.0 have no such list. */
+static void read_busy(struct audit *audit, const redisReply *slots)
+{
+    for (size_t i = 0; slots != NULL && slots->type == REDIS_REPLY_ARRAY && i < slots->elements;
+         i++) {
+        const redisReply *slot = slots->element[i];
+        if (slot->type == REDIS_REPLY_INTEGER && slot->integer >= 0 && slot->integer < SLOT_COUNT) {
+            audit->busy[slot->integer] = true;
+        }
+    }
+}
+
 bool audit_read_status(struct audit *audit, size_t index, const redisReply *reply)
 {
     struct audit_node *node = &audit->nodes[index];
@@ -153,6 +166,7 @@ bool audit_read_status(struct audit *audit, size_t index, const redisReply *repl
     node->slots_gone = field_number(reply, "slots-gone");
     node->ranges_sent = field_number(reply, "ranges-sent");
     node->ranges_unsent = field_number(reply, "ranges-unsent");
+    read_busy(audit, find_field(reply, "busy"));
     return true;
 }
 

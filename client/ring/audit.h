@@ -29,6 +29,7 @@ struct audit_node {
     bool answers;                     /* it has answered TORC.VIEW */
     uint64_t epoch;                   /* of the node's view; 0 = the view cannot be decoded */
     bool same_view;                   /* the node's view equals audit.view */
+    bool lacks_slots;                 /* it has not said which slots it leads */
     char trouble[AUDIT_TROUBLE_SIZE]; /* why it does not compare, in 33 columns; "" = it does */
 
     /* The node's *run*: as a primary, it has its replicas compare their slots with its own. */
@@ -51,6 +52,7 @@ struct audit {
     struct audit_node *nodes;           /* owned; one for each of the view's */
     uint16_t leader[SLOT_COUNT];        /* the last node that has claimed to be the primary */
     uint8_t leader_count[SLOT_COUNT];   /* how many nodes claim that; at most 255 */
+    bool busy[SLOT_COUNT];              /* its primary has not compared it, because it was busy */
     struct audit_difference *differing; /* owned; in the order of slots after the judgement */
     size_t differing_count;
     size_t differing_capacity;

@@ -122,9 +122,15 @@ static int judge_leaders(struct audit *audit)
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(audit->view, (uint16_t)slot, owners);
         const unsigned led = audit->leader_count[slot];
-        nobody[slot] = count > 0 && led == 0 && audit->nodes[owners[0]].answers;
+        nobody[slot] = count > 0 && led == 0 && audit->nodes[owners[0]].answers &&
+                       !audit->nodes[owners[0]].lacks_slots;
         several[slot] = led > 1;
         another[slot] = led == 1 && (count == 0 || audit->leader[slot] != owners[0]);
+    }
+    for (size_t i = 0; i < audit->view->node_count; i++) {
+        if (audit->nodes[i].answers && audit->nodes[i].lacks_slots) {
+            add_node_problem(audit, i, "does not report its slots");
+        }
     }
     add_slots_problem(audit, nobody, "slot is led by nobody", "slots are led by nobody");
     add_slots_problem(audit, several, "slot is led by several nodes",
@@ -301,6 +307,8 @@ static void judge_left_out(struct audit *audit, const struct view *now)
 int audit_judge_copies(struct audit *audit, const struct view *now)
 {
     judge_uncompared(audit, now);
+    add_slots_problem(audit, audit->busy, "slot is busy, and was not compared",
+                      "slots are busy, and were not compared");
     judge_differences(audit, now);
     judge_left_out(audit, now);
     return audit->problems.failed || audit->notes.failed ? TORC_ENOMEM : TORC_OK;

@@ -29,6 +29,9 @@ static bool read_slot(const redisReply *row, struct slot_measure *out, long long
             out->bytes = number;
         } else if (is_text(pairs->element[i], "commands")) {
             out->commands = number;
+        } else if (is_text(pairs->element[i], "busy")) {
+            out->is_busy = true;
+            out->known = false;
         }
     }
     return *slot >= 0 && *slot < SLOT_COUNT;
@@ -39,7 +42,8 @@ void measure_read(struct measure *measure, const redisReply *reply)
     struct slot_measure row;
     long long slot;
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
-        if (read_slot(reply->element[i], &row, &slot)) {
+        if (read_slot(reply->element[i], &row, &slot) &&
+            (row.known || !measure->slots[slot].known)) {
             measure->slots[slot] = row;
         }
     }
@@ -54,6 +58,15 @@ void measure_set_ops(struct measure *measure, const struct measure *before, doub
         slot->ops = same ? (double)(slot->commands - was->commands) / seconds : 0;
     }
     measure->has_ops = true;
+}
+
+bool measure_has_busy(const struct measure *measure)
+{
+    bool found = false;
+    for (size_t i = 0; i < SLOT_COUNT; i++) {
+        found = found || measure->slots[i].is_busy;
+    }
+    return found;
 }
 
 uint32_t measure_unknown(const struct measure *measure)

@@ -14,6 +14,7 @@
 /* One copy of one slot. */
 struct slot_measure {
     bool known;
+    bool is_busy; /* a long command held it, so it is not known */
     uint64_t keys;
     uint64_t bytes;
     uint64_t commands; /* since its node began to lead it */
@@ -33,7 +34,9 @@ void measure_read(struct measure *measure, const redisReply *reply);
  * has changed meanwhile counts as idle. */
 void measure_set_ops(struct measure *measure, const struct measure *before, double seconds);
 
-/* The number of slots that no node has reported. */
+/* True if a slot is unknown because it was busy. */
+bool measure_has_busy(const struct measure *measure);
+/* The number of slots that no node has measured. */
 uint32_t measure_unknown(const struct measure *measure);
 
 #endif

@@ -16,6 +16,8 @@
 #define SLOTS_TIMEOUT_MS 3000 /* up to 16 384 rows */
 #define JOIN_TIMEOUT_MS 3000  /* for a node that has just started to be in the view */
 #define JOIN_POLL_MS 50
+#define BUSY_TRIES_MAX 5
+#define BUSY_PAUSE_MS 200
 
 const struct view *session_view(const struct session *session)
 {
@@ -245,11 +247,22 @@ static int ask_slots_once(struct session *session, struct measure *out)
     return TORC_OK;
 }
 
-int session_ask_slots(struct session *session, struct measure *out, unsigned ops_ms)
+/* Asks again while a slot is busy: it is often the largest one. */
+static int measure_slots(struct session *session, struct measure *out)
 {
     *out = (struct measure){.has_ops = false};
-    const uint64_t begun_ms = clock_now_ms();
     int result = ask_slots_once(session, out);
+    for (int i = 1; i < BUSY_TRIES_MAX && result == TORC_OK && measure_has_busy(out); i++) {
+        session_sleep(BUSY_PAUSE_MS);
+        result = ask_slots_once(session, out);
+    }
+    return result;
+}
+
+int session_ask_slots(struct session *session, struct measure *out, unsigned ops_ms)
+{
+    int result = measure_slots(session, out);
+    const uint64_t begun_ms = clock_now_ms();
     if (result != TORC_OK || ops_ms == 0) {
         return result;
     }
@@ -259,9 +272,8 @@ int session_ask_slots(struct session *session, struct measure *out, unsigned ops
     }
     *before = *out;
     session_sleep(ops_ms);
+    result = measure_slots(session, out);
     const uint64_t again_ms = clock_now_ms();
-    *out = (struct measure){.has_ops = false};
-    result = ask_slots_once(session, out);
     measure_set_ops(out, before, (double)(again_ms - begun_ms) / 1000);
     free(before);
     return result;

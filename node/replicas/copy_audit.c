@@ -13,6 +13,7 @@
 #define STEP_US 250              /* of a worker's time in each tick of 10 ms */
 #define RANGE_BYTES (16u * 1024) /* of a slot, under its lock: some hundred small keys */
 #define ACKS_LIMIT_MS 10000      /* a replica that no reply waits for may be out of reach */
+#define BUSY_LIMIT_MS 5000       /* for a slot that a long command or a transaction holds */
 #define RUN_SHIFT 24             /* low bits of a run's number; the incarnation is above them */
 #define LOGGED_MAX 16 /* differing slots logged in each run; TORC.CHECK STATUS shows all */
 
@@ -81,6 +82,7 @@ int copy_audit_start(struct node *node, uint64_t *run)
     if (!copy_audit_is_running(check)) {
         result = TORC_OK;
         atomic_store(&check->slots_to_check, note_led_slots(node));
+        check->busy = (struct slot_set){0};
         atomic_store(&check->slots_checked, 0);
         atomic_store(&check->slots_gone, 0);
         atomic_store(&check->ranges_sent, 0);
@@ -104,17 +106,20 @@ bool copy_audit_is_due(const struct worker *worker)
            worker->audit_walk->ended;
 }
 
-static enum copy_check_result step_slot(struct worker *worker)
+/* Sets *is_busy if a long command or a transaction holds the slot. */
+static enum copy_check_result step_slot(struct worker *worker, bool *is_busy)
 {
     struct copy_audit *check = worker->node->copy_audit;
     struct copy_audit_walk *walk = worker->audit_walk;
     struct slot *slot = &worker->node->slots[walk->slot];
     struct copy_check before = walk->copy;
     if (!slot_try_lock(slot)) {
+        *is_busy = true;
         return COPY_CHECK_LATER;
     }
     enum copy_check_result result =
         copy_check(&slot->copy, &worker->adapter->copies, &walk->copy, RANGE_BYTES);
+    *is_busy = result == COPY_CHECK_LATER && slot->copy.hold != NULL;
     slot_unlock(slot);
     uint64_t sent = walk->copy.sent - before.sent;
     atomic_fetch_add(&check->ranges_sent, sent);
@@ -123,18 +128,39 @@ static enum copy_check_result step_slot(struct worker *worker)
     return result;
 }
 
+/* False while the walk should wait for its busy slot. One script may hold thousands of slots, so
+ * the walk waits in vain only once. */
+static bool leave_out(struct worker *worker, uint64_t now_ms)
+{
+    struct copy_audit *check = worker->node->copy_audit;
+    struct copy_audit_walk *walk = worker->audit_walk;
+    if (walk->busy_until_ms == 0) {
+        walk->busy_until_ms = now_ms + BUSY_LIMIT_MS;
+    }
+    if (!walk->has_left_out && now_ms < walk->busy_until_ms) {
+        return false;
+    }
+    walk->has_left_out = true;
+    pthread_mutex_lock(&check->lock);
+    slot_set_put(&check->busy, walk->slot, true);
+    pthread_mutex_unlock(&check->lock);
+    return true;
+}
+
 /* True if all slots are done. */
-static bool walk_slots(struct worker *worker)
+static bool walk_slots(struct worker *worker, uint64_t now_ms)
 {
     struct copy_audit *check = worker->node->copy_audit;
     struct copy_audit_walk *walk = worker->audit_walk;
     uint64_t until_us = clock_monotonic_us() + STEP_US;
     while (walk->slot < SLOT_COUNT) {
         bool led = (check->led[walk->slot / 8] >> (walk->slot % 8) & 1) != 0;
-        enum copy_check_result result = led ? step_slot(worker) : COPY_CHECK_DONE;
-        if (result == COPY_CHECK_LATER) {
+        bool is_busy = false;
+        enum copy_check_result result = led ? step_slot(worker, &is_busy) : COPY_CHECK_DONE;
+        if (result == COPY_CHECK_LATER && !(is_busy && leave_out(worker, now_ms))) {
             return false;
         }
+        walk->busy_until_ms = 0;
         if (result != COPY_CHECK_MORE) {
             atomic_fetch_add(&check->slots_checked, led && result == COPY_CHECK_DONE);
             atomic_fetch_add(&check->slots_gone, result == COPY_CHECK_GONE);
@@ -176,7 +202,7 @@ void copy_audit_step(struct worker *worker, uint64_t now_ms)
         *walk = (struct copy_audit_walk){
             .begun = run, .ended = walk->ended, .slot = worker->index, .copy = {.run = run}};
     }
-    if (walk->acks_until_ms == 0 && walk_slots(worker)) {
+    if (walk->acks_until_ms == 0 && walk_slots(worker, now_ms)) {
         walk->acks_until_ms = now_ms + ACKS_LIMIT_MS;
     }
     if (walk->acks_until_ms != 0 && (all_acknowledged(worker) || now_ms >= walk->acks_until_ms)) {

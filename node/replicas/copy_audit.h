@@ -11,6 +11,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "replication/copy.h"
+#include "ring/slot_set.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -46,7 +47,8 @@ struct copy_audit {
     uint8_t led[SLOT_COUNT / 8]; /* the slots to check; constant while a run is under way */
 
     pthread_mutex_t lock;
-    uint64_t run_count;                             /* lock; runs that this node has started */
+    uint64_t run_count;   /* lock; runs that this node has started */
+    struct slot_set busy; /* lock; slots that the run has left out, since they were busy */
     struct copy_audit_received received[NODES_MAX]; /* lock; by peer */
     uint16_t differing_from[SLOT_COUNT]; /* lock; the primary whose latest run found a difference in
                                             the slot; CHECK_PEER_NONE = none did */
@@ -59,6 +61,9 @@ struct copy_audit_walk {
     uint32_t slot;          /* the slot to check now */
     uint64_t acks_until_ms; /* all slots are done: wait until then for acknowledgements; monotonic
                                clock; 0 = not done yet */
+    uint64_t
+        busy_until_ms; /* the slot is busy: leave it out then; monotonic clock; 0 = it is not */
+    bool has_left_out; /* it has waited in vain, and waits for no other slot */
     struct copy_check copy;
 };
 

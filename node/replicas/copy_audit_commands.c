@@ -62,6 +62,17 @@ static void reply_differing(struct call *call, const struct copy_audit *check)
     }
 }
 
+/* Lock held. */
+static void reply_busy(struct call *call, const struct copy_audit *check)
+{
+    reply_array(call->reply, slot_set_count(&check->busy));
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (slot_set_has(&check->busy, slot)) {
+            reply_integer(call->reply, slot);
+        }
+    }
+}
+
 /* TORC.CHECK STATUS */
 void torc_check_status_command(struct call *call)
 {
@@ -75,7 +86,7 @@ void torc_check_status_command(struct call *call)
         sums.passed += check->received[i].passed;
         sums.differing += check->received[i].differing;
     }
-    reply_map(call->reply, 12);
+    reply_map(call->reply, 13);
     reply_named_count(call->reply, "run", atomic_load(&check->run));
     /* Read `running` first: once it is 0, the other numbers are final. */
     reply_named_count(call->reply, "running", copy_audit_is_running(check));
@@ -91,5 +102,7 @@ void torc_check_status_command(struct call *call)
     reply_received(call, check, peers);
     reply_bulk_text(call->reply, "differing");
     reply_differing(call, check);
+    reply_bulk_text(call->reply, "busy");
+    reply_busy(call, check);
     pthread_mutex_unlock(&check->lock);
 }

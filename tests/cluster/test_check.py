@@ -8,9 +8,10 @@ import threading
 import pytest
 import redis
 
-from ring_tool import RING
+from ring_tool import RING, well
 from seeds import generator
-from torc_cluster import PATIENCE, SLOT_COUNT, slot_of, wait_until
+from test_busy_slots import BUSY_SCRIPT
+from torc_cluster import PATIENCE, SLOT_COUNT, encode, slot_of, wait_until
 
 
 def status(node):
@@ -242,3 +243,25 @@ def test_a_copy_is_compared_while_slots_move(new_cluster):
         checked = wait_until(lambda: (lambda seen: seen.unsent == 0 and seen)(Checked(cluster)), 20,
                              "all copies are there")
         assert checked.clean() and checked.compared == checked.sent
+
+
+def test_the_slots_of_long_scripts_are_named_and_all_others_compared(new_cluster):
+    """One script has the lock of its slot. The other one is a transaction over two slots."""
+    cluster = new_cluster(3)
+    node = cluster[0]
+    with node.raw(limit=120) as one, node.raw(limit=120) as several:
+        one.send(encode("EVAL", BUSY_SCRIPT, 1, "x"))
+        several.send(encode("EVAL", f"redis.call('mget', unpack(KEYS)) {BUSY_SCRIPT}", 2, "y", "z"))
+        wait_until(lambda: sum(each.log().count("looping") for each in cluster.nodes) >= 2)
+        code, text = ring_check(node)
+        slots = " ".join(map(str, sorted(map(slot_of, "xyz"))))
+        assert code == 1 and [line for line in text.splitlines() if line.startswith("problem:")] == [
+            f"problem: 3 slots are busy, and were not compared: {slots}"], text
+        assert sum(status(each)["slots-checked"] for each in cluster.nodes) == SLOT_COUNT - 3
+        rows = [row for each in cluster.nodes
+                for row in each.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)]
+        assert sorted(slot for slot, _ in rows) == list(range(SLOT_COUNT))
+        assert [slot_of("x"), [b"busy", 1]] in rows
+        assert node.ask("SCRIPT", "KILL") == b"OK"
+        assert isinstance(one.reply(), Exception) and isinstance(several.reply(), Exception)
+    assert well(cluster, "check").endswith("\nAll is well.\n")

@@ -1,29 +1,33 @@
 /* CLUSTER SLOT-STATS: size and use of the slots that this node leads, in Valkey's format. The reply
- * has Valkey's count of keys, and two metrics of Torc's own. */
+ * has Valkey's count of keys, and two metrics of Torc's own. The command waits for no slot, since
+ * operators need it most beside a long script. A slot that is busy has only the metric `busy`. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
-#include "node/requests/execute/slot_visit.h"
+#include "node/core/worker.h"
 #include "node/store/keys/databases.h"
 
 struct slot_stats {
-    bool led;
+    bool led, is_busy;
     uint64_t keys, memory_bytes, commands;
 };
 
-/* False: the call is deferred. */
-static bool read_stats(struct call *call, struct slot *slot, struct slot_stats *stats)
+static struct slot_stats read_stats(const struct worker *worker, uint16_t index)
 {
-    if (!slot_lock_or_defer(call, slot)) {
-        return false;
+    struct slot *slot = &worker->node->slots[index];
+    if (!slot_try_lock(slot)) {
+        const struct view *view = worker->view;
+        return (struct slot_stats){.led = view != NULL &&
+                                          view_is_primary(view, index, &worker->node->id),
+                                   .is_busy = true};
     }
-    *stats = (struct slot_stats){.led = slot->copy.role == COPY_PRIMARY,
-                                 .keys = databases_count(slot_keys(slot)),
-                                 .memory_bytes = databases_memory(slot_keys(slot)),
-                                 .commands = slot->commands};
+    const struct slot_stats stats = {.led = slot->copy.role == COPY_PRIMARY,
+                                     .keys = databases_count(slot_keys(slot)),
+                                     .memory_bytes = databases_memory(slot_keys(slot)),
+                                     .commands = slot->commands};
     slot_unlock(slot);
-    return true;
+    return stats;
 }
 
 static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_t value)
@@ -35,7 +39,6 @@ static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_
 /* CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST */
 void cluster_slot_stats_command(struct call *call)
 {
-    struct node *node = worker_node(call->worker);
     uint16_t first = 0;
     uint16_t last = 0;
     if (call->argc != 5 || !call_argument_is(call, 2, "slotsrange")) {
@@ -54,14 +57,19 @@ void cluster_slot_stats_command(struct call *call)
     struct buf elements = {0};
     struct reply_writer writer = {.out = &elements, .protocol = call->reply->protocol};
     size_t count = 0;
-    struct slot_stats stats;
-    for (unsigned i = first; i <= last && read_stats(call, &node->slots[i], &stats); i++) {
+    for (uint16_t i = first; i <= last; i++) {
+        const struct slot_stats stats = read_stats(call->worker, i);
         if (!stats.led) {
             continue;
         }
         count++;
         reply_array(&writer, 2);
         reply_integer(&writer, i);
+        if (stats.is_busy) {
+            reply_map(&writer, 1);
+            reply_metric(&writer, BYTES_LITERAL("busy"), 1);
+            continue;
+        }
         reply_map(&writer, 3);
         reply_metric(&writer, BYTES_LITERAL("key-count"), stats.keys);
         reply_metric(&writer, BYTES_LITERAL("memory-bytes"), stats.memory_bytes);

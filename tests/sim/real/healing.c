@@ -118,6 +118,10 @@ void healing_check(struct client *client)
         }
         fiber_sleep(LOOK_EVERY);
     }
+    if (sum_of_figure(client, "slots-checked") + sum_of_figure(client, "slots-gone") !=
+        sum_of_figure(client, "slots-to-check")) {
+        fail("copies", "a slot stays busy");
+    }
     if (sum_of_figure(client, "ranges-differing") > 0) {
         fail("copies", "they differ");
     }

@@ -338,14 +338,14 @@ START_TEST(test_check)
     atomic_store(&fixture->node.copy_audit->slots_checked, 3);
     fixture->protocol = 3;
     EXPECT("TORC.CHECK STATUS",
-           "%12\r\n$3\r\nrun\r\n:16777217\r\n$7\r\nrunning\r\n:1\r\n"
+           "%13\r\n$3\r\nrun\r\n:16777217\r\n$7\r\nrunning\r\n:1\r\n"
            "$14\r\nslots-to-check\r\n:0\r\n$13\r\nslots-checked\r\n:3\r\n"
            "$10\r\nslots-gone\r\n:0\r\n$11\r\nranges-sent\r\n:4\r\n"
            "$13\r\nranges-unsent\r\n:0\r\n$15\r\nranges-compared\r\n:8\r\n"
            "$18\r\nranges-passed-over\r\n:7\r\n$16\r\nranges-differing\r\n:6\r\n"
            "$8\r\nreceived\r\n*1\r\n*5\r\n$40\r\nab00000000000000000000000000000000000000\r\n"
            ":9\r\n:8\r\n:7\r\n:6\r\n$9\r\ndiffering\r\n*1\r\n*2\r\n:5\r\n"
-           "$40\r\nab00000000000000000000000000000000000000\r\n");
+           "$40\r\nab00000000000000000000000000000000000000\r\n$4\r\nbusy\r\n*0\r\n");
     fixture_destroy(fixture);
 }
 END_TEST

@@ -210,6 +210,19 @@ START_TEST(a_node_that_does_not_answer)
 }
 END_TEST
 
+START_TEST(a_node_that_does_not_report_its_slots)
+{
+    say_all();
+    memset(audit.leader_count, 0, sizeof(audit.leader_count));
+    say_slots(0, SLOT_COUNT, SLOT_COUNT);
+    audit_read_slots(&audit, 1, NULL);
+    say_slots(2, SLOT_COUNT, SLOT_COUNT);
+    say_view(1, view);
+    shown_expect(judge_look(7), "problem: node 02ab0000 (n2:7002) does not report its slots\n");
+    ck_assert_uint_eq(audit.problem_count, 1);
+}
+END_TEST
+
 START_TEST(slots_without_leader_and_with_two)
 {
     for (size_t i = 0; i < 3; i++) {
@@ -438,6 +451,7 @@ int main(void)
     tcase_add_test(tests, views_that_differ);
     tcase_add_test(tests, while_views_change_only_the_oldest_are_wrong);
     tcase_add_test(tests, a_node_that_does_not_answer);
+    tcase_add_test(tests, a_node_that_does_not_report_its_slots);
     tcase_add_test(tests, slots_without_leader_and_with_two);
     tcase_add_test(tests, copies_that_are_missing);
     tcase_add_test(tests, runs_are_begun_and_followed);
