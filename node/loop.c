@@ -734,6 +734,7 @@ static void close_everything(struct worker *worker)
     requests_abandon(worker);      /* among them are those of the coordinators */
     async_replies_collect(worker); /* a request that has just ended may have given one */
     group_steps_stop(worker);
+    delayed_flush_stop(worker);
     coordinators_destroy(worker);
     pop_queues_destroy(worker);
     pubsub_end_worker(worker); /* the modules above may have left messages */

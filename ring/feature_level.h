@@ -107,6 +107,8 @@ enum feature {
     FEATURE_POLYGONS,         /* GEOSEARCH BYPOLYGON */
     FEATURE_SEARCH,           /* search indexes: their definitions are settings of the cluster */
 
+    FEATURE_FLUSH_BY_SLOT, /* a delayed flush records its slots, and they discard their keys */
+
     FEATURE_COUNT
 };
 
@@ -195,6 +197,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_EXTENDED_STREAMS] = 3,
     [FEATURE_POLYGONS] = 3,
     [FEATURE_SEARCH] = 3,
+
+    [FEATURE_FLUSH_BY_SLOT] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

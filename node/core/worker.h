@@ -160,18 +160,6 @@ struct worker_groups {
     struct mover *mover;           /* of worker 0; usually NULL */
 };
 
-struct pending_flush {
-    uint64_t due_ms; /* wall clock */
-    uint16_t database;
-};
-
-/* Of worker 0: see requests/commands/delayed_flush.h. */
-struct worker_flush {
-    struct pending_flush last; /* that this node has begun */
-    bool is_running, is_done;
-    uint64_t again_ms; /* when to repeat it, or the removal of its setting; monotonic clock */
-};
-
 /* How far a worker has come with closing its clients: see requests/client/drain.h. */
 enum drained {
     DRAINED_NOTHING,
@@ -310,8 +298,8 @@ struct worker {
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     /* Worker 0: node->room_request as last sent, and when. */
     uint64_t room_request, room_request_ms;
-    struct worker_flush flush;
-    bool holds_clients; /* some connection may be held: see requests/machine/pause.h */
+    struct flush_run *flush; /* of worker 0; usually NULL: see delayed_flush.h */
+    bool holds_clients;      /* some connection may be held: see requests/machine/pause.h */
 };
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */

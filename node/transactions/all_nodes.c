@@ -4,11 +4,13 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/core/listener.h"
 #include "node/core/worker.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/element.h"
+#include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/plan.h"
@@ -115,9 +117,37 @@ static bool clear_keyspace(struct call *call)
     return keyspace_count(call->keys) == 0;
 }
 
-/* torc.clearslot key db|all */
+/* Outside a transaction nothing can be undone, so the keys go at once, as in FLUSHDB. */
+static void discard_keyspace(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    struct slot *slot = &node->slots[call->copy->index];
+    char text[NUMBER_INT64_SIZE];
+    const struct bytes effect[] = {BYTES_LITERAL("torc.flushslot"),
+                                   {text, format_uint64(text, call->copy->index)}};
+    if (snapshot_defers_flush(call)) {
+        return;
+    }
+    if (keyspace_count(call->keys) > 0) {
+        keyspace_discard(call->keys);
+        call->changes++; /* call_effect would take the number for a key */
+        if (call->effects != NULL) {
+            call_write_effect(call, 2, effect);
+        }
+        if (slot_is_listened(node, slot)) {
+            listeners_flushed(node, slot, call->worker);
+        }
+    }
+    reply_ok(call->reply);
+}
+
+/* torc.clearslot key db|all|discard */
 void torc_clearslot_command(struct call *call)
 {
+    if (call_argument_is(call, 2, "discard")) {
+        discard_keyspace(call);
+        return;
+    }
     struct keyspace *selected = call->keys;
     struct keyspace *first = keyspace_find_in(selected, 0);
     const bool all = call_argument_is(call, 2, "all");

@@ -17,8 +17,10 @@ from released import each_of, from_level, of_levels, released
 from ring_tool import well
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
+from test_busy_slots import BUSY_SCRIPT
 from test_upgrade_features import upgrade
-from torc_cluster import MEMCACHED_PORT, Cluster, Raw, free_port_base, parse_info, run_node, wait_until
+from torc_cluster import (MEMCACHED_PORT, Cluster, Raw, encode, free_port_base, parse_info, run_node,
+                          wait_until)
 from users import LockedCluster, add_user, http_get
 
 OPTIONS = ["--memcached-port", MEMCACHED_PORT]
@@ -37,6 +39,11 @@ def info(node):
 def fill(client, keys=KEYS):
     client.send(b"".join(storing(key, key) for key in keys))
     client.expect(b"STORED\r\n" * len(keys))
+
+
+@pytest.fixture
+def old(request):
+    return released(request.param)
 
 
 @pytest.fixture(scope="module")
@@ -134,6 +141,40 @@ def test_each_flush_all_replaces_the_pending_one(nodes):
         assert pending() == [later] * 3 and nodes[0].ask("DBSIZE") == len(KEYS)
         assert first.ask("flush_all") == b"OK"
         wait_until(lambda: pending() == [0] * 3)
+
+
+def test_a_delayed_flush_empties_each_slot_once(new_cluster):
+    """tests/sim/real/items.c lets the script run for longer, and restarts a node meanwhile."""
+    cluster = new_cluster(3, OPTIONS)
+    node = cluster[0]
+    with connect(node) as client, node.raw(limit=60) as script:
+        fill(client, [*KEYS, "held"])
+        assert node.ask("FT.CREATE", "old", "SCHEMA", "a", "TAG") == b"OK"
+        script.send(encode("EVAL", BUSY_SCRIPT, 1, "held"))
+        wait_until(lambda: any("looping" in each.log() for each in cluster.nodes))
+        assert client.ask("flush_all 1") == b"OK"
+        wait_until(lambda: node.ask("EXISTS", *KEYS) == 0 and node.ask("FT._LIST") == [], 30)
+        fill(client)
+        assert node.ask("FT.CREATE", "new", "SCHEMA", "a", "TAG") == b"OK"
+        assert node.ask("SCRIPT", "KILL") == b"OK"
+        wait_until(lambda: info(node)["memcached_flush_at"] == "0", 30)
+        assert client.get("held") is None and node.ask("EXISTS", *KEYS) == len(KEYS)
+    assert node.ask("FT._LIST") == [b"new"]
+    well(cluster, "check")
+
+
+@pytest.mark.failover
+@each_of(from_level(3))
+def test_a_delayed_flush_empties_the_slots_of_a_release(new_cluster, old):
+    cluster = new_cluster(2, [*OPTIONS, *fast_arguments(lease_ms=2000)], program=old.node)
+    first = min(cluster.nodes, key=lambda node: node.ask("CLUSTER", "MYID"))  # carries the flush out
+    upgrade(cluster, first)
+    with connect(first) as client:
+        fill(client)
+        assert client.ask("flush_all 1") == b"OK"
+    wait_until(lambda: info(first)["memcached_flush_at"] == "0", 30)
+    assert first.ask("DBSIZE") == 0 and "is flushed" in first.log()
+    well(cluster, "check")
 
 
 @pytest.mark.failover
@@ -399,11 +440,6 @@ def test_without_a_majority_the_reason_is_a_server_error(new_cluster):
         client.send(storing("key", "1", tail=" noreply") + f"get {' '.join(KEYS)}\r\nmn\r\n".encode())
         assert client.line().startswith(b"SERVER_ERROR CLUSTERDOWN") and client.line() == b"MN"
         assert binary.call(wire.GETQ, b"key").status == 0x86
-
-
-@pytest.fixture
-def old(request):
-    return released(request.param)
 
 
 @pytest.mark.failover

@@ -1,10 +1,15 @@
 #include "tests/sim/real/items.h"
 
 #include "node/commands/item_format.h"
+#include "node/core/node.h"
+#include "node/requests/commands/delayed_flush.h"
+#include "ring/slot.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #define NODES 3
 #define SHARED_KEYS 6 /* of each kind, so that each node leads some */
@@ -179,5 +184,94 @@ void items_during_a_crash(struct client *client)
     fiber_sleep(3 * LEASE);
     faults_slow_all_links(0);
     scenario_start_node(dying);
+    scenario_end_load(client);
+}
+
+/* ---- a delayed flush ---- */
+
+#define MEMCACHED_PORT 11211
+#define FLUSHED_KEYS 100
+
+void items_set_up_port(void)
+{
+    scenario = (struct scenario){.node_count = NODES, .copies = 2, .threads = 2};
+    APPEND(scenario.options, "--memcached-port %d ", MEMCACHED_PORT);
+    fibers_init(10); /* time passes in the script when it reads the clock, for its log */
+}
+
+static void flush_in_a_second(void)
+{
+    struct client flusher = {.name = "flusher", .is_steady = true};
+    flusher.fiber = fiber_self();
+    flusher.host = scenario_any_host();
+    flusher.fd = socket_create(false);
+    socket_wakes(flusher.fd, &flusher.fiber);
+    socket_connect(flusher.fd, flusher.host, MEMCACHED_PORT);
+    buf_append_text(&flusher.out, "flush_all 1\r\n");
+    if (!client_receive(&flusher) || *buf_head(&flusher.in) != 'O') {
+        fail("flush", "flush_all is refused");
+    }
+    client_close(&flusher);
+}
+
+/* Replies the sum for all keys that are not in the slot of the key `held`. */
+static int64_t for_free_keys(struct client *client, const char *command, unsigned *count)
+{
+    int64_t sum = 0;
+    *count = 0;
+    for (unsigned i = 0; i < FLUSHED_KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "key:%u", i);
+        if (slot_of_key(bytes_of(key)) != slot_of_key(BYTES_LITERAL("held"))) {
+            sum += must(client, client_call(client, "%s %s", command, key))->number;
+            ++*count;
+        }
+    }
+    return sum;
+}
+
+/* The other slots were once emptied every second, until the script ended. The first node of the
+ * view carries the flush out; in most runs it restarts, so that another node has to go on. */
+void items_flush_beside_a_script(struct client *client)
+{
+    struct client script = {.name = "script", .is_steady = true};
+    struct host *first = host_at(0), *holder = host_at(0);
+    const struct view *view = host_at(0)->node->view;
+    for (unsigned i = 0; i < NODES; i++) {
+        const struct node_id *id = &host_at(i)->node->id;
+        first = node_id_equal(id, &view->nodes[0].id) ? host_at(i) : first;
+        holder =
+            view_is_primary(view, slot_of_key(BYTES_LITERAL("held")), id) ? host_at(i) : holder;
+    }
+    unsigned count;
+    client_connect_to(client, holder);
+    client_connect_to(&script, holder);
+    (void)for_free_keys(client, "INCR", &count);
+    must(client, client_call(client, "SET held old"));
+    client_queue(&script, "EVAL `while true do redis.log(redis.LOG_WARNING, 'loops') end` 1 held");
+    client_listen(&script, 50 * MS);
+    flush_in_a_second();
+    fiber_sleep(2500 * MS);
+    if (for_free_keys(client, "INCR", &count) != count) {
+        fail("flush", "a slot that is not busy keeps its keys");
+    }
+    if (first != holder) {
+        host_kill(first, true);
+        fiber_sleep(3 * LEASE);
+        scenario_start_node(first);
+    }
+    fiber_sleep(2500 * MS);
+    must(client, client_call(client, "SCRIPT KILL"));
+    (void)client_read(&script);
+    client_close(&script);
+    fiber_sleep(2500 * MS);
+    healing_await(client);
+    if (for_free_keys(client, "EXISTS", &count) != count) {
+        fail("flush", "a slot is emptied twice");
+    }
+    if (must(client, client_call(client, "EXISTS held"))->number != 0 ||
+        delayed_flush_due_ms(holder->node, 0) != 0) {
+        fail("flush", "it does not end after the script");
+    }
     scenario_end_load(client);
 }

@@ -633,6 +633,7 @@ const struct script scripts[] = {
     {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
     {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
     {"items-during-a-crash", items_set_up, items_during_a_crash},
+    {"flush-beside-a-script", items_set_up_port, items_flush_beside_a_script},
     {"searches-beside-writes", searches_set_up_calm, searches_beside_writes},
     {"searches-of-a-new-index", searches_set_up_calm, searches_of_a_new_index},
     {"searches-beside-groups", searches_set_up_calm, searches_beside_groups},
