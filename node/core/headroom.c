@@ -199,9 +199,15 @@ uint64_t headroom_close(struct worker *helper)
     return (uint64_t)held_by(work);
 }
 
+uint64_t headroom_free_bytes(const struct node *node)
+{
+    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    return limit == 0 ? INT64_MAX : (uint64_t)larger(limit / 100, WORK_FREE_BYTES);
+}
+
 static bool is_free(const struct node *node, int64_t working)
 {
-    return working <= larger((int64_t)ledger_mark(node, MARK_LIMIT) / 100, WORK_FREE_BYTES);
+    return working <= (int64_t)headroom_free_bytes(node);
 }
 
 /* Work that cannot wait also ends if eviction does not keep up with it. */
@@ -209,6 +215,11 @@ static bool work_fits(struct node *node, int64_t bytes, bool may_wait)
 {
     const struct books books = ledger_books(node);
     return budget_work_fits(&books, bytes) && (may_wait || !headroom_is_used_up(node, 0));
+}
+
+bool headroom_may_hold(struct node *node, uint64_t bytes)
+{
+    return is_free(node, (int64_t)bytes) || work_fits(node, (int64_t)bytes, false);
 }
 
 bool headroom_count_step(struct node *node, struct slot *slot, const struct bytes *argv,

@@ -91,6 +91,11 @@ bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MU
 /* As headroom_await, but only checks, and evicts nothing. For work that will ask in several
  * steps. */
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* The working memory that each request gets without asking. */
+uint64_t headroom_free_bytes(const struct node *node);
+/* For a worker that has collected so many bytes for one request, and cannot wait or hand it over.
+ * False: they exceed the allowance of working memory. */
+bool headroom_may_hold(struct node *node, uint64_t bytes);
 /* After a step of a transaction over slots has added `grown` bytes to its slot. What its arguments
  * do not explain is working memory until headroom_end_steps. False: the transaction must fail. Any
  * thread, with the slot's lock. */

@@ -166,8 +166,13 @@ static bool refuse(const struct called_script *called)
 
 struct engine_limits script_limits(const struct worker *thread)
 {
-    return thread->is_helper ? (struct engine_limits){SCRIPT_MEMORY_MAX, SIZE_MAX}
-                             : (struct engine_limits){SCRIPT_MEMORY_SHORT, CHURN_SHORT};
+    if (thread->is_helper) {
+        return (struct engine_limits){SCRIPT_MEMORY_MAX, SIZE_MAX};
+    }
+    /* A worker cannot wait for room, so it leaves to a helper what would need some. */
+    const uint64_t free = headroom_free_bytes(thread->node);
+    return (struct engine_limits){free < SCRIPT_MEMORY_SHORT ? free : SCRIPT_MEMORY_SHORT,
+                                  CHURN_SHORT};
 }
 
 /* Sets called->script if the result is LOAD_READY. */
@@ -218,6 +223,11 @@ void called_script_deinit(struct called_script *called)
 
 void called_script_reply_unloaded(const struct called_script *called)
 {
+    const char *refusal = called->call->worker->headroom.refusal;
+    if (refusal != NULL) {
+        reply_error(called->call->reply, "%s", refusal);
+        return;
+    }
     reply_error(called->call->reply, "ERR the %s takes too long to load, or too much memory",
                 called->request.is_function ? "library of the function" : "script");
 }

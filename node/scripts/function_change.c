@@ -177,12 +177,18 @@ static bool load(struct plan *plan, struct new_library *library)
 {
     static const struct engine_limits limits = {SCRIPT_MEMORY_MAX, SIZE_MAX};
     enum engine_result result = ENGINE_STOPPED;
-    struct library *loaded = clock_monotonic_us() >= plan->ends_us
-                                 ? NULL
-                                 : script_worker_load(plan->helper, buf_bytes(&library->text),
-                                                      &limits, LOAD_TIME_US, plan->reply, &result);
+    const struct bytes text = buf_bytes(&library->text);
+    headroom_open(plan->helper, NULL, 0);
+    headroom_entitle(plan->helper, text.size);
+    struct library *loaded =
+        clock_monotonic_us() >= plan->ends_us
+            ? NULL
+            : script_worker_load(plan->helper, text, &limits, LOAD_TIME_US, plan->reply, &result);
+    (void)headroom_close(plan->helper);
     if (loaded == NULL) {
-        if (result != ENGINE_REPLIED) {
+        if (plan->helper->headroom.refusal != NULL) {
+            reply_error(plan->reply, "%s", plan->helper->headroom.refusal);
+        } else if (result != ENGINE_REPLIED) {
             reply_error(plan->reply, "ERR Error registering functions: ERR %s",
                         result == ENGINE_STOPPED ? "FUNCTION LOAD timeout"
                                                  : "the library needs too much memory");
@@ -194,7 +200,7 @@ static bool load(struct plan *plan, struct new_library *library)
         good = add_function(plan, loaded->functions[i]->name);
     }
     if (good) {
-        library_encode(loaded, buf_bytes(&library->text), &library->value);
+        library_encode(loaded, text, &library->value);
     }
     library_unload(script_worker_of(plan->helper)->engine, loaded);
     return good;

@@ -148,6 +148,15 @@ struct compiler {
     struct script_run *run; /* on a helper; NULL = not begun */
 };
 
+/* For compiling and for loading a library. The context begins with its thread. A worker gives up
+ * too soon for memory to matter. */
+static bool make_room(void *context, size_t size)
+{
+    struct worker *thread = *(struct worker **)context;
+    return !thread->headroom.work.is_open ||
+           headroom_allow(thread, size < METER_BYTES_SMALL ? METER_STEPS : METER_MEMORY, size);
+}
+
 static bool never(void *context)
 {
     (void)context;
@@ -177,7 +186,9 @@ static bool is_killed(void *context)
 static void reply_unfinished(struct worker *worker, enum engine_result result,
                              struct reply_writer *reply)
 {
-    if (result == ENGINE_NO_MEMORY) {
+    if (worker->headroom.refusal != NULL) {
+        reply_error(reply, "%s", worker->headroom.refusal);
+    } else if (result == ENGINE_NO_MEMORY) {
         reply_error(reply, "ERR the script needs more than %u MiB of memory to compile",
                     SCRIPT_MEMORY_MAX >> 20);
     } else if (atomic_load(&worker->node->stopping)) {
@@ -206,6 +217,7 @@ const struct script *script_worker_compile(struct worker *worker, struct bytes t
     const bool is_short = text.size <= SHORT_TEXT_SIZE;
     struct compiler compiler = {.worker = worker, .slot = slot};
     const struct engine_host host = {.context = &compiler,
+                                     .make_room = make_room,
                                      .must_stop = is_short            ? never
                                                   : worker->is_helper ? is_killed
                                                                       : is_late};
@@ -257,6 +269,7 @@ struct library *script_worker_load(struct worker *worker, struct bytes text,
     activity_advance(&worker->activity);
     struct loader loader = {worker, clock_monotonic_us() + time_us};
     const struct engine_host host = {.context = &loader,
+                                     .make_room = make_room,
                                      .must_stop = must_stop,
                                      .log = write_log,
                                      .has_older_nodes =

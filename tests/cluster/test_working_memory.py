@@ -79,6 +79,8 @@ REFUSED = {
     "a string that doubles": script("local s = 'x' while true do s = s .. s end"),
     "a key that doubles": script("redis.call('SET', '{a}new0', 'x') while true do "
                                  "redis.call('APPEND', '{a}new0', redis.call('GET', '{a}new0')) end", "{a}"),
+    "a library that doubles a string": [
+        ("FUNCTION", "LOAD", "#!lua name=g\nlocal s = 'x' for i = 1, 28 do s = s .. s end")],
     "messages": script("local s = redis.call('GET', KEYS[1]) while true do redis.call('PUBLISH', 'c', s) end",
                        "{a}large"),
 }
@@ -93,6 +95,19 @@ def test_a_request_that_multiplies_fails_whole_and_gains_nothing_by_trying_again
         assert "OOM command not allowed" in str(cache.ask(*REFUSED[name]))
         assert cache.ask(("EXISTS", "{a}new0")) == 0
         assert cache.kept() >= 0.9
+
+
+def test_replies_that_follow_a_commit_have_the_allowance_too(cache_of):
+    cache = cache_of(2000)
+    name = cache.ask(("SCRIPT", "LOAD", b"return 1 --" + HALF_MEGABYTE))
+    reply = cache.ask(*multi([("INCR", "{a}count")] + [("SCRIPT", "SHOW", name)] * 300))
+    assert str(reply).startswith("UNCERTAIN the transaction was executed")
+    assert cache.ask(("GET", "{a}count")) == b"1"
+    assert cache.kept() >= 0.9
+
+
+def test_a_plain_read_may_have_most_of_the_memory(cache_of):
+    assert cache_of(2000).ask(("MGET", *["{a}large"] * 100)) == [HALF_MEGABYTE] * 100
 
 
 def test_a_reply_that_cannot_fit_is_refused_before_anything_is_evicted(cache_of):

@@ -20,6 +20,7 @@ struct late_commands {
     struct buf rest;       /* elements of the transaction's reply that are not in `reply` yet */
     size_t index;          /* index of the first element of `rest` */
     struct buf reply;      /* the reply to EXEC, as far as it is known */
+    size_t late_bytes;     /* of the late commands' replies so far */
     struct request *taken; /* the last queued request whose reply was moved to `reply` */
 };
 
@@ -108,11 +109,17 @@ bool late_commands_are_due(const struct connection *connection)
 }
 
 /* Messages for the client that have come meanwhile stay in the queue, behind the reply to EXEC. */
-static void take_replies(struct late_commands *late)
+static void take_replies(struct node *node, struct late_commands *late)
 {
     while (late->taken->next != NULL) {
         late->taken = late->taken->next;
         struct buf *bytes = &late->taken->answer.bytes;
+        late->late_bytes += buf_size(bytes);
+        ledger_grow(node, buf_size(bytes));
+        if (!late->reply.failed && !headroom_may_hold(node, late->late_bytes)) {
+            buf_deinit(&late->reply);
+            late->reply.failed = true;
+        }
         buf_append(&late->reply, buf_head(bytes), buf_size(bytes));
         late->reply.failed = late->reply.failed || bytes->failed;
         buf_deinit(bytes);
@@ -193,11 +200,11 @@ static void complete_reply(struct connection *connection, struct late_commands *
 void late_commands_go_on(struct connection *connection)
 {
     struct late_commands *late = connection->session.after_exec;
-    const size_t turn_end = buf_size(&late->reply) + CONNECTION_TURN_BYTES;
-    for (unsigned count = 0; count < CONNECTION_BATCH_MAX && buf_size(&late->reply) < turn_end &&
+    const size_t turn_end = late->late_bytes + CONNECTION_TURN_BYTES;
+    for (unsigned count = 0; count < CONNECTION_BATCH_MAX && late->late_bytes < turn_end &&
                              late_commands_are_due(connection);
          count++) {
-        take_replies(late);
+        take_replies(connection->worker->node, late);
         if (!reach_next(late)) {
             complete_reply(connection, late);
             return;
