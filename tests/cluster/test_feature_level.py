@@ -139,7 +139,8 @@ def test_a_released_node_does_not_open_the_state_of_a_higher_level(new_cluster, 
     node = cluster[2]
     assert node.terminate(EXIT_SECONDS) == 0
     node.program = old.node
-    expect_end(node.start(), "node.state is damaged or of another version")
+    expect_end(node.start(), "node.state was written by another version" if old.level >= 3 else
+               "node.state is damaged or of another version")
     node.program = NEW.node
     node.start().wait_answers()
     cluster.wait_formed()
