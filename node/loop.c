@@ -537,6 +537,14 @@ static void tick_for_node(struct worker *worker, uint64_t now_ms)
     delayed_flush_tick(worker, now_ms);
 }
 
+static void tick_for_sockets(struct worker *worker, uint64_t now_ms)
+{
+    connections_tick(worker, now_ms);
+    cork_tick(worker);
+    unread_tick(worker, now_ms, connection_close);
+    read_ahead_tick(worker, now_ms);
+}
+
 static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     (void)loop;
@@ -584,9 +592,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     lingering_close_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
-    cork_tick(worker);
-    unread_tick(worker, now_ms, connection_close);
-    read_ahead_tick(worker, now_ms);
+    tick_for_sockets(worker, now_ms);
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
     if (node_rests(worker->node)) {
@@ -638,7 +644,8 @@ void worker_attach(struct worker *worker, struct worker_parts *parts)
                                              .worker = worker->index},
                                   .invalidate = on_told,
                                   .lost = on_lost,
-                                  .context = worker};
+                                  .context = worker,
+                                  .is_abandoned = request_sent_is_abandoned};
     worker->adapter = &parts->adapter;
     worker->refills = &parts->refills;
     worker->histories = &parts->histories;

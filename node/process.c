@@ -38,6 +38,7 @@
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
+#include "node/transactions/only_reads.h"
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
@@ -458,6 +459,7 @@ static void init_node(struct node *node)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
+    node->only_reads = arguments_only_read;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
     node->script_needs_memory = script_needs_memory;

@@ -107,7 +107,8 @@ enum feature {
     FEATURE_POLYGONS,         /* GEOSEARCH BYPOLYGON */
     FEATURE_SEARCH,           /* search indexes: their definitions are settings of the cluster */
 
-    FEATURE_FLUSH_BY_SLOT, /* a delayed flush records its slots, and they discard their keys */
+    FEATURE_FLUSH_BY_SLOT,   /* a delayed flush records its slots, and they discard their keys */
+    FEATURE_CANCELLED_READS, /* FRAME_WORKING offers to end a long read, by FRAME_CANCEL */
 
     FEATURE_COUNT
 };
@@ -199,6 +200,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_SEARCH] = 3,
 
     [FEATURE_FLUSH_BY_SLOT] = 4,
+    [FEATURE_CANCELLED_READS] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -32,7 +32,7 @@ enum frame_kind {
     FRAME_REFUSED = 3,  /* payload: the reason, as text */
     FRAME_REQUEST = 4,  /* payload: one command, RESP */
     FRAME_RESPONSE = 5, /* payload: if executed, the reply, RESP */
-    FRAME_CANCEL = 6,   /* answer the blocking command with this id now, even if nothing has come */
+    FRAME_CANCEL = 6,   /* answer the blocking command with this id now; or see FRAME_MAY_CANCEL */
     FRAME_INVALIDATE = 7, /* a tracked key has changed; without a slot: any key may have */
     FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
     FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */
@@ -55,6 +55,9 @@ enum frame_flag {
 /* In the flags of a FRAME_PART. The payloads of all parts together are the encoded frame. A last
  * part without payload means that the sender has abandoned the frame. */
 enum frame_part_flag { FRAME_PART_FIRST = 1, FRAME_PART_LAST = 2 };
+
+/* In the flags of a FRAME_WORKING: if nobody waits for the reply, send FRAME_CANCEL; level 4. */
+#define FRAME_MAY_CANCEL 1
 
 /* Status of a response, in the flags of its frame. */
 enum response_status {

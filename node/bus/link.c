@@ -246,7 +246,7 @@ bool link_is_open(struct link *link)
     return link->state == LINK_OPEN;
 }
 
-void link_cancel(struct link *link, const struct link_request *request)
+static void send_cancel(struct link *link, uint64_t id)
 {
     /* If there is no memory, the peer answers when the request's time is over. */
     if (buf_reserve(&link->out, FRAME_HEADER_SIZE) != TORC_OK) {
@@ -254,9 +254,14 @@ void link_cancel(struct link *link, const struct link_request *request)
         return;
     }
     struct frame frame = {
-        .kind = FRAME_CANCEL, .slot = FRAME_NO_SLOT, .id = request->id, .payload = {NULL, 0}};
+        .kind = FRAME_CANCEL, .slot = FRAME_NO_SLOT, .id = id, .payload = {NULL, 0}};
     frame_encode(&link->out, &frame);
     transport_want_send(&link->transport);
+}
+
+void link_cancel(struct link *link, const struct link_request *request)
+{
+    send_cancel(link, request->id);
 }
 
 void link_give_up(struct link *link,
@@ -413,6 +418,19 @@ static void ask_for_parts(void *context)
     transport_want_send(&link->transport);
 }
 
+/* `request` is NULL if it was given up. */
+static void accept_working(struct link *link, struct link_request *request,
+                           const struct frame *frame)
+{
+    if (request != NULL) {
+        extend_deadline(link, request);
+    }
+    if ((frame->flags & FRAME_MAY_CANCEL) != 0 && link->is_abandoned != NULL &&
+        (request == NULL || link->is_abandoned(request))) {
+        send_cancel(link, frame->id);
+    }
+}
+
 /* Handles one frame from the peer. False: the link is broken and must not be touched any more. */
 static bool accept_frame(struct link *link, const struct frame *frame)
 {
@@ -453,11 +471,10 @@ static bool accept_frame(struct link *link, const struct frame *frame)
         return false;
     }
     struct link_request *request = link->table[index];
-    if (!has_id(request, frame->id)) {
-        return true; /* the request was given up */
-    }
     if (working) {
-        extend_deadline(link, request);
+        accept_working(link, has_id(request, frame->id) ? request : NULL, frame);
+    } else if (!has_id(request, frame->id)) {
+        return true; /* the request was given up */
     } else if (request->bundled > 0) {
         request->done(request, TORC_OK, frame);
     } else {

@@ -56,6 +56,8 @@ struct link {
     void (*invalidate)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
     void *context; /* for `invalidate` and `lost` */
+    /* True if the peer may end this long request, since nobody waits for it. NULL = never. */
+    bool (*is_abandoned)(const struct link_request *request);
     struct peer *peer;
     struct trunks *trunks;
     struct transport transport;

@@ -15,6 +15,7 @@ struct link *links_get(struct links *links, uint16_t peer)
             link->invalidate = links->invalidate;
             link->lost = links->lost;
             link->context = links->context;
+            link->is_abandoned = links->is_abandoned;
             links->by_peer[peer] = link;
             links->count++;
         }

@@ -17,6 +17,7 @@ struct links {
     void (*invalidate)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
     void *context;
+    bool (*is_abandoned)(const struct link_request *request);
     struct link *by_peer[NODES_MAX]; /* by the peer's index; NULL until needed */
     size_t count;                    /* links that were made */
 };

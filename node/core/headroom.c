@@ -22,8 +22,6 @@
 #define ARGUMENT_BYTES 64 /* what an argument takes besides its bytes, in Lua or in a value */
 #define VALUE_COPIES 3    /* a value that a script returns is in Lua, and in two replies */
 
-#define ABANDONED_ERROR "ERR the command was ended, because its client has gone"
-
 static int64_t larger(int64_t a, int64_t b)
 {
     return a > b ? a : b;

@@ -34,6 +34,7 @@ struct worker;
 #define HEADROOM_ERROR                                                                             \
     "OOM command not allowed when used memory > 'maxmemory': there is no room for the copies of "  \
     "its values"
+#define ABANDONED_ERROR "ERR the command was ended, because its client has gone"
 #define WORKING_MEMORY_ERROR                                                                       \
     "OOM command not allowed when used memory > 'maxmemory': it needs more working memory than "   \
     "the node can spare"

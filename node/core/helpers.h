@@ -28,7 +28,7 @@ struct task {
     bool in_transaction;
     bool endless; /* may never end (a script, or waits for one); such tasks leave one helper free */
     bool refusable; /* see helpers_refuse */
-    /* Set only if the task writes nothing: see helpers_task_is_abandoned. Borrowed until `done`. */
+    /* Set only if the task just reads, also by `run`: see helpers_task_is_abandoned. Borrowed. */
     const _Atomic bool *is_abandoned;
     /* `stopping`: the node is stopping, so do not begin long work. */
     void (*run)(struct task *task, struct worker *helper, bool stopping);

@@ -118,6 +118,8 @@ struct node {
      * See scripts/confinement.h. */
     bool (*script_is_confined)(struct worker *worker, const struct command *command,
                                const struct bytes *argv, size_t argc);
+    /* See transactions/only_reads.h. */
+    bool (*only_reads)(const struct command_table *table, const struct bytes *argv, size_t argc);
     /* EVAL_RO for an EVAL whose script has the flag `no-writes`, and likewise for EVALSHA and
      * FCALL. Otherwise the command itself. `script` is its first argument. */
     const struct command *(*script_read_only_form)(struct worker *worker,

@@ -8,6 +8,7 @@
 #include "node/os/clock.h"
 #include "node/requests/client/late_commands.h"
 #include "node/requests/fanout/reply_merge.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/coverage.h"
@@ -337,7 +338,7 @@ static void begin_round(struct cluster_query *query, enum stage stage)
 
 static bool is_unwanted(const struct cluster_query *query)
 {
-    return query->request->connection == NULL || atomic_load(&query->join.worker->node->stopping);
+    return request_is_abandoned(query->request) || atomic_load(&query->join.worker->node->stopping);
 }
 
 static void begin_first_stage(struct cluster_query *query)
@@ -505,7 +506,7 @@ static void merge(struct cluster_query *query, struct worker *thread)
 static void merge_on_helper(struct offload *work, struct worker *helper, bool stopping)
 {
     struct cluster_query *query = (struct cluster_query *)work;
-    if (!stopping && !atomic_load(&query->request->is_abandoned)) {
+    if (!stopping && !helpers_task_is_abandoned(helper)) {
         headroom_open(helper, NULL, 0);
         merge(query, helper); /* otherwise the worker's failure stands */
         (void)headroom_close(helper);
@@ -526,8 +527,10 @@ static void begin_merge(struct cluster_query *query)
         end_merge(&query->work);
         return;
     }
-    query->work =
-        (struct offload){.request = query->request, .run = merge_on_helper, .done = end_merge};
+    query->work = (struct offload){.task.is_abandoned = request_abandoned_flag(query->request),
+                                   .request = query->request,
+                                   .run = merge_on_helper,
+                                   .done = end_merge};
     offload(&query->work, WAIT_MERGE);
 }
 

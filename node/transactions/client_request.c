@@ -5,6 +5,7 @@
 #include "node/transactions/batch.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/full_node.h"
+#include "node/transactions/only_reads.h"
 #include "node/transactions/probe.h"
 
 #include <string.h>
@@ -58,6 +59,7 @@ void client_request_parse(struct coordinator *self)
     self->argv = self->arguments.items + first;
     self->argc = self->arguments.count - first;
     self->plan = transaction_plan_create(&origin, self->argv, self->argc);
+    self->only_reads = arguments_only_read(self->worker->node->commands, self->argv, self->argc);
     const struct command *command = command_find(self->worker->node->commands, *self->argv);
     if (self->plan != NULL && command != NULL) {
         self->may_grow = (command->flags & COMMAND_DENYOOM) != 0;

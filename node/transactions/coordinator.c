@@ -16,6 +16,7 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/outcome.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/request.h"
@@ -215,6 +216,9 @@ static bool release_all(struct coordinator *self)
 {
     struct buf slots = {0};
     assert(!self->decided);
+    for (struct request *rpc = self->rpcs.children; rpc != NULL; rpc = rpc->next) {
+        request_abandon(rpc);
+    }
     join_move(&self->rpcs, &self->unawaited);
     ballot_unreleased(&self->ballot, &slots);
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
@@ -563,11 +567,19 @@ static bool awaits_nodes(const struct coordinator *self)
     return rpc != NULL && rpc->part == FRAME_NO_SLOT;
 }
 
+static bool is_abandoned(const struct coordinator *self)
+{
+    return self->only_reads && request_is_abandoned(self->request);
+}
+
 /* The error with which to abort the transaction; NULL = continue. */
 static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
 {
     if (self->crashed) {
         return CRASHED_ERROR;
+    }
+    if (is_abandoned(self)) {
+        return ABANDONED_ERROR;
     }
     if (open_script_is_killed(&self->scripts)) {
         return SCRIPT_KILLED;
@@ -604,7 +616,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
         self->scripts.state == SCRIPTS_QUEUED ||
         ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
-         !self->crashed)) {
+         !self->crashed && !is_abandoned(self))) {
         return;
     }
     if (self->stage == STAGE_RELEASE) {

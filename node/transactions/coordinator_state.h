@@ -71,6 +71,7 @@ struct coordinator {
     bool votes_early; /* votes were requested with the last steps, so no step may wait for a lock */
     bool votes_last;  /* request votes only after the last steps have replied */
     bool needs_holds; /* needs exclusive locks, even if it only reads */
+    bool only_reads;  /* so it ends if its request is abandoned */
     bool may_grow;    /* the client's request may add data */
     bool is_full;     /* a node is out of memory, and the request runs anyway: see full_node.h */
     bool is_queued;   /* waits in the lock queue of the home slot */

@@ -1,5 +1,6 @@
 /* The parts of a long transaction that a coordinator hands to a helper thread. */
 #include "base/consume.h"
+#include "node/requests/machine/abandon.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"
@@ -33,6 +34,7 @@ static void begin(struct coordinator *self,
     }
     self->task = (struct task){
         .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = help, .done = help_done};
+    self->task.is_abandoned = self->only_reads ? request_abandoned_flag(self->request) : NULL;
     self->long_work = run;
     self->help = HELP_RUNS;
     node_count_task(self->worker->node, home_of(self), 1);

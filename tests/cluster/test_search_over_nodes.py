@@ -80,12 +80,10 @@ def test_a_user_must_be_allowed_to_read_the_prefix(cluster, rules, permitted):
         node.ask("ACL", "DELUSER", "buyer")
 
 
-def test_a_search_ends_at_its_timeout_or_with_its_client(cluster):
+def test_a_search_ends_at_its_timeout(cluster):
     node = cluster[0]
     fill_with_words(node)
     assert str(node.ask("FT.SEARCH", "shop", SLOW_QUERY, "TIMEOUT", 1)).startswith(TIMED_OUT)
-    with node.raw() as raw:
-        raw.send(b"FT.SEARCH shop " + SLOW_QUERY.encode() + b" TIMEOUT 200\r\nFT.SEARCH shop *\r\n")
     wait_until(lambda: not any("ft." in repr(each.ask("DEBUG", "REQUESTS")) for each in cluster.nodes))
     assert ok(node, "FT.SEARCH", "shop", "w7x7", "NOCONTENT") == [1, b"item:7"]
 

@@ -12,6 +12,7 @@
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/read_ahead.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
@@ -31,6 +32,8 @@
 
 /* The estimate until real replies are seen. */
 #define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES
+
+#define RESETS_PERIOD_MS 200 /* see connections_tick */
 
 static const struct transport_owner client_owner;
 
@@ -116,7 +119,7 @@ static void forget_requests(struct connection *connection)
         struct request *next = request->next;
         request->connection = NULL; /* it is freed when it finishes */
         request->deferred = false;
-        atomic_store(&request->is_abandoned, true);
+        request_abandon(request);
         if (is_behind && request->state >= STATE_EXECUTED && request->wait != WAIT_PUBLISH) {
             buf_reset(&request->answer.messages, 0); /* they would overtake the earlier request */
         }
@@ -193,6 +196,37 @@ bool connection_end_waiting(struct connection *connection)
     return true;
 }
 
+/* The socket has failed, but the connection stays for a while. A long read would delay its end, and
+ * the writes that it has yet to execute. */
+static void abandon_reads(const struct connection *connection)
+{
+    for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
+        /* Other askers change the session, which those writes may depend on: WATCH, and an EXEC
+         * with SELECT. A script without keys has another asker too, but changes nothing. */
+        const bool is_plain =
+            at->asker == &client_asker || (at->wait == WAIT_HELPER && at->slot == FRAME_NO_SLOT);
+        if (is_plain && at != connection->blocked) {
+            request_abandon(at);
+        }
+    }
+}
+
+void connections_tick(struct worker *worker, uint64_t now_ms)
+{
+    if (now_ms < worker->resets_sought_ms + RESETS_PERIOD_MS) {
+        return;
+    }
+    worker->resets_sought_ms = now_ms;
+    for (const struct request *at = worker->waits.others; at != NULL; at = at->wait_next) {
+        const struct connection *client = at->connection;
+        if (client != NULL && at->began_ms + RESETS_PERIOD_MS <= now_ms &&
+            client->unfinished == at && !client->transport.reading &&
+            (client->gone || net_is_reset(client->transport.fd))) {
+            abandon_reads(client);
+        }
+    }
+}
+
 /* ---- writing ---- */
 
 static struct bytes next_output(void *context)
@@ -257,6 +291,7 @@ static bool drain_or_close(struct connection *connection)
         return false;
     }
     connection->gone = connection->half_closed = true;
+    abandon_reads(connection);
     return true;
 }
 

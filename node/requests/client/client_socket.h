@@ -13,9 +13,12 @@ struct tunnel;
 
 /* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
 void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel);
-/* Frees the connection. Requests that have begun finish without it. */
+/* Frees the connection. Requests that have begun finish without it, but see abandon.h. */
 void connection_close(struct connection *connection);
 /* Ends the wait of a blocking command if CLIENT UNBLOCK has asked for that. False if it has not. */
 bool connection_end_waiting(struct connection *connection);
+/* A socket that is not being read reports no reset, nor a failed TCP keepalive. So this asks the
+ * sockets of the clients that have waited long, and abandons the reads of those that are gone. */
+void connections_tick(struct worker *worker, uint64_t now_ms);
 
 #endif

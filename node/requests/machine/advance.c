@@ -5,6 +5,7 @@
  */
 #include "node/requests/machine/advance.h"
 #include "node/requests/execute/key_check.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/coverage.h"
 #include "node/requests/machine/moving_keys.h"
 
@@ -824,6 +825,12 @@ static bool is_misplaced(void *context, const struct link_request *sent)
     return request->slot == FRAME_NO_SLOT
                ? request_has_lost_node(request)
                : forward_is_misplaced(worker, request->slot, request->target_sent);
+}
+
+bool request_sent_is_abandoned(const struct link_request *sent)
+{
+    const bool has_request = sent->done == on_response || sent->bundled > 0;
+    return has_request && request_is_abandoned(request_of_link_request(sent));
 }
 
 void requests_follow_view(struct worker *worker)

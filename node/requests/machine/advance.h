@@ -29,6 +29,8 @@ void request_returned(struct request *request, bool executed);
 /* True for a part of a command on all nodes whose node is no longer up in the worker's view. Such a
  * part fails at once, and gather.c decides what becomes of the command. */
 bool request_has_lost_node(const struct request *request);
+/* For the worker's links: see abandon.h. */
+bool request_sent_is_abandoned(const struct link_request *sent);
 
 /* ---- blocking commands ---- */
 

@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/offload.h"
 #include "node/requests/machine/request.h"
 
@@ -20,7 +21,7 @@ struct long_command {
 };
 
 /* Waits for the scripts that hold slots now, before a command that locks one slot after the other.
- * False: a script has exceeded busy-reply-threshold. */
+ * False: a script has exceeded busy-reply-threshold. An abandoned read waits no longer. */
 static bool wait_for_scripts(struct worker *helper)
 {
     struct node *node = helper->node;
@@ -28,7 +29,7 @@ static bool wait_for_scripts(struct worker *helper)
         const struct script_run *run = &node->script_runs[i];
         const uint64_t started_ms = atomic_load(&run->started_ms);
         while (atomic_load(&run->running) && atomic_load(&run->slot) != SLOT_COUNT &&
-               atomic_load(&run->started_ms) == started_ms) {
+               atomic_load(&run->started_ms) == started_ms && !helpers_task_is_abandoned(helper)) {
             const uint64_t limit_ms =
                 atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
             if (limit_ms > 0 && clock_monotonic_ms() >= started_ms + limit_ms) {
@@ -56,8 +57,16 @@ static void execute(struct long_command *command, struct worker *helper)
     execution.argc = argc;
     execution.intake = &request_edit_rare(request)->intake;
     execution.reads = request_reads(request);
+    if (request->blocked == NULL && helper->node->only_reads(helper->node->commands, argv, argc)) {
+        task->is_abandoned = request_abandoned_flag(request);
+    }
     if (task->waits && !wait_for_scripts(helper)) {
         task->refused = true;
+        return;
+    }
+    if (helpers_task_is_abandoned(helper)) {
+        buf_append_text(&request->answer.bytes, "-" ABANDONED_ERROR "\r\n");
+        command->executed = EXECUTED;
         return;
     }
     if (request->slot == FRAME_NO_SLOT) {

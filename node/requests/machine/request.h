@@ -176,7 +176,7 @@ struct request {
     bool is_incomplete;     /* an EXEC whose reply is not complete yet: see late_commands.h */
     bool ends_input;        /* the last in the queue after a read from the client: see cork.h */
     bool has_rare;          /* `rare` may not be empty */
-    _Atomic bool is_abandoned; /* any thread: its client has gone */
+    _Atomic bool is_abandoned; /* any thread: see abandon.h */
 
     /* forwarding to another node: see forward.h */
     uint8_t reroute;             /* enum reroute */

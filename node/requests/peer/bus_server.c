@@ -16,6 +16,7 @@
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/replica_read.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/asker.h"
@@ -85,6 +86,7 @@ void bus_connection_close(struct bus_connection *bus)
     for (struct request *at = bus->first; at != NULL;) {
         struct request *next = at->next;
         at->bus = NULL; /* it is freed when it finishes */
+        request_abandon(at);
         if (at->blocked != NULL) {
             blocking_abandon(at);
         }
@@ -389,7 +391,7 @@ static bool follows_a_refused(struct bus_connection *bus, const struct frame *fr
     return (bus->refused[frame->slot / 8] & bit) != 0;
 }
 
-/* Ends the wait of a blocking command, if it still waits. */
+/* Ends the wait of a blocking command, or a long read, unless it is over. */
 static void cancel_request(struct bus_connection *bus, uint64_t id)
 {
     struct request *at = bus->first;
@@ -398,6 +400,8 @@ static void cancel_request(struct bus_connection *bus, uint64_t id)
     }
     if (at != NULL && at->blocked != NULL) {
         blocking_end_early(at, UNBLOCK_TIMEOUT);
+    } else if (at != NULL) {
+        request_abandon(at);
     }
 }
 

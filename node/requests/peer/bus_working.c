@@ -2,6 +2,7 @@
 
 #include "node/bus/bus_connection.h"
 #include "node/core/long_hold.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/blocking_state.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/peer/peer_intake.h"
@@ -25,6 +26,15 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
            request->wait == WAIT_BACKLOG || slot_makes_progress(&node->slots[request->slot]);
 }
 
+/* A request that only waits is not offered: there may be very many, and each cancel is a search. */
+static bool may_be_cancelled(const struct request *request)
+{
+    return (request->wait == WAIT_HELPER || request->wait == WAIT_TRANSACTION) &&
+           request->blocked == NULL && (request->command->flags & COMMAND_WRITE) == 0 &&
+           !request_is_abandoned(request) &&
+           node_may_use(request->worker->node, FEATURE_CANCELLED_READS);
+}
+
 void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)
 {
     if (now_ms < bus->reported_ms + WORKING_PERIOD_MS ||
@@ -36,8 +46,10 @@ void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)
     bus->reported_sequence = bus->worker->last_sequence;
     for (const struct request *at = bus->first; at != NULL; at = at->next) {
         if (at->sequence <= old && takes_long(at, now_ms)) {
-            struct frame frame = {
-                .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};
+            struct frame frame = {.kind = FRAME_WORKING,
+                                  .flags = may_be_cancelled(at) ? FRAME_MAY_CANCEL : 0,
+                                  .slot = FRAME_NO_SLOT,
+                                  .id = at->peer_request_id};
             frame_encode(&bus->out, &frame);
             transport_want_send(&bus->transport);
         }

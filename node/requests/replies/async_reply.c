@@ -2,6 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
@@ -65,7 +66,7 @@ void async_reply_give(struct async_reply *pending)
 
 bool async_reply_is_abandoned(const struct async_reply *pending)
 {
-    return atomic_load(&pending->request->is_abandoned);
+    return request_is_abandoned(pending->request);
 }
 
 void async_reply_finish(struct async_reply *pending)

@@ -303,6 +303,11 @@ void socket_close(int fd)
     close_socket(socket_at(fd));
 }
 
+void socket_reset(int fd)
+{
+    reset(socket_at(fd)->peer, ECONNRESET);
+}
+
 void network_close_all(const struct host *host, bool silently)
 {
     for (size_t i = 0; i < network.count; i++) {

@@ -30,6 +30,8 @@ void socket_connect(int fd, const struct host *to, uint16_t port);
 ssize_t socket_send(int fd, const void *data, size_t size);
 ssize_t socket_receive(int fd, void *data, size_t size);
 void socket_close(int fd);
+/* The peer sees a reset. The socket must still be closed. */
+void socket_reset(int fd);
 
 bool socket_is_readable(int fd);
 bool socket_is_writable(int fd);

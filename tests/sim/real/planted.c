@@ -127,6 +127,8 @@ const struct planted_fault planted_faults[] = {
     [STALE_HIT] = {"stale-hit", "searches-beside-writes"},
     [COMMIT_UNAWAITED] = {"commit-unawaited", "searches-after-a-lost-commit"},
     [SEARCH_UNACKED] = {"search-unacked", "searches-during-a-crash"},
+    [READ_UNCANCELLED] = {"read-uncancelled", "reads-of-gone-clients"},
+    [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

@@ -103,6 +103,8 @@ enum {
     STALE_HIT,          /* a hit whose key has changed is judged by its new value */
     COMMIT_UNAWAITED,   /* a search waits for the transactions that have voted */
     SEARCH_UNACKED,     /* a search waits for the replicas to have what the index shows */
+    READ_UNCANCELLED,   /* a long read that nobody waits for ends at other nodes too */
+    WRITE_ENDED,        /* a write goes on although nobody waits for it */
     FAULTS
 };
 

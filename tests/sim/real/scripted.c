@@ -1,6 +1,7 @@
 #include "tests/sim/real/scripted.h"
 
 #include "node/core/node.h"
+#include "tests/sim/real/abandoned.h"
 #include "tests/sim/real/claims.h"
 #include "tests/sim/real/commits.h"
 #include "tests/sim/real/compression.h"
@@ -658,6 +659,8 @@ const struct script scripts[] = {
     {"read-behind-shared-steps", with_three_nodes_and_no_fault, read_behind_shared_steps},
     {"read-before-a-timed-write", with_three_nodes, read_before_a_timed_write},
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
+    {"reads-of-gone-clients", abandoned_set_up, abandoned_by_clients},
+    {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"export-by-the-load", with_three_nodes_and_no_fault, export_by_the_load},

@@ -14,6 +14,7 @@
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
+#include "node/transactions/only_reads.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -74,6 +75,7 @@ struct fake_node *fake_node_create(void)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
+    node->only_reads = arguments_only_read;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
     node->script_needs_memory = script_needs_memory;

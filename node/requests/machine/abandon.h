@@ -1,0 +1,38 @@
+/*
+ * A request is *abandoned* once nobody waits for its reply: its client was killed or has reset the
+ * connection, its peer has cancelled it or is gone, or its transaction has let go of it. An
+ * abandoned read that takes long is ended. All other requests go on.
+ *
+ * Abandoning only sets a flag. Those who do the long work look at it, and decide whether the
+ * request only reads (node->only_reads):
+ *
+ *   a helper        does not begin the read, or stops it: helpers_task_is_abandoned
+ *   a coordinator   aborts the transaction, and abandons its steps
+ *   a link          answers the peer's next FRAME_WORKING with FRAME_CANCEL
+ *
+ * So short requests cost nothing, and a cancel cannot overtake its request.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_ABANDON_H
+#define TORC_NODE_REQUESTS_MACHINE_ABANDON_H
+
+#include "node/requests/machine/request.h"
+
+/* Any thread may read the flag while the request lives. A part shares that of its parent. */
+static inline const _Atomic bool *request_abandoned_flag(const struct request *request)
+{
+    return request->parent != NULL ? &request->parent->is_abandoned : &request->is_abandoned;
+}
+
+static inline bool request_is_abandoned(const struct request *request)
+{
+    return atomic_load_explicit(request_abandoned_flag(request), memory_order_relaxed);
+}
+
+/* Not for a part, and calls nothing back. A blocking command needs blocking_abandon too. */
+static inline void request_abandon(struct request *request)
+{
+    assert(request->parent == NULL);
+    atomic_store(&request->is_abandoned, true);
+}
+
+#endif

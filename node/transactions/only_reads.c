@@ -1,0 +1,56 @@
+#include "node/transactions/only_reads.h"
+
+#include "node/commands/command.h"
+#include "node/commands/handlers.h"
+#include "node/transactions/batch.h"
+
+#define WRAPPED_AT 2 /* in a step, the index of the command; in a script, of its read-only flag */
+
+/* NULL if the request is invalid. */
+static const struct command *find(const struct command_table *table, const struct bytes *argv,
+                                  size_t argc)
+{
+    const struct command *command = command_find(table, *argv);
+    command = command == NULL ? NULL : command_resolve(command, argv, argc);
+    return command != NULL && command_arity_ok(command, argc) ? command : NULL;
+}
+
+/* torc.batch.read may also publish, or load a script. */
+static bool batch_only_reads(const struct command_table *table, const struct bytes *argv,
+                             size_t argc)
+{
+    struct batch_reader reader;
+    struct bytes key;
+    struct key_state state;
+    batch_reader_init(&reader, argv, argc);
+    while (batch_next_watch(&reader, &key, &state)) {
+    }
+    while (batch_next(&reader, &argv, &argc)) {
+        const struct command *command = find(table, argv, argc);
+        if (command == NULL || (command->flags & (COMMAND_WRITE | COMMAND_SPREADS)) != 0 ||
+            (command->flags & (COMMAND_READONLY | COMMAND_FAST)) == 0) { /* FAST: PING, SELECT */
+            return false;
+        }
+    }
+    return !reader.failed;
+}
+
+bool arguments_only_read(const struct command_table *table, const struct bytes *argv, size_t argc)
+{
+    const struct command *command = find(table, argv, argc);
+    if (command != NULL && (command->handler == torc_transaction_run_command ||
+                            command->handler == torc_transaction_visit_command)) {
+        argv += WRAPPED_AT;
+        argc -= WRAPPED_AT;
+        command = find(table, argv, argc);
+    }
+    if (command == NULL) {
+        return false;
+    }
+    if (command->handler == torc_eval_local_command ||
+        command->handler == torc_fcall_local_command) {
+        return bytes_equal(argv[WRAPPED_AT], BYTES_LITERAL("1"));
+    }
+    return (command->flags & COMMAND_READONLY) != 0 &&
+           (command->handler != torc_batch_command || batch_only_reads(table, argv, argc));
+}
