@@ -1,11 +1,14 @@
 #include "rdb/rdb_file.h"
 
 #include "base/error.h"
+#include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_property.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_type.h"
 
 #define VERSION_WITH_CHECKSUM 5
+#define DRAGONFLY_HAS_FLAGS 2 /* a bit of RDB_OPCODE_DRAGONFLY_MASK */
 
 void rdb_file_deinit(struct rdb_file *file)
 {
@@ -79,8 +82,7 @@ static struct bytes read_text(struct rdb_walk *walk, struct buf *scratch)
     return text;
 }
 
-/* Reads the expiry, idle time and frequency that may precede a key. Returns the next byte: a type
- * or an opcode. */
+/* Reads the attributes that may precede a key. Returns the next byte: a type or an opcode. */
 static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
 {
     for (;;) {
@@ -98,6 +100,13 @@ static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
             out->idle_s = number > INT64_MAX ? -1 : (int64_t)number;
             break;
         case RDB_OPCODE_FREQUENCY: out->frequency = (int64_t)read_number(walk, 1); break;
+        case RDB_OPCODE_RAM_LRU:
+        case RDB_OPCODE_SLOT_NUMBER: (void)rdb_walk_length(walk); break;
+        case RDB_OPCODE_DRAGONFLY_MASK:
+            if ((read_number(walk, sizeof(uint32_t)) & DRAGONFLY_HAS_FLAGS) != 0) {
+                out->client_flags = (uint32_t)read_number(walk, sizeof(uint32_t));
+            }
+            break;
         default: return byte;
         }
     }
@@ -124,7 +133,24 @@ static int read_key(struct rdb_file *file, struct rdb_walk *walk, struct rdb_rec
     out->foreign = walk->foreign;
     out->expanded = walk->expanded;
     out->members = walk->members;
-    return result;
+    return out->client_flags != 0 && type != RDB_STRING ? TORC_ECORRUPT : result;
+}
+
+static int read_property(struct rdb_file *file, struct rdb_walk *walk, struct rdb_record *out)
+{
+    uint64_t flags = 0;
+    out->kind = RDB_RECORD_PROPERTY;
+    out->name = read_text(walk, &file->scratch[0]);
+    out->value = read_text(walk, &file->scratch[1]);
+    if (walk->in.failed || !bytes_equal(out->name, BYTES_LITERAL(RDB_PROPERTY_FLAGS))) {
+        return TORC_OK;
+    }
+    if (!aof_parse_number(out->value, &flags) || flags > UINT32_MAX) {
+        return TORC_ECORRUPT;
+    }
+    out->kind = RDB_RECORD_OTHER;
+    out->client_flags = (uint32_t)flags;
+    return TORC_OK;
 }
 
 static int read_end(const struct rdb_file *file, struct rdb_walk *walk, struct bytes input)
@@ -152,11 +178,7 @@ static int read_record(struct rdb_file *file, struct rdb_walk *walk, struct byte
             (void)rdb_walk_length(walk);
         }
         return TORC_OK;
-    case RDB_OPCODE_PROPERTY:
-        out->kind = RDB_RECORD_PROPERTY;
-        out->name = read_text(walk, &file->scratch[0]);
-        out->value = read_text(walk, &file->scratch[1]);
-        return TORC_OK;
+    case RDB_OPCODE_PROPERTY: return read_property(file, walk, out);
     case RDB_OPCODE_LIBRARY:
         out->kind = RDB_RECORD_LIBRARY;
         out->value = read_text(walk, &file->scratch[1]);
@@ -180,6 +202,7 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
         out->expire_at_ms = file->next_key.expire_at_ms;
         out->idle_s = file->next_key.idle_s;
         out->frequency = file->next_key.frequency;
+        out->client_flags = file->next_key.client_flags;
     }
     if (input.size == 0) {
         return TORC_EAGAIN;
@@ -198,7 +221,8 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
     file->next_key = (struct rdb_attributes){.are_set = out->kind != RDB_RECORD_KEY,
                                              .expire_at_ms = out->expire_at_ms,
                                              .idle_s = out->idle_s,
-                                             .frequency = out->frequency};
+                                             .frequency = out->frequency,
+                                             .client_flags = out->client_flags};
     if (result == TORC_OK && !file->unchecked) {
         file->crc = rdb_crc_continue(file->crc, (struct bytes){input.data, (size_t)out->size});
     }

@@ -3,7 +3,7 @@
  * when a record is incomplete. Pure. Source: files of Redis 6.2 to 8.8 and of Valkey 9.1.
  *
  *      REDIS0012   properties   libraries   database  key  key ...   database ...   end  checksum
- *      a key:      [expiry]  [idle time | frequency]  [properties]  type  name  value
+ *      a key:      [flags]  [expiry]  [idle time | frequency]  [properties]  type  name  value
  */
 #ifndef TORC_RDB_RDB_FILE_H
 #define TORC_RDB_RDB_FILE_H
@@ -20,6 +20,7 @@ struct rdb_attributes {
     bool are_set;
     uint64_t expire_at_ms;
     int64_t idle_s, frequency;
+    uint32_t client_flags;
 };
 
 /* Zeroed = at the beginning of a file. */
@@ -55,6 +56,7 @@ struct rdb_record {
     uint64_t expire_at_ms; /* 0 = never */
     int64_t idle_s;        /* -1 = unknown */
     int64_t frequency;     /* -1 = unknown */
+    uint32_t client_flags; /* of a memcached item; only a string has them */
     uint64_t expanded;     /* see struct rdb_walk */
     uint64_t members;
 };

@@ -19,7 +19,7 @@ struct walk {
 bool rdb_has_timed_fields(unsigned type)
 {
     return (type >= RDB_HASH_TIMED_EARLY && type <= RDB_HASH_TIMED_LISTPACK) ||
-           type == RDB_VALKEY_HASH_TIMED;
+           type == RDB_VALKEY_HASH_TIMED || type == RDB_DRAGONFLY_HASH_TIMED;
 }
 
 static uint64_t read_offset(struct reader *in, uint64_t soonest_ms)
@@ -42,14 +42,31 @@ static uint64_t read_valkey_expiry(struct reader *in)
     return at_ms > RDB_FIELD_EXPIRY_MS_MAX ? RDB_FIELD_EXPIRY_MS_MAX : at_ms == 0 ? 1 : at_ms;
 }
 
-static void read_table(struct walk *walk, bool valkey, uint64_t soonest_ms)
+static uint64_t read_dragonfly_expiry(struct reader *in, struct buf *scratch)
 {
+    const uint64_t base_s = 1675209600; /* 2023-02-01 */
+    const struct bytes text = rdb_read_string(in, scratch);
+    uint64_t after_s = 0;
+    if (bytes_equal(text, BYTES_LITERAL("-1"))) {
+        return 0;
+    }
+    in->failed = in->failed || !aof_parse_number(text, &after_s) || after_s > UINT32_MAX;
+    return (base_s + after_s) * 1000;
+}
+
+static void read_table(struct walk *walk, unsigned type, uint64_t soonest_ms)
+{
+    const bool has_offsets = type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_EARLY;
     struct reader *in = walk->in;
     for (uint64_t left = rdb_read_length(in); left > 0 && !in->failed; left--) {
-        struct rdb_field field = {.expire_at_ms = valkey ? 0 : read_offset(in, soonest_ms)};
+        struct rdb_field field = {.expire_at_ms = has_offsets ? read_offset(in, soonest_ms) : 0};
         field.name = rdb_read_string(in, &walk->scratch[PART_NAME]);
         field.value = rdb_read_string(in, &walk->scratch[PART_VALUE]);
-        field.expire_at_ms = valkey ? read_valkey_expiry(in) : field.expire_at_ms;
+        if (type == RDB_VALKEY_HASH_TIMED) {
+            field.expire_at_ms = read_valkey_expiry(in);
+        } else if (type == RDB_DRAGONFLY_HASH_TIMED) {
+            field.expire_at_ms = read_dragonfly_expiry(in, &walk->scratch[PART_EXPIRY]);
+        }
         if (!in->failed) {
             walk->visit(walk->context, &field);
         }
@@ -95,7 +112,7 @@ int rdb_visit_timed_fields(struct reader *in, unsigned type, rdb_field_visitor *
     if (type == RDB_HASH_TIMED_LISTPACK || type == RDB_HASH_TIMED_LISTPACK_EARLY) {
         read_listpack(&walk);
     } else {
-        read_table(&walk, type == RDB_VALKEY_HASH_TIMED, soonest_ms);
+        read_table(&walk, type, soonest_ms);
     }
     int result = in->failed ? TORC_ECORRUPT : TORC_OK;
     for (size_t i = 0; i < PART_COUNT; i++) {

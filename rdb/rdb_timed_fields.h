@@ -1,12 +1,13 @@
 /*
- * Reads hashes whose fields expire, as Redis 7.4 and Valkey 9 dump them. Pure. The first two types
- * begin with the soonest expiry as 8 bytes. Source: dumps of those servers.
+ * Reads hashes whose fields expire, as Redis 7.4, Valkey 9 and Dragonfly dump them. Pure. The first
+ * two types begin with the soonest expiry as 8 bytes. Source: dumps of those servers.
  *
  *      RDB_HASH_TIMED            count, then for each field: offset, name, value
  *                                The offset is 0 for never, else 1 + the distance from the soonest.
  *      RDB_HASH_TIMED_LISTPACK   one listpack of name, value, expiry (0 = never)
  *      ..._EARLY                 the same two without the soonest; the offset is the expiry itself
  *      RDB_VALKEY_HASH_TIMED     count, then for each field: name, value, 8 bytes (-1 = never)
+ *      RDB_DRAGONFLY_HASH_TIMED  the same, but the expiry is a string: seconds since February 2023
  */
 #ifndef TORC_RDB_RDB_TIMED_FIELDS_H
 #define TORC_RDB_RDB_TIMED_FIELDS_H

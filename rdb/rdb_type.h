@@ -1,6 +1,6 @@
 /*
  * The type bytes and opcodes of the RDB format. From type 22 on, Redis and Valkey give the same
- * number different meanings.
+ * number different meanings, and from 30 on so does Dragonfly.
  */
 #ifndef TORC_RDB_RDB_TYPE_H
 #define TORC_RDB_RDB_TYPE_H
@@ -17,7 +17,8 @@
 #define RDB_VERSION_OF_VALKEY 80    /* Valkey 9.0 adds hash fields that expire to version 11 */
 
 /* Several types share a type byte. The enum tells them apart by its higher bits. */
-#define RDB_VALKEY 0x100 /* added to the types that only Valkey has */
+#define RDB_VALKEY 0x100    /* added to the types that only Valkey has */
+#define RDB_DRAGONFLY 0x800 /* and to those of Dragonfly, which writes version 9 */
 
 enum rdb_type {
     RDB_STRING = 0,
@@ -54,6 +55,14 @@ enum rdb_type {
     RDB_TEMPLATE_STRINGS_REFERENCE = 32,
     RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
+    RDB_DRAGONFLY_JSON = RDB_DRAGONFLY + 30,
+    RDB_DRAGONFLY_HASH_TIMED = RDB_DRAGONFLY + 31,
+    RDB_DRAGONFLY_SET_TIMED = RDB_DRAGONFLY + 32, /* with members that expire */
+    RDB_DRAGONFLY_BLOOM = RDB_DRAGONFLY + 33,
+    RDB_DRAGONFLY_BLOOM_CHUNKS = RDB_DRAGONFLY + 34,
+    RDB_DRAGONFLY_COUNT_MIN = RDB_DRAGONFLY + 35,
+    RDB_DRAGONFLY_TOP_K = RDB_DRAGONFLY + 36,
+    RDB_DRAGONFLY_CUCKOO = RDB_DRAGONFLY + 37,
     /* The values of modules that Torc has: see rdb_module.h. */
     RDB_JSON_TEXT = 0x200 + RDB_MODULE,  /* ReJSON-RL, encoding 3 */
     RDB_JSON_CBOR = 0x300 + RDB_MODULE,  /* ReJSON-RL, encoding 4 */
@@ -62,6 +71,16 @@ enum rdb_type {
 
 /* Bytes that take the place of a type in a file, and start another kind of record. */
 enum rdb_opcode {
+    /* Redis Enterprise */
+    RDB_OPCODE_MEMCACHED_TOKEN = 101,
+    RDB_OPCODE_MEMCACHED_FLAGS = 102,
+    RDB_OPCODE_RAM_LRU = 107,
+    RDB_OPCODE_SLOT_NUMBER = 121,
+    /* Dragonfly. Only its own snapshots (*.dfs) have the other opcodes of this range. */
+    RDB_OPCODE_DRAGONFLY_FIRST = 200,
+    RDB_OPCODE_DRAGONFLY_MASK = 220,
+    RDB_OPCODE_DRAGONFLY_LAST = 224,
+    /* Redis and Valkey */
     RDB_OPCODE_TEMPLATE = 242, /* only in the files of Redis */
     RDB_OPCODE_SLOT_SIZES = 244,
     RDB_OPCODE_LIBRARY = 245,
@@ -80,6 +99,10 @@ enum rdb_opcode {
  * enum. */
 static inline unsigned rdb_type_of(uint8_t byte, uint16_t version)
 {
+    if (version <= RDB_VERSION_OF_REDIS_7_4 && byte >= RDB_DRAGONFLY_JSON - RDB_DRAGONFLY &&
+        byte <= RDB_DRAGONFLY_CUCKOO - RDB_DRAGONFLY) {
+        return RDB_DRAGONFLY + (unsigned)byte; /* Redis has these numbers only in later versions */
+    }
     return version >= RDB_VERSION_OF_VALKEY && byte > RDB_STREAM_7_2 ? RDB_VALKEY + (unsigned)byte
                                                                      : byte;
 }

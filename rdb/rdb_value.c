@@ -26,6 +26,10 @@ static const struct layout layouts[] = {
     {RDB_HASH_TIMED, RDB_KIND_HASH, "8", "lss"},
     {RDB_HASH_TIMED_LISTPACK, RDB_KIND_HASH, "8s", NULL},
     {RDB_VALKEY_HASH_TIMED, RDB_KIND_HASH, "", "ss8"},
+    {RDB_DRAGONFLY_HASH_TIMED, RDB_KIND_HASH, "", "sss"},
+    {RDB_DRAGONFLY_SET_TIMED, RDB_KIND_SET, "", "ss"},
+    {RDB_DRAGONFLY_JSON, RDB_KIND_JSON, "s", NULL},
+    {RDB_DRAGONFLY_BLOOM, RDB_KIND_BLOOM, "l88lll", "ls"},
     {RDB_LIST, RDB_KIND_LIST, "", "s"},
     {RDB_LIST_ZIPLIST, RDB_KIND_LIST, "s", NULL},
     {RDB_LIST_ZIPLISTS, RDB_KIND_LIST, "", "s"},
@@ -228,6 +232,7 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     case RDB_KIND_ARRAY: walk_array(walk); break;
     default: break;
     }
-    walk->foreign = walk->foreign || walk->kind == RDB_KIND_MODULE || type == RDB_ARRAY;
+    walk->foreign = walk->foreign || walk->kind == RDB_KIND_MODULE || type == RDB_ARRAY ||
+                    type == RDB_DRAGONFLY_SET_TIMED || type == RDB_DRAGONFLY_BLOOM;
     return since(walk, begin);
 }

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "rdb/rdb_crc.h"
-#include "rdb/rdb_string.h"
+#include "rdb/rdb_property.h"
 #include "rdb/rdb_type.h"
 
 #include <assert.h>
@@ -11,23 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void write_property(struct buf *out, const char *name, const char *value)
-{
-    write_u8(out, RDB_OPCODE_PROPERTY);
-    rdb_write_string(out, bytes_of(name));
-    rdb_write_string(out, bytes_of(value));
-}
-
 void rdb_write_header(struct buf *out, const struct rdb_header *header)
 {
-    char created[sizeof("18446744073709551615")];
     assert(header->version >= RDB_VERSION_OF_REDIS_4_0);
     assert(header->version <= RDB_VERSION_OF_VALKEY);
-    (void)snprintf(created, sizeof(created), "%" PRIu64, header->created_s);
     buf_append_format(out, header->version < RDB_VERSION_OF_VALKEY ? "REDIS%04u" : "VALKEY%03u",
                       header->version);
-    write_property(out, "torc-ver", header->torc_version);
-    write_property(out, "ctime", created);
+    rdb_write_property(out, RDB_PROPERTY_VERSION, bytes_of(header->torc_version));
+    rdb_write_number(out, "ctime", header->created_s);
 }
 
 void rdb_write_end(struct buf *out, uint64_t crc)
@@ -37,7 +28,6 @@ void rdb_write_end(struct buf *out, uint64_t crc)
     write_u64(out, rdb_crc_continue(crc, (struct bytes){&end, 1}));
 }
 
-#define LOST_FLAGS_NAME "torc-lost-flags"
 #define LOST_FLAGS_DIGITS 20 /* always, so that the property can be found from the end */
 
 void rdb_write_lost_flags(struct buf *out, uint64_t count)
@@ -45,15 +35,16 @@ void rdb_write_lost_flags(struct buf *out, uint64_t count)
     char text[LOST_FLAGS_DIGITS + 1];
     if (count > 0) {
         (void)snprintf(text, sizeof(text), "%0*" PRIu64, LOST_FLAGS_DIGITS, count);
-        write_property(out, LOST_FLAGS_NAME, text);
+        rdb_write_property(out, RDB_PROPERTY_LOST_FLAGS, bytes_of(text));
     }
 }
 
 uint64_t rdb_read_lost_flags(struct bytes tail)
 {
-    const size_t name_size = strlen(LOST_FLAGS_NAME);
+    const size_t name_size = strlen(RDB_PROPERTY_LOST_FLAGS);
     const size_t size = name_size + 1 + LOST_FLAGS_DIGITS + 1; /* with a length, and the end */
-    if (tail.size < size || memcmp(tail.data + tail.size - size, LOST_FLAGS_NAME, name_size) != 0) {
+    if (tail.size < size ||
+        memcmp(tail.data + tail.size - size, RDB_PROPERTY_LOST_FLAGS, name_size) != 0) {
         return 0;
     }
     char text[LOST_FLAGS_DIGITS + 1] = "";

@@ -6,6 +6,7 @@
 #include "rdb/aof.h"
 #include "rdb/rdb_file.h"
 #include "rdb/rdb_foreign.h"
+#include "rdb/rdb_property.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -43,6 +44,23 @@ static void check_record_in_pieces(struct rdb_file *file, struct bytes input,
     }
 }
 
+/* The import relies on it that an index which was read once can be read again. */
+static void read_definition(const struct rdb_record *property)
+{
+    struct rdb_definition definition;
+    if (rdb_read_definition(property->name, property->value, &definition) == TORC_OK &&
+        definition.kind == RDB_DEFINITION_INDEX) {
+        struct reader arguments = rdb_index_arguments(&definition);
+        struct buf argv = {0};
+        while (reader_left(&arguments) > 0) {
+            (void)rdb_index_next_group(&arguments, &argv);
+        }
+        assert(!arguments.failed);
+        assert(buf_size(&argv) >= 2 * sizeof(struct bytes));
+        buf_deinit(&argv);
+    }
+}
+
 static void read_records(struct bytes input)
 {
     struct rdb_file file = {0};
@@ -53,9 +71,15 @@ static void read_records(struct bytes input)
         assert(record.size <= input.size);
         check_record_in_pieces(&again, input, &record);
         assert(again.crc == file.crc);
+        char reason[RDB_FOREIGN_SIZE];
         if (record.foreign) {
-            char reason[RDB_FOREIGN_SIZE];
             rdb_name_foreign_value(record.type, file.version, record.value, reason);
+        } else if (record.kind == RDB_RECORD_PROPERTY) {
+            read_definition(&record);
+        } else if (record.kind == RDB_RECORD_MODULE_DATA) {
+            struct buf scratch = {0};
+            (void)rdb_name_module_data(record.value, reason, &record.name, &scratch);
+            buf_deinit(&scratch);
         }
         input = (struct bytes){input.data + record.size, input.size - (size_t)record.size};
     }
