@@ -163,7 +163,7 @@ void torc_export_read_command(struct call *call)
         reply_integer(call->reply, progress);
         if (read.tells_pace) {
             reply_integer(call->reply, read.pace);
-            reply_integer(call->reply, (int64_t)read.lost_flags);
+            reply_integer(call->reply, 0); /* items that have lost their flags */
         }
         reply_bulk(call->reply, buf_bytes(&read.bytes));
     }

@@ -6,7 +6,6 @@
 #include "node/replicas/publish.h"
 #include "node/replicas/record_queue.h"
 #include "node/store/keys/databases.h"
-#include "node/store/keys/item.h"
 #include "node/store/keys/piece.h"
 #include "node/store/keys/snapshot.h"
 #include "replication/copy_lock.h"
@@ -37,9 +36,8 @@
 #define TOO_SLOW                                                                                   \
     "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
     "written"
-#define ELEMENT_TOO_LARGE                                                                          \
-    "a single field or element is too large for the free memory: raise --memory, or delete its "   \
-    "key"
+#define NAME_TOO_LARGE                                                                             \
+    "the name of a key is too large for the free memory: raise --memory, or delete that key"
 #define TOO_LARGE "a large value that was not saved yet has been evicted or changed"
 
 /* Where the survey continues. */
@@ -63,8 +61,7 @@ struct snapshot {
     uint64_t read_ms;   /* monotonic clock */
     uint32_t next_slot; /* all earlier slots are saved */
     struct survey_place surveyed;
-    uint16_t version;    /* the lowest RDB version that has all keys saved or surveyed so far */
-    uint64_t lost_flags; /* items with flags that were saved so far */
+    uint16_t version; /* the lowest RDB version that has all keys saved or surveyed so far */
     bool was_read;
     uint64_t activity, active_ms; /* a counter of the node's other work, and when it last grew */
     /* any thread */
@@ -166,13 +163,6 @@ static void raise_version_locked(struct snapshot *snapshot, uint16_t version)
     snapshot->version = version > snapshot->version ? version : snapshot->version;
 }
 
-static void note_record_locked(struct snapshot *snapshot, const struct rdb_record_writer *writer,
-                               const struct object *object)
-{
-    raise_version_locked(snapshot, writer->version);
-    snapshot->lost_flags += object_item(object).client_flags != 0;
-}
-
 static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
                        const struct object *object)
 {
@@ -183,7 +173,7 @@ static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
     }
     bool saved = !record.failed && lock_running(part->node, part->cut);
     if (saved) {
-        note_record_locked(part->node->snapshot, &writer, object);
+        raise_version_locked(part->node->snapshot, writer.version);
         record_queue_add(&part->node->snapshot->queue, keyspace_number(keys), buf_bytes(&record));
         saved = unlock_queue(part->node, part->cut);
     }
@@ -202,16 +192,16 @@ static enum piece_result save_piece(struct slot_snapshot *part, struct big_value
         rdb_record_begin(&value->writer, part->family, object, keyspace_expire_at_ms(keys, object),
                          &piece);
     }
-    const bool is_last = rdb_record_continue(&value->writer, object, PIECE_BYTES, &piece);
-    if (buf_size(&piece) > (size_t)2 * PIECE_BYTES && piece.capacity > room_of(part->node)) {
-        stop(part->node, part->cut, ELEMENT_TOO_LARGE);
+    if (buf_size(&piece) > PIECE_BYTES && piece.capacity > room_of(part->node)) {
+        stop(part->node, part->cut, NAME_TOO_LARGE);
     }
+    const bool is_last = rdb_record_continue(&value->writer, object, PIECE_BYTES, &piece);
     if (!lock_running(part->node, part->cut)) {
         buf_deinit(&piece);
         return PIECE_FAILED;
     }
     if (value->end == NULL) {
-        note_record_locked(snapshot, &value->writer, object);
+        raise_version_locked(snapshot, value->writer.version);
         value->end = record_queue_open(&snapshot->queue, keyspace_number(keys));
     }
     if (value->end != NULL) {
@@ -542,7 +532,6 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
         snapshot->surveyed = (struct survey_place){0};
         snapshot->version = RDB_VERSION_OF_REDIS_4_0;
         snapshot->was_read = false;
-        snapshot->lost_flags = 0;
         snapshot->offset = snapshot->next_slot = 0;
         snapshot->read_ms = now_ms;
         atomic_store(&node->snapshot_cut, terms->cut);
@@ -703,7 +692,6 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     }
     snapshot->offset += buf_size(&read->bytes);
     snapshot->next_slot = slot;
-    read->lost_flags = snapshot->lost_flags;
     const enum snapshot_progress progress = queue->within_record ? SNAPSHOT_WITHIN_RECORD
                                             : slot == SLOT_COUNT && queue->first == NULL
                                                 ? SNAPSHOT_DONE

@@ -73,9 +73,8 @@ struct snapshot_read {
     size_t size_max; /* 0 only says that the reader is alive */
     struct buf bytes;
     enum snapshot_pace pace;
-    uint64_t lost_flags; /* so far: see rdb_write_lost_flags */
-    bool tells_pace;     /* the reader understands `pace` and `lost_flags` */
-    const char *error;   /* with SNAPSHOT_FAILED; static */
+    bool tells_pace;   /* the reader understands `pace` */
+    const char *error; /* with SNAPSHOT_FAILED; static */
 };
 /* Advances the node's counter to the cut, scans a little further, and appends records to
  * read->bytes. The records are known to be committed once *answer has its acknowledgements and the

@@ -235,18 +235,24 @@ def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, c
 
 
 @pytest.mark.slow
-def test_a_full_node_names_a_field_that_is_too_large_to_export(new_cluster, tmp_path):
-    cluster = new_cluster(1, ["--memory", "128m", "--eviction", "lru"])
+def test_a_full_node_writes_long_elements_in_pieces(new_cluster, tmp_path):
+    """Each is longer than the 3 % of --memory that an export may use."""
+    cluster = new_cluster(1, ["--memory", "64m", "--eviction", "none"])
+    long = generator("long").randbytes(1 << 20).hex().encode() + b"end"
     with cluster[0].raw() as raw:
-        for batch in range(40):
-            ask(raw, *(("SET", f"{batch}:{i}", bytes(30_000)) for i in range(100)))
-        ask(raw, ("HSET", "large", "field", bytes(12 << 20)))
-        for batch in range(40, 50):
-            ask(raw, *(("SET", f"{batch}:{i}", bytes(30_000)) for i in range(100)))
-        code, _, errors = run(cluster, "export", tmp_path / "full.rdb")
-        assert code == UNFINISHED and "a single field or element is too large" in errors, errors
-        ask(raw, "CONFIG SET maxmemory 192mb")
-    well(cluster, "export", tmp_path / "full.rdb")
+        ask(raw, ("HSET", "hash", "a", 1, "field", long, long, "value"), ("RPUSH", "list", "a", long, "z"),
+            ("SADD", "set", "a", long), ("ZADD", "zset", 1, "a", 2, long),
+            ("XADD", "stream", "1-1", "f", long), ("XGROUP", "CREATE", "stream", long, 0),
+            ("JSON.SET", "json", "$", b'{"%s":"%s"}' % (long, long)))
+        keys = ask(raw, "KEYS *")
+        dumps = [ask(raw, ("DUMP", key)) for key in keys]
+        wait_until(lambda: any("OOM" in str(raw.command("SETRANGE", f"fill:{ask(raw, 'DBSIZE')}", 30000, 1))
+                               for _ in range(500)))
+        well(cluster, "export", tmp_path / "full.rdb")
+        ask(raw, "CONFIG SET maxmemory 0")
+    data = (tmp_path / "full.rdb").read_bytes()
+    assert all(dump[1:-10] in data for dump in dumps)
+    well(cluster, "import", tmp_path / "full.rdb", "--flush", "--yes")
 
 
 @pytest.mark.slow

@@ -35,7 +35,8 @@ struct rdb_format {
     /* Appends what stands between the key and the elements. NULL: nothing. */
     void (*write_head)(struct rdb_record_writer *writer, const struct object *object,
                        struct buf *out);
-    /* As rdb_record_continue. */
+    /* As rdb_record_continue, but it ends only between elements. Whatever may be long must go
+     * through rdb_write_part. From the same cursor and state it must write the same bytes. */
     bool (*write_some)(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out);
 };
@@ -55,5 +56,21 @@ static inline const struct rdb_variant *rdb_find_variant(const struct rdb_format
 /* The `write_head` of most types: appends value_type.count. */
 void rdb_write_count(struct rdb_record_writer *writer, const struct object *object,
                      struct buf *out);
+
+/* For `write_some`: appends those of the bytes that belong to this step. */
+void rdb_write_part(struct rdb_record_writer *writer, struct bytes bytes, struct buf *out);
+/* The same for an RDB string. */
+void rdb_write_element(struct rdb_record_writer *writer, struct bytes element, struct buf *out);
+/* The bytes that `write_some` has written so far, whether they belong to this step or not. */
+static inline uint64_t rdb_step_size(const struct rdb_record_writer *writer, const struct buf *out)
+{
+    return writer->window.at + (buf_size(out) - writer->window.settled);
+}
+
+/* A context for the visitors that `write_some` uses. */
+struct rdb_step {
+    struct rdb_record_writer *writer;
+    struct buf *out;
+};
 
 #endif

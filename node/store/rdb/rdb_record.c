@@ -1,11 +1,16 @@
 #include "node/store/rdb/rdb_record.h"
 
+#include "node/store/keys/item.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_module.h"
+#include "rdb/rdb_property.h"
 #include "rdb/rdb_string.h"
+
+#include <assert.h>
+#include <string.h>
 
 #define WHOLE_VALUE ((size_t)1 << 40) /* as a budget */
 
@@ -90,6 +95,10 @@ static void begin_value(struct rdb_record_writer *writer, enum rdb_family family
 void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
                       const struct object *object, uint64_t expire_at_ms, struct buf *out)
 {
+    const uint32_t client_flags = object_item(object).client_flags;
+    if (client_flags != 0) {
+        rdb_write_number(out, RDB_PROPERTY_FLAGS, client_flags);
+    }
     if (expire_at_ms != 0) {
         write_u8(out, RDB_OPCODE_EXPIRY_MS);
         write_u64(out, expire_at_ms);
@@ -97,12 +106,66 @@ void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
     begin_value(writer, family, object, true, out);
 }
 
+/* Moves the window's offset over the bytes, and returns those that lie in the window. */
+static struct bytes clip(struct rdb_window *window, struct bytes bytes)
+{
+    const uint64_t at = window->at;
+    window->at += bytes.size;
+    const uint64_t from = at > window->from ? at : window->from;
+    const uint64_t to = window->at < window->to ? window->at : window->to;
+    return from < to ? (struct bytes){bytes.data + (from - at), (size_t)(to - from)}
+                     : BYTES_LITERAL("");
+}
+
+/* Clips what the type has appended to the output by itself. */
+static void settle(struct rdb_window *window, struct buf *out)
+{
+    const size_t size = buf_size(out) - window->settled;
+    if (size > 0) {
+        char *appended = buf_head(out) + window->settled;
+        const struct bytes kept = clip(window, (struct bytes){appended, size});
+        if (kept.size < size) {
+            memmove(appended, kept.data, kept.size);
+            out->end -= size - kept.size;
+        }
+        window->settled += kept.size;
+    }
+}
+
+void rdb_write_part(struct rdb_record_writer *writer, struct bytes bytes, struct buf *out)
+{
+    settle(&writer->window, out);
+    const struct bytes kept = clip(&writer->window, bytes);
+    buf_append(out, kept.data, kept.size);
+    writer->window.settled = buf_size(out);
+}
+
+void rdb_write_element(struct rdb_record_writer *writer, struct bytes element, struct buf *out)
+{
+    rdb_write_length(out, element.size);
+    rdb_write_part(writer, element, out);
+}
+
 bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *object,
                          size_t budget, struct buf *out)
 {
+    const struct rdb_record_writer before = *writer;
+    struct rdb_window *window = &writer->window;
+    const uint64_t from = window->from;
+    const uint64_t to = from + 2 * (uint64_t)budget;
+    assert(budget > 0);
+    *window = (struct rdb_window){.from = from, .to = to, .settled = buf_size(out)};
     const size_t mark = object_begin_read(object);
     const bool is_whole = value_type_of(object)->rdb->write_some(writer, object, budget, out);
     object_end_read(mark);
+    settle(window, out);
+    if (window->at > to && !out->failed) {
+        *writer = before;
+        window->from = to;
+        return false;
+    }
+    /* With a lower budget, a step may end before the bytes that are written already. */
+    window->from = from > window->at ? from - window->at : 0;
     if (is_whole && rdb_type_byte(writer->type) == RDB_MODULE) {
         rdb_module_write_end(out);
     }

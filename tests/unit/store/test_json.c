@@ -344,11 +344,14 @@ START_TEST(an_export_takes_a_document_in_small_steps)
     require(rdb_record_continue(&writer, find(keys), JSON_SIZE_MAX, &whole));
     rdb_record_begin(&writer, RDB_FOR_REDIS, find(keys), 0, &stepped);
     size_t steps = 1;
-    while (!rdb_record_continue(&writer, find(keys), 9, &stepped)) {
+    for (size_t before = buf_size(&stepped); !rdb_record_continue(&writer, find(keys), 9, &stepped);
+         before = buf_size(&stepped)) {
+        require(buf_size(&stepped) - before <= 18);
         steps++;
     }
     require(bytes_equal(buf_bytes(&stepped), buf_bytes(&whole)));
-    ck_assert_uint_eq(steps, 2 * ((json_size(json_root(find(keys))) + 9) / 10) - 1);
+    /* Measuring takes steps too. A part with a long text takes more than one. */
+    ck_assert_uint_ge(steps, 2 * ((json_size(json_root(find(keys))) + 9) / 10) - 1);
     buf_deinit(&whole);
     buf_deinit(&stepped);
 }

@@ -11,6 +11,7 @@
 #include "node/store/types/stream/stream_groups.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
+#include "rdb/rdb_string.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -256,6 +257,31 @@ static void check_stream(struct bytes object)
     stream_destroy(stream);
 }
 
+/* Steps of any size give the same bytes as one step, and none has more than twice its budget. */
+static void check_steps(const struct object *object)
+{
+    struct rdb_record_writer writer;
+    struct buf whole = {0};
+    rdb_record_begin(&writer, RDB_FOR_REDIS, object, 0, &whole);
+    ck_assert(rdb_record_continue(&writer, object, (size_t)1 << 30, &whole));
+    for (size_t most = 1; most < 2000; most *= 3) {
+        struct buf stepped = {0};
+        bool is_whole = false;
+        rdb_record_begin(&writer, RDB_FOR_REDIS, object, 0, &stepped);
+        for (size_t step = 0; !is_whole; step++) {
+            const size_t budget = step % 3 == 0 ? most : most / 4 + 1;
+            const size_t before = buf_size(&stepped);
+            is_whole = rdb_record_continue(&writer, object, budget, &stepped);
+            if (buf_size(&stepped) - before > 2 * budget + is_whole /* a module's end */) {
+                ck_abort_msg("a step has %zu bytes", buf_size(&stepped) - before);
+            }
+        }
+        ck_assert(bytes_equal(buf_bytes(&stepped), buf_bytes(&whole)));
+        buf_deinit(&stepped);
+    }
+    buf_deinit(&whole);
+}
+
 static void dump_through_store(struct bytes object, struct buf *out)
 {
     const struct bytes key = BYTES_LITERAL("key");
@@ -263,6 +289,7 @@ static void dump_through_store(struct bytes object, struct buf *out)
     struct keyspace *keys = store_keyspace(store, 0);
     ck_assert_int_eq(keyspace_restore(keys, key, key_hash(key), object, 0), 0);
     rdb_write_dump(keyspace_find(keys, key, key_hash(key)), out);
+    check_steps(keyspace_find(keys, key, key_hash(key)));
     store_destroy(store);
 }
 
@@ -417,6 +444,7 @@ START_TEST(what_torc_does_not_have_is_named)
         {"1c010000030178", 14, "no arrays"},
         {"1e00", 15, "template is in its file"},
         {"f301", 13, "no metadata of keys"},
+        {"2000", 9, "sets whose members expire"},
         {"2400", 17, "type 36 of Redis's RDB version 17"},
         {"1800", 81, "type 24 of Valkey's RDB version 81"},
     };
@@ -477,6 +505,34 @@ START_TEST(there_and_back)
 }
 END_TEST
 
+START_TEST(long_elements_are_written_in_pieces)
+{
+    static const enum rdb_type types[] = {RDB_LIST, RDB_SET, RDB_HASH, RDB_ZSET};
+    enum { COUNT = 600, LONG = 5000 };
+    static char text[LONG];
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        struct buf dump = {0};
+        struct buf object = {0};
+        write_u8(&dump, rdb_type_byte(types[i]));
+        rdb_write_length(&dump, COUNT);
+        for (unsigned n = 0; n < (types[i] == RDB_HASH ? 2 * COUNT : COUNT); n++) {
+            memset(text, 'a' + (int)(n % 26), sizeof(text));
+            const size_t size = (size_t)snprintf(text, sizeof(text), "element %u", n);
+            rdb_write_string(&dump, (struct bytes){text, n % 250 < 2 ? LONG : size});
+            if (types[i] == RDB_ZSET) {
+                write_u64(&dump, n);
+            }
+        }
+        rdb_close(&dump, 0, RDB_VERSION_OF_REDIS_4_0);
+        ck_assert_int_eq(rdb_to_object(buf_bytes(&dump), &object), 0);
+        buf_reset(&dump, 0);
+        dump_through_store(buf_bytes(&object), &dump);
+        buf_deinit(&object);
+        buf_deinit(&dump);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rdb");
@@ -497,6 +553,7 @@ int main(void)
     tcase_add_test(tcase, what_torc_does_not_have_is_named);
     tcase_add_test(tcase, a_value_that_is_cut_is_refused);
     tcase_add_test(tcase, there_and_back);
+    tcase_add_test(tcase, long_elements_are_written_in_pieces);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

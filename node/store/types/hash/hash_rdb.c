@@ -58,21 +58,16 @@ static void write_head(struct rdb_record_writer *writer, const struct object *ob
     rdb_write_count(writer, object, out);
 }
 
-struct step {
-    const struct rdb_record_writer *writer;
-    struct buf *out;
-};
-
 static void write_field(void *context, const struct hash_field *field)
 {
-    const struct step *step = context;
-    const struct rdb_record_writer *writer = step->writer;
+    const struct rdb_step *step = context;
+    struct rdb_record_writer *writer = step->writer;
     const uint64_t at_ms = field->expire_at_ms;
     if (writer->type == RDB_HASH_TIMED) {
         rdb_write_length(step->out, at_ms == 0 ? 0 : at_ms - writer->state[STATE_SOONEST_MS] + 1);
     }
-    rdb_write_string(step->out, field->name);
-    rdb_write_string(step->out, field->value);
+    rdb_write_element(writer, field->name, step->out);
+    rdb_write_element(writer, field->value, step->out);
     if (writer->type == RDB_VALKEY_HASH_TIMED) {
         write_u64(step->out, at_ms == 0 ? UINT64_MAX : at_ms);
     }
@@ -81,7 +76,7 @@ static void write_field(void *context, const struct hash_field *field)
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out)
 {
-    struct step step = {writer, out};
+    struct rdb_step step = {writer, out};
     const size_t count = object_elements_within(object, budget);
     writer->cursor = hash_scan_fields(object, writer->cursor, count, write_field, &step);
     return writer->cursor == 0;
@@ -99,6 +94,7 @@ static const struct rdb_variant variants[] = {
     {.type = RDB_HASH_TIMED_EARLY, .is_extended = true},
     {.type = RDB_HASH_TIMED_LISTPACK_EARLY, .is_extended = true},
     {.type = RDB_VALKEY_HASH_TIMED, .version = RDB_VERSION_OF_VALKEY, .is_extended = true},
+    {.type = RDB_DRAGONFLY_HASH_TIMED, .is_extended = true},
 };
 
 const struct rdb_format hash_rdb_format = {

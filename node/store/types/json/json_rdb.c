@@ -5,13 +5,15 @@
 #include "node/store/types/json/json.h"
 #include "node/store/types/json/json_cbor.h"
 #include "rdb/rdb_module.h"
+#include "rdb/rdb_string.h"
 
 static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
 {
     struct buf scratch = {0};
-    const struct bytes value = rdb_module_read_string(in, &scratch);
+    const struct bytes value = type == RDB_DRAGONFLY_JSON ? rdb_read_string(in, &scratch)
+                                                          : rdb_module_read_string(in, &scratch);
     int result = TORC_OK;
-    if (type == RDB_JSON_TEXT) {
+    if (type != RDB_JSON_CBOR) {
         buf_append(out, value.data, value.size);
     } else {
         struct json_writer writer;
@@ -34,6 +36,13 @@ static void write_part(struct json_writer *text, struct json_value root, uint64_
     json_write_part(text, root, from, (uint32_t)*at);
 }
 
+/* write_part splits strings, but not the names of members. */
+static void sink_to_step(void *context, struct bytes text)
+{
+    const struct rdb_step *step = context;
+    rdb_write_part(step->writer, text, step->out);
+}
+
 /* The size of the text precedes the text, so the first steps only measure. */
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out)
@@ -51,7 +60,8 @@ static bool write_some(struct rdb_record_writer *writer, const struct object *ob
         }
         rdb_module_begin_string(out, *text_size);
     }
-    json_writer_init(&text, json_sink_to_buf, out);
+    struct rdb_step step = {writer, out};
+    json_writer_init(&text, sink_to_step, &step);
     write_part(&text, root, &writer->cursor, budget);
     json_writer_flush(&text);
     return writer->cursor == json_size(root);
@@ -60,6 +70,7 @@ static bool write_some(struct rdb_record_writer *writer, const struct object *ob
 static const struct rdb_variant variants[] = {
     {.type = RDB_JSON_TEXT},
     {.type = RDB_JSON_CBOR},
+    {.type = RDB_DRAGONFLY_JSON},
 };
 
 const struct rdb_format json_rdb_format = {

@@ -42,7 +42,7 @@ static bool write_some(struct rdb_record_writer *writer, const struct object *ob
     struct bytes value;
     list_cursor_init(&walk, object, (size_t)writer->cursor, LIST_TAIL);
     for (size_t size = 0; size < budget && list_next(&walk, &value); writer->cursor++) {
-        rdb_write_string(out, value);
+        rdb_write_element(writer, value, out);
         size += 1 + value.size;
     }
     return writer->cursor >= list_count(object);

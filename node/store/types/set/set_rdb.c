@@ -20,15 +20,17 @@ static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
 
 static void write_member(void *context, struct bytes member, struct bytes value)
 {
+    const struct rdb_step *step = context;
     (void)value;
-    rdb_write_string(context, member);
+    rdb_write_element(step->writer, member, step->out);
 }
 
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out)
 {
+    struct rdb_step step = {writer, out};
     const size_t count = object_elements_within(object, budget);
-    writer->cursor = set_scan(object, writer->cursor, count, write_member, out);
+    writer->cursor = set_scan(object, writer->cursor, count, write_member, &step);
     return writer->cursor == 0;
 }
 

@@ -22,70 +22,70 @@ static void write_raw_id(struct buf *out, struct stream_id id)
 
 /* ---- listpacks ---- */
 
+/* A listpack begins with its size. So it is put together twice: first only to measure it. */
 struct listpack {
-    struct buf bytes;
-    size_t count;
+    const struct rdb_step *step; /* NULL = it is being measured */
+    size_t size, count;
 };
 
+static void put(struct listpack *pack, const void *data, size_t size)
+{
+    pack->size += size;
+    if (pack->step != NULL) {
+        rdb_write_part(pack->step->writer, (struct bytes){data, size}, pack->step->out);
+    }
+}
+
+/* Puts an encoding byte, followed by the lowest `size` bytes of the number. */
+static void put_head(struct listpack *pack, uint8_t encoding, uint64_t number, size_t size)
+{
+    uint8_t head[1 + sizeof(number)] = {encoding};
+    number = htole64(number);
+    memcpy(head + 1, &number, sizeof(number));
+    put(pack, head, 1 + size);
+}
+
 /* The size of an element stands behind it, so that it is read from there: the last byte has the
- * lowest 7 bits. */
-static void end_element(struct listpack *pack, size_t size)
+ * lowest 7 bits. The element began at the offset `begin`. */
+static void end_element(struct listpack *pack, size_t begin)
 {
     char back[5];
     size_t at = sizeof(back);
+    size_t size = pack->size - begin;
     back[--at] = (char)(size & 0x7f);
     for (size >>= 7; size > 0; size >>= 7) {
         back[at] |= (char)0x80;
         back[--at] = (char)(size & 0x7f);
     }
-    buf_append(&pack->bytes, back + at, sizeof(back) - at);
+    put(pack, back + at, sizeof(back) - at);
     pack->count++;
 }
 
 static void put_number(struct listpack *pack, uint64_t value)
 {
+    const size_t begin = pack->size;
     if (value < 0x80) {
-        write_u8(&pack->bytes, (uint8_t)value);
-        end_element(pack, 1);
+        put_head(pack, (uint8_t)value, 0, 0);
     } else if (value <= INT16_MAX) {
-        write_u8(&pack->bytes, 0xf1);
-        write_u16(&pack->bytes, (uint16_t)value);
-        end_element(pack, 3);
+        put_head(pack, 0xf1, value, sizeof(uint16_t));
     } else {
-        write_u8(&pack->bytes, 0xf4);
-        write_u64(&pack->bytes, value);
-        end_element(pack, 9);
+        put_head(pack, 0xf4, value, sizeof(uint64_t));
     }
+    end_element(pack, begin);
 }
 
 static void put_text(struct listpack *pack, struct bytes value)
 {
-    size_t head = 1;
+    const size_t begin = pack->size;
     if (value.size < 0x40) {
-        write_u8(&pack->bytes, (uint8_t)(0x80 | value.size));
+        put_head(pack, (uint8_t)(0x80 | value.size), 0, 0);
     } else if (value.size < 0x1000) {
-        write_u8(&pack->bytes, (uint8_t)(0xe0 | value.size >> 8));
-        write_u8(&pack->bytes, (uint8_t)value.size);
-        head = 2;
+        put_head(pack, (uint8_t)(0xe0 | value.size >> 8), value.size, sizeof(uint8_t));
     } else {
-        write_u8(&pack->bytes, 0xf0);
-        write_u32(&pack->bytes, (uint32_t)value.size);
-        head = 5;
+        put_head(pack, 0xf0, value.size, sizeof(uint32_t));
     }
-    buf_append(&pack->bytes, value.data, value.size);
-    end_element(pack, head + value.size);
-}
-
-static void write_listpack(struct buf *out, const struct listpack *pack)
-{
-    enum { HEAD = 6, END = 1, COUNT_UNKNOWN = 0xffff };
-    const struct bytes bytes = buf_bytes(&pack->bytes);
-    rdb_write_length(out, HEAD + bytes.size + END);
-    write_u32(out, (uint32_t)(HEAD + bytes.size + END));
-    write_u16(out, pack->count < COUNT_UNKNOWN ? (uint16_t)pack->count : COUNT_UNKNOWN);
-    buf_append(out, bytes.data, bytes.size);
-    write_u8(out, 0xff);
-    out->failed = out->failed || pack->bytes.failed;
+    put(pack, value.data, value.size);
+    end_element(pack, begin);
 }
 
 /* The fields of a block are those of its master entry. */
@@ -125,21 +125,33 @@ static void put_entry(struct listpack *pack, struct stream_id master, struct str
     put_number(pack, pack->count - before);
 }
 
-static void write_block(struct buf *out, const struct stream *stream, size_t index)
+static struct listpack put_block(const struct rdb_step *step, const struct stream *stream,
+                                 size_t index)
 {
     const struct stream_block *block = stream_block_at(stream, index);
-    struct listpack pack = {0};
+    struct listpack pack = {.step = step};
     struct stream_cursor cursor = {.stream = stream, .block = index, .offset = block->run.start};
-    rdb_write_length(out, 2 * sizeof(uint64_t));
-    write_raw_id(out, block->base);
     put_master(&pack, block);
     for (uint32_t i = 0; i < block->run.count; i++) {
         struct stream_entry entry;
         (void)stream_next(&cursor, &entry);
         put_entry(&pack, block->base, &entry);
     }
-    write_listpack(out, &pack);
-    buf_deinit(&pack.bytes);
+    return pack;
+}
+
+static void write_block(const struct rdb_step *step, const struct stream *stream, size_t index)
+{
+    enum { HEAD = 6, END = 1, COUNT_UNKNOWN = 0xffff };
+    struct buf *out = step->out;
+    const struct listpack measured = put_block(NULL, stream, index);
+    rdb_write_length(out, 2 * sizeof(uint64_t));
+    write_raw_id(out, stream_block_at(stream, index)->base);
+    rdb_write_length(out, HEAD + measured.size + END);
+    write_u32(out, (uint32_t)(HEAD + measured.size + END));
+    write_u16(out, measured.count < COUNT_UNKNOWN ? (uint16_t)measured.count : COUNT_UNKNOWN);
+    (void)put_block(step, stream, index);
+    write_u8(out, 0xff);
 }
 
 /* ---- the whole, item by item ---- */
@@ -168,24 +180,24 @@ struct progress {
 static_assert(sizeof(struct progress) <= sizeof((struct rdb_record_writer){0}.state), "it fits");
 
 static enum stage write_next_block(struct progress *progress, const struct stream *stream,
-                                   struct buf *out)
+                                   const struct rdb_step *step)
 {
     if (progress->block < stream->length) {
-        write_block(out, stream, progress->block++);
+        write_block(step, stream, progress->block++);
         return STAGE_BLOCKS;
     }
-    rdb_write_length(out, stream->count);
-    write_id_lengths(out, stream->last_id);
-    write_id_lengths(out, stream_first_id(stream));
-    write_id_lengths(out, stream->max_deleted_id);
-    rdb_write_length(out, stream->entries_added);
-    rdb_write_length(out, groups_count(stream->groups));
+    rdb_write_length(step->out, stream->count);
+    write_id_lengths(step->out, stream->last_id);
+    write_id_lengths(step->out, stream_first_id(stream));
+    write_id_lengths(step->out, stream->max_deleted_id);
+    rdb_write_length(step->out, stream->entries_added);
+    rdb_write_length(step->out, groups_count(stream->groups));
     return STAGE_GROUP;
 }
 
 /* Writes some pending entries of the group, or of one consumer. False: there are no more. */
 static bool write_pending(struct progress *progress, const struct stream_group *group,
-                          const struct stream_consumer *consumer, struct buf *out)
+                          const struct stream_consumer *consumer, const struct rdb_step *step)
 {
     struct group_cursor cursor = group_pending_from(group, consumer, progress->next);
     struct group_pending pending;
@@ -194,10 +206,10 @@ static bool write_pending(struct progress *progress, const struct stream_group *
             progress->next = pending.id;
             return true;
         }
-        write_raw_id(out, pending.id);
+        write_raw_id(step->out, pending.id);
         if (consumer == NULL) {
-            write_u64(out, pending.delivered_ms);
-            rdb_write_length(out, pending.deliveries);
+            write_u64(step->out, pending.delivered_ms);
+            rdb_write_length(step->out, pending.deliveries);
         }
     }
     progress->next = STREAM_ID_MIN;
@@ -205,14 +217,14 @@ static bool write_pending(struct progress *progress, const struct stream_group *
 }
 
 static void write_consumer_head(const struct progress *progress, struct bytes name,
-                                const struct stream_consumer *consumer, struct buf *out)
+                                const struct stream_consumer *consumer, const struct rdb_step *step)
 {
-    rdb_write_string(out, name);
-    write_u64(out, consumer->seen_ms);
+    rdb_write_element(step->writer, name, step->out);
+    write_u64(step->out, consumer->seen_ms);
     if (progress->type >= RDB_STREAM_7_2) {
-        write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
+        write_u64(step->out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
     }
-    rdb_write_length(out, consumer->pending.count);
+    rdb_write_length(step->out, consumer->pending.count);
 }
 
 /* Before Redis 8.8, each pending entry needs a consumer. So released entries get one more. */
@@ -222,14 +234,14 @@ static bool needs_stand_in(const struct progress *progress, const struct stream_
 }
 
 static void write_stand_in(const struct progress *progress, const struct stream_group *group,
-                           struct buf *out)
+                           const struct rdb_step *step)
 {
     char name[sizeof("released-4294967295")] = "released";
     for (unsigned i = 2; group_find_consumer(group, bytes_of(name)) != NULL; i++) {
         (void)snprintf(name, sizeof(name), "released-%u", i);
     }
     const struct stream_consumer stand_in = {.pending.count = group->released_count};
-    write_consumer_head(progress, bytes_of(name), &stand_in, out);
+    write_consumer_head(progress, bytes_of(name), &stand_in, step);
 }
 
 static enum stage end_group(struct progress *progress)
@@ -241,13 +253,13 @@ static enum stage end_group(struct progress *progress)
 }
 
 static enum stage begin_released(struct progress *progress, const struct stream_group *group,
-                                 struct buf *out)
+                                 const struct rdb_step *step)
 {
     struct group_pending first;
     if (progress->type >= RDB_STREAM_8_8) {
-        rdb_write_length(out, group->released_count);
+        rdb_write_length(step->out, group->released_count);
     } else if (needs_stand_in(progress, group)) {
-        write_stand_in(progress, group, out);
+        write_stand_in(progress, group, step);
     }
     if (!group_first_released(group, &first)) {
         return end_group(progress);
@@ -257,13 +269,13 @@ static enum stage begin_released(struct progress *progress, const struct stream_
 }
 
 static enum stage write_released(struct progress *progress, const struct stream_group *group,
-                                 struct buf *out)
+                                 const struct rdb_step *step)
 {
     struct group_pending released;
     const bool found = group_find_pending(group, progress->next, &released);
     assert(found);
     for (unsigned count = 0; count < ITEMS_AT_ONCE; count++) {
-        write_raw_id(out, released.id);
+        write_raw_id(step->out, released.id);
         if (!group_next_released(group, &released)) {
             return end_group(progress);
         }
@@ -273,33 +285,34 @@ static enum stage write_released(struct progress *progress, const struct stream_
 }
 
 static enum stage write_of_group(struct progress *progress, const struct stream_group *group,
-                                 struct buf *out)
+                                 const struct rdb_step *step)
 {
     if (progress->stage == STAGE_GROUP) {
-        rdb_write_string(out, group_name(group));
-        write_id_lengths(out, group->last_id);
-        rdb_write_length(out, (uint64_t)group->entries_read);
-        rdb_write_length(out, group->pending.count);
+        rdb_write_element(step->writer, group_name(group), step->out);
+        write_id_lengths(step->out, group->last_id);
+        rdb_write_length(step->out, (uint64_t)group->entries_read);
+        rdb_write_length(step->out, group->pending.count);
         return STAGE_GROUP_PENDING;
     }
     if (progress->stage == STAGE_GROUP_PENDING) {
-        if (write_pending(progress, group, NULL, out)) {
+        if (write_pending(progress, group, NULL, step)) {
             return STAGE_GROUP_PENDING;
         }
-        rdb_write_length(out, group->consumer_count + (needs_stand_in(progress, group) ? 1u : 0u));
+        rdb_write_length(step->out,
+                         group->consumer_count + (needs_stand_in(progress, group) ? 1u : 0u));
         return STAGE_CONSUMER;
     }
     if (progress->stage == STAGE_RELEASED) {
-        return write_released(progress, group, out);
+        return write_released(progress, group, step);
     }
     if (progress->consumer == group->consumer_count) {
-        return begin_released(progress, group, out);
+        return begin_released(progress, group, step);
     }
     const struct stream_consumer *consumer = group_consumer_at(group, progress->consumer);
     if (progress->stage == STAGE_CONSUMER) {
-        write_consumer_head(progress, consumer_name(consumer), consumer, out);
+        write_consumer_head(progress, consumer_name(consumer), consumer, step);
     }
-    if (write_pending(progress, group, consumer, out)) {
+    if (write_pending(progress, group, consumer, step)) {
         return STAGE_CONSUMER_PENDING;
     }
     progress->consumer++;
@@ -308,30 +321,30 @@ static enum stage write_of_group(struct progress *progress, const struct stream_
 
 /* Writes the message's producer with all its messages, if this message is its oldest. */
 static void write_producer(const struct producers *producers, const struct sent_message *at,
-                           struct buf *out)
+                           const struct rdb_step *step)
 {
     struct sent_message message;
     const size_t count = producer_first(producers, at->producer, &message);
     if (!bytes_equal(message.iid, at->iid)) {
         return;
     }
-    rdb_write_string(out, message.producer);
-    rdb_write_length(out, count);
+    rdb_write_element(step->writer, message.producer, step->out);
+    rdb_write_length(step->out, count);
     do {
-        rdb_write_string(out, message.iid);
-        write_id_lengths(out, message.id);
+        rdb_write_element(step->writer, message.iid, step->out);
+        write_id_lengths(step->out, message.id);
     } while (producer_next(producers, &message));
 }
 
 static enum stage write_producers(struct progress *progress, const struct producers *producers,
-                                  struct buf *out)
+                                  const struct rdb_step *step)
 {
     const struct producers none = {.limits = PRODUCER_LIMITS_DEFAULT};
     producers = producers == NULL ? &none : producers;
     if (progress->stage != STAGE_MESSAGES) {
-        rdb_write_length(out, producers->limits.duration_s);
-        rdb_write_length(out, producers->limits.count_max);
-        rdb_write_length(out, producers->count);
+        rdb_write_length(step->out, producers->limits.duration_s);
+        rdb_write_length(step->out, producers->limits.count_max);
+        rdb_write_length(step->out, producers->count);
     }
     struct sent_message message;
     bool more = producers_seek(producers, progress->next, &message);
@@ -341,28 +354,28 @@ static enum stage write_producers(struct progress *progress, const struct produc
         if (count >= ITEMS_AT_ONCE && is_new_id) {
             return STAGE_MESSAGES;
         }
-        write_producer(producers, &message, out);
+        write_producer(producers, &message, step);
         more = producers_next(producers, &message);
     }
-    rdb_write_length(out, producers->added);
-    rdb_write_length(out, producers->duplicates);
+    rdb_write_length(step->out, producers->added);
+    rdb_write_length(step->out, producers->duplicates);
     return STAGE_END;
 }
 
 static enum stage write_item(struct progress *progress, const struct stream *stream,
-                             struct buf *out)
+                             const struct rdb_step *step)
 {
     if (progress->stage == STAGE_BEGIN) {
-        rdb_write_length(out, stream->length);
+        rdb_write_length(step->out, stream->length);
         return STAGE_BLOCKS;
     }
     if (progress->stage == STAGE_BLOCKS) {
-        return write_next_block(progress, stream, out);
+        return write_next_block(progress, stream, step);
     }
     if (progress->group < groups_count(stream->groups)) {
-        return write_of_group(progress, groups_at(stream->groups, progress->group), out);
+        return write_of_group(progress, groups_at(stream->groups, progress->group), step);
     }
-    return progress->type >= RDB_STREAM_8_6 ? write_producers(progress, stream->producers, out)
+    return progress->type >= RDB_STREAM_8_6 ? write_producers(progress, stream->producers, step)
                                             : STAGE_END;
 }
 
@@ -372,9 +385,9 @@ static bool write_some(struct rdb_record_writer *writer, const struct object *ob
     struct progress progress;
     memcpy(&progress, writer->state, sizeof(progress));
     progress.type = writer->type;
-    const size_t before = buf_size(out);
-    while (progress.stage != STAGE_END && buf_size(out) - before < budget) {
-        progress.stage = write_item(&progress, object_stream(object), out);
+    const struct rdb_step step = {writer, out};
+    while (progress.stage != STAGE_END && rdb_step_size(writer, out) < budget) {
+        progress.stage = write_item(&progress, object_stream(object), &step);
     }
     memcpy(writer->state, &progress, sizeof(progress));
     return progress.stage == STAGE_END;

@@ -115,18 +115,20 @@ static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
 
 static void write_scored(void *context, struct bytes member, struct bytes held)
 {
+    const struct rdb_step *step = context;
     const double score = zset_held_score(held);
     uint64_t bits;
     memcpy(&bits, &score, sizeof(bits));
-    rdb_write_string(context, member);
-    write_u64(context, bits);
+    rdb_write_element(step->writer, member, step->out);
+    write_u64(step->out, bits);
 }
 
 static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
                        struct buf *out)
 {
+    struct rdb_step step = {writer, out};
     const size_t count = object_elements_within(object, budget);
-    writer->cursor = zset_scan(object, writer->cursor, count, write_scored, out);
+    writer->cursor = zset_scan(object, writer->cursor, count, write_scored, &step);
     return writer->cursor == 0;
 }
 
