@@ -380,6 +380,7 @@
     X(ft_list)                                                                                     \
     X(ft_search)                                                                                   \
     X(ft_tagvals)                                                                                  \
+    X(torc_ft_compare)                                                                             \
     X(torc_ft_delete)                                                                              \
     X(torc_ft_part)                                                                                \
     X(function_delete)                                                                             \

@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/config/version.h"
 #include "node/core/peers.h"
+#include "node/export/definitions_rdb.h"
 #include "node/os/clock.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/client/client_index.h"
@@ -11,6 +12,7 @@
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/coverage.h"
 #include "node/requests/machine/join.h"
+#include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/requests/replies/replies.h"
@@ -69,9 +71,9 @@ struct export
     size_t source_count;
     struct source *within; /* the source of which half a record was sent; NULL = none */
     enum stage stage;
-    struct buf libraries; /* their records, until the header is sent */
-    uint16_t version;     /* the lowest RDB version that has all that was surveyed */
-    bool has_advanced;    /* the survey of some node, in this round */
+    struct buf preamble; /* definitions and libraries, until the header is sent */
+    uint16_t version;    /* the lowest RDB version that has all that was surveyed */
+    bool has_advanced;   /* the survey of some node, in this round */
     uint64_t crc;
     uint64_t size;                              /* of the file so far */
     uint64_t started_ms, asked_ms, moved_ms;    /* monotonic clock */
@@ -242,7 +244,7 @@ static struct async_reply *destroy(struct export *export)
     end_attempt(export);
     ev_timer_stop(export->join.worker->loop, &export->timer);
     export->connection->session.export = NULL;
-    buf_deinit(&export->libraries);
+    buf_deinit(&export->preamble);
     free(export);
     return reply;
 }
@@ -257,17 +259,21 @@ static void append(struct export *export, struct buf *bytes)
     replies_tell(export->connection, bytes);
 }
 
-/* Sends the line that precedes the file, and reads the functions just before the cut. */
+/* Sends the line that precedes the file, and reads the settings just before the cut. */
 static void send_beginning(struct export *export)
 {
     const struct settings *settings = node_settings(export->join.worker->node);
     struct buf line = {0};
-    libraries_write_rdb(settings, &export->libraries);
+    if (!has_option(export, EXPORT_FUNCTIONS_ONLY)) {
+        (void)definitions_write_rdb(settings, export->view->groups, &export->preamble);
+    }
+    const size_t without_libraries = buf_size(&export->preamble);
+    libraries_write_rdb(settings, &export->preamble);
     settings_release(settings);
     buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->mark);
     replies_tell(export->connection, &line);
-    export->version =
-        buf_size(&export->libraries) > 0 ? RDB_VERSION_OF_REDIS_7_0 : RDB_VERSION_OF_REDIS_4_0;
+    export->version = buf_size(&export->preamble) > without_libraries ? RDB_VERSION_OF_REDIS_7_0
+                                                                      : RDB_VERSION_OF_REDIS_4_0;
     export->stage = STAGE_SURVEY;
 }
 
@@ -278,7 +284,7 @@ static void send_header(struct export *export)
                                                  .torc_version = TORC_VERSION,
                                                  .created_s = clock_wall_ms() / 1000});
     append(export, &head);
-    append(export, &export->libraries);
+    append(export, &export->preamble);
     export->stage = STAGE_READ;
     export->moved_ms = clock_monotonic_ms();
 }
@@ -353,6 +359,9 @@ static const char *find_sources(struct export *export)
     struct recipients all = {.node = worker->node, .view = view, .scope = TO_ALL_UP};
     if (!worker_is_current(worker)) {
         return "this node has lost contact with the others";
+    }
+    if (node_lacks_settings(worker->node)) {
+        return "this node does not have the settings of the cluster yet";
     }
     if (has_option(export, EXPORT_FUNCTIONS_ONLY)) {
         return NULL;

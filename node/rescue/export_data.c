@@ -232,8 +232,12 @@ static void find_state(struct data_export *export)
     for (size_t i = 0; i < export->count; i++) {
         const struct stopped_node *node = export->sources[i];
         const struct view *view = node->state_error == TORC_OK ? node->state.view : NULL;
-        if (view != NULL && !view->outline && is_of_cluster(export, &view->cluster_id) &&
-            view->persistence.on_epoch == node->owner.on_epoch &&
+        const bool counts =
+            view != NULL && !view->outline && is_of_cluster(export, &view->cluster_id);
+        if (counts && (output->newest_view == NULL || view->epoch > output->newest_view->epoch)) {
+            output->newest_view = view;
+        }
+        if (counts && view->persistence.on_epoch == node->owner.on_epoch &&
             offline_view_is_current(view, export->nodes, export->count) &&
             (output->view == NULL || view->epoch > output->view->epoch)) {
             output->view = view;

@@ -103,12 +103,25 @@ static bool report_keys(const struct rdb_output *output)
         printf("%-9s unfinished transactions in %u slots, whose decisions are in missing slots\n",
                "left out", counts->undecided);
     }
+    return has_guessed;
+}
+
+static void report_definitions(const struct rdb_output *output)
+{
+    const struct definition_counts *counts = &output->counts.definitions;
     if (output->settings == NULL) {
         printf("%-9s none: no sound " SETTINGS_FILE_NAME " was found\n", "functions");
+        printf("%-9s none: no sound " SETTINGS_FILE_NAME " was found\n", "indexes");
     } else {
         printf("%-9s %zu\n", "functions", library_totals_of(output->settings).functions);
+        printf("%-9s %zu, with %zu %s\n", "indexes", counts->indexes, counts->aliases,
+               counts->aliases == 1 ? "alias" : "aliases");
     }
-    return has_guessed;
+    if (output->newest_view == NULL) {
+        printf("%-9s none: no sound " STATE_FILE_NAME " was found\n", "groups");
+    } else {
+        printf("%-9s %zu\n", "groups", counts->groups);
+    }
 }
 
 enum export_outcome export_report(const struct rdb_output *output, const struct offline_plan *plan,
@@ -126,10 +139,8 @@ enum export_outcome export_report(const struct rdb_output *output, const struct 
     rdb_name_readers(output->header.version, output->counts.modules, readers);
     printf("%-9s %s: %" PRIu64 " keys, %" PRIu64 " bytes, for %s\n", "written", output->file.path,
            output->counts.keys, output->counts.bytes, readers);
-    if (output->counts.lost_flags > 0) {
-        printf("%-9s %" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", "changed", output->counts.lost_flags);
-    }
     bool is_outdated = report_keys(output);
+    report_definitions(output);
     report_current(plan);
     for (size_t node = 0; node < count; node++) {
         for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {

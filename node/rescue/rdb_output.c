@@ -7,8 +7,8 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/scripts/library_set.h"
 #include "node/store/keys/databases.h"
-#include "node/store/keys/item.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_property.h"
 #include "rdb/rdb_string.h"
 
 #include <assert.h>
@@ -60,7 +60,22 @@ static void write_key(struct rdb_output *output, struct keyspace *keys, const st
         writer.version > output->header.version ? writer.version : output->header.version;
     rdb_modules_add(&output->counts.modules, writer.type);
     output->counts.keys++;
-    output->counts.lost_flags += object_item(object).client_flags != 0;
+}
+
+/* Says in the file what it lacks, because the operator who imports it may not see the report. */
+static void write_gaps(struct rdb_output *output)
+{
+    const unsigned missing = SLOT_COUNT - slot_set_count(&output->slots);
+    unsigned older = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        older += slot_set_has(&output->slots, slot) && slot_set_has(&output->outdated, slot);
+    }
+    if (missing > 0) {
+        rdb_write_number(&output->pending, RDB_PROPERTY_MISSING_SLOTS, missing);
+    }
+    if (older > 0) {
+        rdb_write_number(&output->pending, RDB_PROPERTY_OLDER_SLOTS, older);
+    }
 }
 
 /* The version is known only after the last key. So the header is written again, and the file is
@@ -69,7 +84,7 @@ static void write_ends(struct rdb_output *output)
 {
     struct buf *out = &output->pending;
     uint64_t crc = 0;
-    rdb_write_lost_flags(out, output->counts.lost_flags);
+    write_gaps(output);
     flush(output);
     rdb_write_header(out, &output->header);
     note_error(output,
@@ -221,6 +236,9 @@ void rdb_output_begin(struct rdb_output *output, bool is_first)
         .torc_version = TORC_VERSION,
         .created_s = clock_wall_ms() / 1000};
     rdb_write_header(&output->pending, &output->header);
+    const struct key_groups *groups =
+        output->newest_view == NULL ? NULL : output->newest_view->groups;
+    output->counts.definitions = definitions_write_rdb(output->settings, groups, &output->pending);
     libraries_write_rdb(output->settings, &output->pending);
 }
 

@@ -19,6 +19,7 @@
 
 #include "base/new_file.h"
 #include "node/core/worker.h"
+#include "node/export/definitions_rdb.h"
 #include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_write.h"
 #include "ring/slot_set.h"
@@ -27,7 +28,7 @@
 struct rdb_output_counts {
     uint64_t keys, bytes;
     struct rdb_modules modules;
-    uint64_t lost_flags;    /* see rdb_write_lost_flags */
+    struct definition_counts definitions;
     uint64_t stale_keys;    /* left out, because their copy in another slot counts */
     uint64_t doubtful_keys; /* likewise, but by a guess */
     unsigned prepared;      /* slots with a prepared transaction */
@@ -40,7 +41,8 @@ struct rdb_output {
     struct worker *helper;
     enum rdb_family family;
     const struct view *view;         /* for its key groups; borrowed; NULL = not known */
-    const struct settings *settings; /* for its functions; borrowed; NULL = none */
+    const struct view *newest_view;  /* the file gets its groups; `view`, or an outdated one */
+    const struct settings *settings; /* for its functions and indexes; borrowed; NULL = none */
     struct slot_set outdated;        /* slots that are missing, or older than the view */
 
     struct rdb_output_counts counts;

@@ -74,9 +74,6 @@ static void write_file(struct rdb_output *output, struct reply_writer *reply)
         snprintf(text, sizeof(text), "%s has %" PRIu64 " keys of %u slots; %u slots are missing",
                  path, output->counts.keys, slot_count, SLOT_COUNT - slot_count);
         log_info(&node->log, "%s", text);
-        if (output->counts.lost_flags > 0) {
-            log_warning(&node->log, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT, output->counts.lost_flags);
-        }
         reply_bulk(reply, bytes_of(text));
     }
     rdb_output_close(output);
@@ -89,7 +86,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     struct rdb_output *output = &rescue->output;
     struct reply_writer reply = {.out = &rescue->reply->bytes, .protocol = 2};
     output->helper = helper;
-    output->view = node_view(helper->node);
+    output->view = output->newest_view = node_view(helper->node);
     output->settings = node_settings(helper->node);
     if (output->view == NULL) {
         reply_error(&reply, CALL_NOT_JOINED);

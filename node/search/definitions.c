@@ -38,6 +38,16 @@ struct bytes definition_name(struct bytes setting)
     return skip_parts(setting, 3);
 }
 
+unsigned definition_database(struct bytes setting)
+{
+    const struct bytes rest = skip_parts(setting, 1);
+    unsigned database = 0;
+    for (size_t i = 0; i < rest.size && rest.data[i] != ':'; i++) {
+        database = database * 10 + (unsigned)(rest.data[i] - '0');
+    }
+    return database;
+}
+
 struct setting_range definitions_of_all(const struct settings *settings)
 {
     return settings_with_prefix(settings, BYTES_LITERAL(SETTING_SEARCH));

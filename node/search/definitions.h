@@ -23,9 +23,10 @@ struct setting_name {
 /* The name of the setting, in *room. `name` has at most SCHEMA_ARGUMENT_SIZE_MAX bytes. */
 struct bytes definition_setting(struct setting_name *room, enum definition_kind kind,
                                 unsigned database, struct bytes name);
-/* These two take the name of a setting of search. */
+/* These three take the name of a setting of search. */
 bool definition_is_index(struct bytes setting);
 struct bytes definition_name(struct bytes setting);
+unsigned definition_database(struct bytes setting);
 
 /* Results below are borrowed from `settings`, which may be NULL. */
 struct setting_range definitions_of_all(const struct settings *settings);

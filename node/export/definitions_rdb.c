@@ -1,0 +1,54 @@
+#include "node/export/definitions_rdb.h"
+
+#include "node/search/definitions.h"
+#include "rdb/rdb_property.h"
+
+#include <string.h>
+
+static void write_group(const struct key_groups *groups, const struct group_prefix *first,
+                        struct buf *out)
+{
+    struct buf prefixes = {0};
+    for (size_t i = 0; i < groups->in_force; i++) {
+        if (strcmp(groups->prefixes[i].name, first->name) == 0) {
+            write_bytes16(&prefixes, group_prefix_text(&groups->prefixes[i]));
+        }
+    }
+    rdb_write_definition(out, &(struct rdb_definition){.kind = RDB_DEFINITION_GROUP,
+                                                       .name = bytes_of(first->name),
+                                                       .keep = first->keep,
+                                                       .body = buf_bytes(&prefixes)});
+    out->failed = out->failed || prefixes.failed;
+    buf_deinit(&prefixes);
+}
+
+static void write_setting(const struct setting *setting, struct buf *out)
+{
+    const bool is_index = definition_is_index(setting->name);
+    rdb_write_definition(out, &(struct rdb_definition){
+                                  .kind = is_index ? RDB_DEFINITION_INDEX : RDB_DEFINITION_ALIAS,
+                                  .name = definition_name(setting->name),
+                                  .database = (uint16_t)definition_database(setting->name),
+                                  .body = setting->value});
+}
+
+struct definition_counts definitions_write_rdb(const struct settings *settings,
+                                               const struct key_groups *groups, struct buf *out)
+{
+    const struct setting_range all = definitions_of_all(settings);
+    const struct group_prefix *group = NULL;
+    struct definition_counts counts = {0};
+    while ((group = key_groups_after(groups, group)) != NULL) {
+        counts.groups++;
+    }
+    rdb_write_number(out, RDB_PROPERTY_DEFINITIONS, counts.groups + all.count);
+    while ((group = key_groups_after(groups, group)) != NULL) {
+        write_group(groups, group, out);
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        write_setting(&all.items[i], out);
+        counts.indexes += definition_is_index(all.items[i].name);
+    }
+    counts.aliases = all.count - counts.indexes;
+    return counts;
+}
