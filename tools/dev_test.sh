@@ -8,7 +8,7 @@
 
 # g++ and make: users' projects that link libtorc. xz and zstd: traces.
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
-    python3-{prometheus-client,pymemcache,selenium,yaml} xz-utils zstd libuv1-dev memcached libmemcached-tools
+    python3-{prometheus-client,pymemcache,selenium,yaml} xz-utils zstd lz4 libuv1-dev memcached libmemcached-tools
     git curl ca-certificates)
 PACKAGES_SLOW=(iproute2 less valgrind chromium chromium-driver)
 PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev) # not in the gate

@@ -1,8 +1,10 @@
 #include "client/import/backup.h"
 
 #include "client/import/load.h"
+#include "rdb/rdb_write.h"
 
 #include <glob.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -37,6 +39,27 @@ static bool has_later_commands(const char *folder, const struct input *input)
     return has;
 }
 
+/* What a file of Torc says that it lacks. */
+static void write_gaps(const struct input *input, const struct load_facts *facts, struct buf *out)
+{
+    if (facts->missing_slots > 0) {
+        buf_append_format(out,
+                          "warning: %s lacks the keys of %" PRIu64 " of the %d slots; to get them, "
+                          "import your last backup first, or the files of other nodes too, with "
+                          "--replace\n",
+                          input->name, facts->missing_slots, SLOT_COUNT);
+    }
+    if (facts->older_slots > 0) {
+        buf_append_format(out,
+                          "warning: in %s, %" PRIu64 " slots are older than the rest: they lack "
+                          "later writes, and may have keys that were deleted\n",
+                          input->name, facts->older_slots);
+    }
+    if (facts->lost_flags > 0) {
+        buf_append_format(out, "warning: %" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", facts->lost_flags);
+    }
+}
+
 void backup_write_warnings(const struct input *input, const struct load_facts *facts,
                            struct buf *out)
 {
@@ -52,6 +75,7 @@ void backup_write_warnings(const struct input *input, const struct load_facts *f
         buf_append_format(out, "warning: %s has later writes than %s; import that folder instead\n",
                           beside, input->name);
     }
+    write_gaps(input, facts, out);
     if (facts->is_shard) {
         buf_append_format(out,
                           "warning: %s is of a cluster, and has the keys of one primary; import "

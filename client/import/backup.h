@@ -9,6 +9,11 @@
 
 struct load_facts;
 
+/* For messages about a file that Torc has written. */
+#define BACKUP_LACKS_USERS "users, passwords and settings are not in the file"
+#define BACKUP_LACKS_DEFINITIONS                                                                   \
+    "key groups, indexes and aliases are not in the file, because a release before 0.4 wrote it"
+
 /* True if the file has the name of a part of an appendonlydir of Redis 7 or later. */
 bool backup_names_part(const char *path);
 /* Appends a line for each reason to think that keys or writes are missing from this file. */

@@ -32,12 +32,24 @@ static struct bytes usable_part(struct bytes prefix)
     return (struct bytes){prefix.data, size};
 }
 
+static bool overlaps_a_group(const struct key_groups *groups, struct bytes prefix)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        const struct bytes taken = group_prefix_text(&groups->prefixes[i]);
+        if (bytes_begin_with(prefix, taken) || bytes_begin_with(taken, prefix)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Groups must not overlap, so the shorter of two prefixes stays. */
-static void add_prefix(struct group_hints *hints, const char *program, struct bytes prefix)
+static void add_prefix(struct group_hints *hints, const struct key_groups *groups,
+                       const char *program, struct bytes prefix)
 {
     size_t kept = 0;
     prefix = usable_part(prefix);
-    if (prefix.size == 0) {
+    if (prefix.size == 0 || overlaps_a_group(groups, prefix)) {
         return;
     }
     for (size_t i = 0; i < hints->count; i++) {
@@ -63,35 +75,39 @@ static void add_prefix(struct group_hints *hints, const char *program, struct by
     memcpy(hints->items[hints->count++].prefix, prefix.data, prefix.size);
 }
 
-static void add_program(struct group_hints *hints, const struct program *program, struct bytes key)
+static void add_program(struct group_hints *hints, const struct key_groups *groups,
+                        const struct program *program, struct bytes key)
 {
     for (size_t i = 0; i < PROGRAM_PREFIXES_MAX && program->prefixes[i] != NULL; i++) {
-        add_prefix(hints, program->name, bytes_of(program->prefixes[i]));
+        add_prefix(hints, groups, program->name, bytes_of(program->prefixes[i]));
     }
     const size_t skipped = strlen(CELERY_BINDING);
     if (bytes_begin_with(key, BYTES_LITERAL(CELERY_BINDING)) &&
         memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* a pidbox has no jobs */
-        add_prefix(hints, program->name, (struct bytes){key.data + skipped, key.size - skipped});
+        add_prefix(hints, groups, program->name,
+                   (struct bytes){key.data + skipped, key.size - skipped});
     }
 }
 
-void group_hints_add(struct group_hints *hints, const struct rdb_record *key)
+void group_hints_add(struct group_hints *hints, const struct key_groups *groups,
+                     const struct rdb_record *key)
 {
     const struct bytes name = key->name;
-    if (name.size == 0 || key->expire_at_ms != 0) {
+    if (name.size == 0 || key->expire_at_ms != 0 ||
+        (groups != NULL && key_groups_find(groups, name) != NULL)) {
         return;
     }
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++) {
         if (name.data[0] == programs[i].mark[0] &&
             bytes_begin_with(name, bytes_of(programs[i].mark))) {
-            add_program(hints, &programs[i], name);
+            add_program(hints, groups, &programs[i], name);
             return;
         }
     }
     if (key->value_kind == RDB_KIND_LIST || key->value_kind == RDB_KIND_STREAM) {
         const char *colon = memchr(name.data, ':', name.size);
         const size_t size = colon != NULL ? (size_t)(colon - name.data) + 1 : name.size;
-        add_prefix(hints, NULL, (struct bytes){name.data, size});
+        add_prefix(hints, groups, NULL, (struct bytes){name.data, size});
     }
 }
 

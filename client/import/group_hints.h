@@ -6,6 +6,7 @@
 #define TORC_CLIENT_IMPORT_GROUP_HINTS_H
 
 #include "rdb/rdb_file.h"
+#include "ring/key_groups.h"
 
 #define GROUP_HINTS_MAX 64
 #define GROUP_HINT_PREFIX_SIZE_MAX 64 /* the limit of a key group's prefix */
@@ -22,7 +23,10 @@ struct group_hints {
     bool has_more;
 };
 
-void group_hints_add(struct group_hints *hints, const struct rdb_record *key);
+/* Suggests nothing for a key that is in one of `groups`, and no prefix that would overlap theirs.
+ * `groups` may be NULL. */
+void group_hints_add(struct group_hints *hints, const struct key_groups *groups,
+                     const struct rdb_record *key);
 /* Appends a heading and a shell command for each suggested group; nothing if there are no hints. */
 void group_hints_write(const struct group_hints *hints, struct buf *out);
 

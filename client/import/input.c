@@ -21,6 +21,7 @@
 #define MANIFEST_SIZE_MAX ((size_t)1024 * 1024)
 #define EXPANDER_SILENCE_MS 60000
 #define EXPANDER_POLL_MS 100
+#define VALKEY_ENVELOPE_SIZE 7 /* "VCS", its version, the codec, a zero, and the kind of stream */
 
 static int fail_reading(struct job *job, const char *name)
 {
@@ -42,13 +43,33 @@ static int add(struct inputs *inputs, struct job *job, const char *name, int fd)
     return TORC_OK;
 }
 
+/* With `rdbcompression lz4` or `zstd`, Valkey writes an envelope and then an ordinary frame. */
+static int find_compression(struct input *input, struct bytes beginning)
+{
+    if (!bytes_begin_with(beginning, BYTES_LITERAL("VCS")) ||
+        beginning.size < VALKEY_ENVELOPE_SIZE) {
+        input->compression = compression_of(beginning);
+        return TORC_OK;
+    }
+    input->envelope_size = VALKEY_ENVELOPE_SIZE;
+    input->compression = compression_of((struct bytes){beginning.data + VALKEY_ENVELOPE_SIZE,
+                                                       beginning.size - VALKEY_ENVELOPE_SIZE});
+    if (beginning.data[3] != 1 || input->compression == NULL) {
+        return job_fail(input->job, TORC_EUNSUPPORTED,
+                        "%s has a compression of Valkey that Torc does not know (version %u, codec "
+                        "%u), or is cut; save it with `rdbcompression yes`",
+                        input->name, (uint8_t)beginning.data[3], (uint8_t)beginning.data[4]);
+    }
+    return TORC_OK;
+}
+
 static int add_file(struct inputs *inputs, struct job *job, const char *path)
 {
     /* A named pipe is refused below, and must not block before that. */
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     const int result = fd < 0 ? fail_reading(job, path) : add(inputs, job, path, fd);
     struct stat status;
-    char magic[COMPRESSION_MAGIC_SIZE_MAX];
+    char magic[VALKEY_ENVELOPE_SIZE + COMPRESSION_MAGIC_SIZE_MAX];
     if (result != TORC_OK) {
         return result;
     }
@@ -62,9 +83,7 @@ static int add_file(struct inputs *inputs, struct job *job, const char *path)
     }
     inputs->items[inputs->count - 1].size = (uint64_t)status.st_size;
     inputs->items[inputs->count - 1].modified = status.st_mtim;
-    inputs->items[inputs->count - 1].compression =
-        compression_of((struct bytes){magic, (size_t)size});
-    return TORC_OK;
+    return find_compression(&inputs->items[inputs->count - 1], (struct bytes){magic, (size_t)size});
 }
 
 static int add_listed(struct inputs *inputs, struct job *job, const char *manifest)
@@ -205,7 +224,7 @@ int input_rewind(struct input *input)
     (void)stop_expanding(input);
     input_seek(input, 0);
     if (compression != NULL &&
-        (lseek(input->fd, 0, SEEK_SET) != 0 ||
+        (lseek(input->fd, input->envelope_size, SEEK_SET) < 0 ||
          expander_start(&input->expander, compression, input->fd) != TORC_OK)) {
         input->expander.pid = 0;
         return job_fail(input->job, TORC_EIO,

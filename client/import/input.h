@@ -19,6 +19,7 @@ struct input {
     uint64_t size;            /* of the file; raise it to read bytes that were appended later */
     struct timespec modified; /* when the file was opened */
     const struct compression *compression; /* NULL = none */
+    uint8_t envelope_size;                 /* bytes before the compressed data */
     struct expander expander;              /* the decompressor; pid 0 = not running */
     bool listed;                           /* a manifest lists the file, so it may be empty */
     struct buf window;

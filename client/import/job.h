@@ -14,6 +14,8 @@
  *      input           reads a file, or the files of an appendonlydir, and decompresses them
  *      backup          warns of a file that is only a part of a backup
  *      load            makes a pass over an input: first to check and count, then to copy
+ *      definitions     restores the key groups, indexes and aliases of a file of Torc
+ *      item_dump       the payload of RESTORE for a string with memcached's flags
  *      replay          executes the commands of an append-only file or a replication stream
  *      plain_command   rewrites commands that only a replica would accept
  *      refetch         fetches the keys of commands that cannot be replayed, or may be lost

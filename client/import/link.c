@@ -313,6 +313,12 @@ int link_next(struct link *link, redisReply **reply)
     return result;
 }
 
+bool reply_is_transient(const redisReply *reply)
+{
+    return reply_is_error(reply, "UNCERTAIN") || reply_is_error(reply, "CLUSTERDOWN") ||
+           reply_is_error(reply, "TRYAGAIN");
+}
+
 int link_fail_reply(struct link *link, const char *request, const redisReply *reply)
 {
     return job_fail(link->job, TORC_EREPLY, "%s refuses %s: %.300s", link->name, request,

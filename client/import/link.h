@@ -38,6 +38,8 @@ void link_close(struct link *link);
 void link_abort(struct link *link);
 /* True for the errors after which another connection may work. */
 bool link_is_broken(int error);
+/* True if the reply is an error about the cluster's state, not about the request. */
+bool reply_is_transient(const redisReply *reply);
 
 /* Queues a request. If memory runs out, link_send fails later. */
 void link_put(struct link *link, const struct bytes *argv, size_t argc);

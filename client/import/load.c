@@ -1,6 +1,7 @@
 #include "client/import/load.h"
 
 #include "client/import/backup.h"
+#include "client/import/item_dump.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
 #include "rdb/rdb_type.h"
@@ -10,25 +11,51 @@
 #include <stdio.h>
 #include <string.h>
 
+static int restore_item(struct pass *pass, uint64_t database, struct rdb_record key)
+{
+    struct buf payload = {0};
+    int result = item_dump_write(&key, &payload);
+    if (result == TORC_OK) {
+        key.value = buf_bytes(&payload);
+        result = target_restore(pass->target, database, &key, TARGET_WHOLE_PAYLOAD);
+    } else if (result == TORC_ECORRUPT) {
+        tally_leave_out(pass->tally, key.value_kind, "Bad data format",
+                        (struct tally_place){database, key.name});
+        result = TORC_OK;
+    } else {
+        result = job_fail_memory(pass->job);
+    }
+    buf_deinit(&payload);
+    return result;
+}
+
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
     const struct tally_place place = {database, key->name};
+    const bool is_of_module = key->value_kind == RDB_KIND_JSON || key->value_kind == RDB_KIND_BLOOM;
     char reason[RDB_FOREIGN_SIZE];
+    if (key->client_flags != 0 && !target_has_feature(pass->target, FEATURE_ITEMS)) {
+        tally_add_reason(pass->tally, "memcached's flags, which the cluster's release cannot store",
+                         place);
+        key->client_flags = 0;
+    }
+    const uint64_t payload_size = key->client_flags != 0 ? key->expanded + ITEM_DUMP_OVERHEAD_MAX
+                                                         : 1 + key->value.size + RDB_END_SIZE;
     if (key->expire_at_ms != 0 && !pass->holds_expiry && key->expire_at_ms < job_unix_ms()) {
         pass->tally->rows[key->value_kind].expired++;
     } else if (key->foreign) {
         rdb_name_foreign_value(key->type, version, key->value, reason);
         tally_leave_out(pass->tally, key->value_kind, reason, place);
-    } else if (!target_has_kind(pass->target, key->value_kind)) {
+    } else if (is_of_module && !target_has_feature(pass->target, FEATURE_MODULE_TYPES)) {
         tally_leave_out(pass->tally, key->value_kind,
                         "the type can be used once all nodes of the cluster run this release",
                         place);
-    } else if (1 + key->value.size + RDB_END_SIZE > (size_t)REQUEST_BULK_SIZE_MAX) {
+    } else if (payload_size > (uint64_t)REQUEST_BULK_SIZE_MAX) {
         tally_leave_out(pass->tally, key->value_kind, LOAD_TOO_LONG, place);
     } else if (pass->planning) {
         tally_add_planned(pass->tally, key);
         if (pass->hints != NULL) {
-            group_hints_add(pass->hints, key);
+            group_hints_add(pass->hints, pass->definitions->groups, key);
         }
         return target_check_database(pass->target, database);
     } else {
@@ -36,7 +63,8 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
             held_expiry_rewrite_key(&pass->holder, key, &version) != TORC_OK) {
             return job_fail_memory(pass->job);
         }
-        return target_restore(pass->target, database, key, version);
+        return key->client_flags != 0 ? restore_item(pass, database, *key)
+                                      : target_restore(pass->target, database, key, version);
     }
     return TORC_OK;
 }
@@ -47,44 +75,137 @@ int load_library(struct pass *pass, struct bytes text)
     return pass->planning ? TORC_OK : target_load_library(pass->target, text);
 }
 
-static void note_property(struct load_facts *facts, const struct rdb_record *property)
+/* ---- properties ---- */
+
+/* Dragonfly names a release of Redis first, and then its own. */
+static void note_writer(struct load_facts *facts, const struct rdb_record *property)
 {
-    const bool valkey = bytes_equal_nocase(property->name, "valkey-ver");
-    if (valkey || bytes_equal_nocase(property->name, "redis-ver")) {
+    static const struct {
+        const char *property, *name;
+    } writers[] = {{"redis-ver", "Redis"},
+                   {"valkey-ver", "Valkey"},
+                   {"df-ver", "Dragonfly"},
+                   {RDB_PROPERTY_VERSION, "Torc"}};
+    for (size_t i = 0; i < sizeof(writers) / sizeof(writers[0]); i++) {
+        if (!bytes_equal_nocase(property->name, writers[i].property)) {
+            continue;
+        }
         int size = 0;
         while ((size_t)size < property->value.size && size < LOAD_WRITER_SIZE / 2 &&
                isgraph((unsigned char)property->value.data[size])) {
             size++;
         }
-        (void)snprintf(facts->writer, sizeof(facts->writer), "%s %.*s", valkey ? "Valkey" : "Redis",
-                       size, property->value.data);
-    } else if (bytes_equal_nocase(property->name, "repl-stream-db") &&
-               !aof_parse_number(property->value, &facts->stream_database)) {
+        (void)snprintf(facts->writer, sizeof(facts->writer), "%s %.*s", writers[i].name, size,
+                       property->value.data);
+    }
+}
+
+static void note_foreign_property(struct pass *pass, struct load_facts *facts,
+                                  const struct rdb_record *property)
+{
+    if (bytes_equal_nocase(property->name, "repl-stream-db") &&
+        !aof_parse_number(property->value, &facts->stream_database)) {
         facts->stream_database = 0;
     } else if (bytes_equal_nocase(property->name, "aof-base")) {
         facts->is_aof_base = bytes_equal_nocase(property->value, "1");
     } else if (bytes_equal_nocase(property->name, "slot-info")) {
         facts->is_shard = true; /* Valkey's form of RDB_OPCODE_SLOT_SIZES */
+    } else if (bytes_equal_nocase(property->name, "keydb-subexpire-when")) {
+        tally_add_reason(pass->tally,
+                         "an expiry that EXPIREMEMBER of KeyDB has set; the member stays",
+                         (struct tally_place){0});
+    } else if (bytes_equal_nocase(property->name, "search-index")) {
+        tally_add_reason(pass->tally, "search indexes of Dragonfly: run FT.CREATE for each",
+                         (struct tally_place){0});
     }
+}
+
+/* NULL if the property is none of Torc's counts. */
+static uint64_t *find_count(struct load_facts *facts, struct bytes name)
+{
+    return bytes_equal_nocase(name, RDB_PROPERTY_MISSING_SLOTS) ? &facts->missing_slots
+           : bytes_equal_nocase(name, RDB_PROPERTY_OLDER_SLOTS) ? &facts->older_slots
+           : bytes_equal_nocase(name, RDB_PROPERTY_LOST_FLAGS)  ? &facts->lost_flags
+                                                                : NULL;
+}
+
+/* For TORC_ECORRUPT and TORC_ETOOBIG the caller sets the job's failure. */
+static int load_own_property(struct pass *pass, struct load_facts *facts,
+                             const struct rdb_record *property)
+{
+    struct rdb_definition definition;
+    uint64_t *count = find_count(facts, property->name);
+    struct bytes digits = property->value;
+    if (count != NULL) {
+        while (digits.size > 1 && digits.data[0] == '0') { /* rdb_write_lost_flags pads */
+            digits = (struct bytes){digits.data + 1, digits.size - 1};
+        }
+        return aof_parse_number(digits, count) ? TORC_OK : TORC_ECORRUPT;
+    }
+    int result = rdb_read_definition(property->name, property->value, &definition);
+    if (result == TORC_OK || result == TORC_EVERSION) {
+        const bool is_readable = result == TORC_OK;
+        result =
+            pass->planning ? target_check_database(pass->target, definition.database) : TORC_OK;
+        return pass->planning && result == TORC_OK
+                   ? definitions_add(pass->definitions, &definition, is_readable)
+                   : result;
+    }
+    if (result == TORC_ECORRUPT) {
+        return result;
+    }
+    if (bytes_equal_nocase(property->name, RDB_PROPERTY_VERSION)) {
+        facts->is_of_torc = true;
+    } else if (bytes_equal_nocase(property->name, RDB_PROPERTY_DEFINITIONS)) {
+        facts->has_definitions = true;
+    } else {
+        char reason[QUOTE_SIZE + 64], quoted[QUOTE_SIZE];
+        (void)snprintf(reason, sizeof(reason), "the AUX field %s, which this release does not know",
+                       job_quote(property->name, quoted));
+        tally_add_reason(pass->tally, reason, (struct tally_place){0});
+    }
+    return TORC_OK;
+}
+
+static int load_property(struct pass *pass, const struct input *input, struct load_facts *facts,
+                         const struct rdb_record *property)
+{
+    char quoted[QUOTE_SIZE];
+    note_writer(facts, property);
+    if (!bytes_begin_with(property->name, BYTES_LITERAL(RDB_PROPERTY_OF_TORC))) {
+        note_foreign_property(pass, facts, property);
+        return TORC_OK;
+    }
+    const int result = load_own_property(pass, facts, property);
+    if (result != TORC_ECORRUPT && result != TORC_ETOOBIG) {
+        return result;
+    }
+    return job_fail(input->job, result, "%s, byte %" PRIu64 ", AUX field %s: %s", input->name,
+                    input->offset, job_quote(property->name, quoted),
+                    result == TORC_ECORRUPT ? "the file is damaged"
+                                            : "the file defines more than a cluster can hold");
+}
+
+/* ---- records ---- */
+
+static void note_module_data(struct pass *pass, struct bytes value)
+{
+    char reason[RDB_FOREIGN_SIZE];
+    struct buf scratch = {0};
+    struct bytes index;
+    if (rdb_name_module_data(value, reason, &index, &scratch)) {
+        pass->tally->rows[RDB_KIND_MODULE].left_out++; /* but no key, so a switch may go on */
+        tally_add_reason(pass->tally, reason, (struct tally_place){0, index});
+    }
+    buf_deinit(&scratch);
 }
 
 static int load_record(struct pass *pass, const struct rdb_file *file, struct rdb_record *record)
 {
-    char reason[RDB_FOREIGN_SIZE];
     switch (record->kind) {
     case RDB_RECORD_KEY: return load_key(pass, file->database, record, file->version);
     case RDB_RECORD_LIBRARY: return load_library(pass, record->value);
-    case RDB_RECORD_PROPERTY:
-        if (bytes_equal_nocase(record->name, "keydb-subexpire-when")) {
-            tally_add_reason(pass->tally,
-                             "an expiry that EXPIREMEMBER of KeyDB has set; the member stays",
-                             (struct tally_place){0});
-        }
-        return TORC_OK;
-    case RDB_RECORD_MODULE_DATA:
-        rdb_name_foreign_value(RDB_MODULE, file->version, record->value, reason);
-        tally_leave_out(pass->tally, RDB_KIND_MODULE, reason, (struct tally_place){0});
-        return TORC_OK;
+    case RDB_RECORD_MODULE_DATA: note_module_data(pass, record->value); return TORC_OK;
     default: return TORC_OK;
     }
 }
@@ -108,10 +229,13 @@ static int fail_record(const struct input *input, const struct rdb_file *file,
         break;
     default: break;
     }
-    const bool named = record->kind == RDB_RECORD_KEY && record->name.size > 0;
+    const bool is_key = record->kind == RDB_RECORD_KEY;
+    const bool named = (is_key || record->kind == RDB_RECORD_PROPERTY) && record->name.size > 0;
     return job_fail(input->job, error, "%s, byte %" PRIu64 "%s%s: %s%s", input->name, input->offset,
-                    named ? ", key " : "", named ? job_quote(record->name, quoted) : "", foreign,
-                    what);
+                    !named   ? ""
+                    : is_key ? ", key "
+                             : ", AUX field ",
+                    named ? job_quote(record->name, quoted) : "", foreign, what);
 }
 
 static int next_record(struct input *input, struct rdb_file *file, struct rdb_record *record)
@@ -143,9 +267,8 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
         }
         facts->is_shard = facts->is_shard || record.type == RDB_OPCODE_SLOT_SIZES;
         if (record.kind == RDB_RECORD_PROPERTY) {
-            note_property(facts, &record);
-        }
-        if (record.kind != RDB_RECORD_LIBRARY || share != SHARE_OTHER_SHARD) {
+            result = load_property(pass, input, facts, &record);
+        } else if (record.kind != RDB_RECORD_LIBRARY || share != SHARE_OTHER_SHARD) {
             result = load_record(pass, &file, &record);
         }
         input_consume(input, record.size);

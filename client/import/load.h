@@ -18,6 +18,9 @@ struct load_facts {
     uint16_t version;              /* of the format */
     bool is_aof_base;              /* it is the first part of an appendonlydir */
     bool is_shard;                 /* a node of a cluster has written it */
+    bool is_of_torc;
+    bool has_definitions;                            /* or says that there were none */
+    uint64_t missing_slots, older_slots, lost_flags; /* see rdb_property.h */
 };
 
 /* When it returns 0, the cluster has answered every request. Sets the facts that the file states,

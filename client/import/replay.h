@@ -6,6 +6,7 @@
 #ifndef TORC_CLIENT_IMPORT_REPLAY_H
 #define TORC_CLIENT_IMPORT_REPLAY_H
 
+#include "client/import/definitions.h"
 #include "client/import/group_hints.h"
 #include "client/import/held_expiry.h"
 #include "client/import/input.h"
@@ -20,7 +21,8 @@ struct pass {
     bool planning;     /* only check and count */
     bool holds_expiry; /* commands will be replayed */
     struct holder holder;
-    struct group_hints *hints; /* while planning; NULL = none are wanted */
+    struct definitions *definitions; /* while planning */
+    struct group_hints *hints;       /* while planning; NULL = none are wanted */
 };
 
 /* Which part of the source an input covers. */

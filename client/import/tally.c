@@ -72,15 +72,19 @@ uint64_t tally_keys(const struct tally *tally)
     return keys;
 }
 
+void tally_write_row(const char *name, const struct tally_row *row, struct buf *out)
+{
+    if (row->taken + row->expired + row->left_out > 0) {
+        buf_append_format(out, "%-8s %12" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n", name, row->taken,
+                          row->expired, row->left_out);
+    }
+}
+
 void tally_write_rows(const struct tally *tally, const char *heading, struct buf *out)
 {
     buf_append_format(out, "%-8s %12s %12s %12s\n", "type", heading, "expired", "left out");
     for (enum rdb_kind kind = 0; kind < RDB_KIND_COUNT; kind++) {
-        const struct tally_row *row = &tally->rows[kind];
-        if (row->taken + row->expired + row->left_out > 0) {
-            buf_append_format(out, "%-8s %12" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n",
-                              rdb_kind_name(kind), row->taken, row->expired, row->left_out);
-        }
+        tally_write_row(rdb_kind_name(kind), &tally->rows[kind], out);
     }
     if (tally->commands > 0) {
         buf_append_format(out, "%-8s %12" PRIu64 "\n", "commands", tally->commands);

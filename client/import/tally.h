@@ -47,6 +47,8 @@ void tally_add_reason(struct tally *tally, const char *reason, struct tally_plac
 /* The number of keys taken, without libraries. */
 uint64_t tally_keys(const struct tally *tally);
 
+/* Appends a line of the table, unless all its numbers are 0. */
+void tally_write_row(const char *name, const struct tally_row *row, struct buf *out);
 /* Appends the table of types. `heading` is the title of the first numeric column. */
 void tally_write_rows(const struct tally *tally, const char *heading, struct buf *out);
 /* Appends a line for each reason; each line begins with `word`. */

@@ -7,7 +7,6 @@
 #include "client/rules/topology.h"
 #include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
-#include "ring/feature_level.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -291,10 +290,9 @@ static int renew_queries(struct target *target)
     return target_open_link(target, &target->queries);
 }
 
-bool target_has_kind(const struct target *target, enum rdb_kind kind)
+bool target_has_feature(const struct target *target, enum feature feature)
 {
-    return (kind != RDB_KIND_JSON && kind != RDB_KIND_BLOOM) ||
-           level_has(target->newest->level, FEATURE_MODULE_TYPES);
+    return level_has(target->newest->level, feature);
 }
 
 const struct command_keys *target_find_command(const struct target *target,
@@ -382,13 +380,6 @@ int target_empty(struct target *target)
 
 /* ---- replies ---- */
 
-/* True if the error is about the cluster's state, not about the request. */
-static bool is_transient(const redisReply *reply)
-{
-    return reply_is_error(reply, "UNCERTAIN") || reply_is_error(reply, "CLUSTERDOWN") ||
-           reply_is_error(reply, "TRYAGAIN");
-}
-
 static void handle_value_reply(struct target *target, const struct lane *lane,
                                const struct note *note, const redisReply *reply)
 {
@@ -403,7 +394,7 @@ static void handle_value_reply(struct target *target, const struct lane *lane,
     } else if (reply_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
         tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
     } else {
-        note_refusal(target, is_transient(reply));
+        note_refusal(target, reply_is_transient(reply));
         (void)job_fail(target->options.job, TORC_EREPLY,
                        "%s refuses %s in database %" PRIu64 ": %.300s", lane->link.name,
                        key ? job_quote(place.key, quoted) : "a library", note->database,
@@ -420,7 +411,7 @@ static void handle_command_reply(struct target *target, const struct note *note,
     for (size_t i = 0; i < (many ? reply->elements : 1); i++) {
         const redisReply *part = many ? reply->element[i] : reply;
         if (part->type == REDIS_REPLY_ERROR) {
-            note_refusal(target, is_transient(part));
+            note_refusal(target, reply_is_transient(part));
             (void)job_fail(target->options.job, TORC_EREPLY,
                            "%s, byte %" PRIu64 ": the cluster refuses %s: %.300s", note->origin,
                            note->offset, job_quote(name, quoted), part->str);
@@ -602,6 +593,9 @@ static int end_request(struct target *target, struct lane *lane, struct note *no
 static int put_dump(struct target *target, struct lane *lane, const struct dumped_key *key)
 {
     struct buf *out = &lane->link.out;
+    if (key->version == TARGET_WHOLE_PAYLOAD) {
+        return put_arguments(target, lane, &key->value, 1);
+    }
     put_head(out, '$', 1 + key->value.size + RDB_END_SIZE);
     write_u8(out, key->type);
     const int result = put_bytes(target, lane, key->value);

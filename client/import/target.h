@@ -18,6 +18,7 @@
 #include "client/import/link.h"
 #include "client/import/tally.h"
 #include "client/rules/command_table.h"
+#include "ring/feature_level.h"
 #include "ring/view.h"
 
 struct target;
@@ -49,8 +50,8 @@ int target_reconnect(struct target *target) TORC_MUST_USE;
 
 /* Opens an extra connection to any node that is up. Call link_close in any case. */
 int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
-/* False while some node runs a release that cannot store values of this kind. */
-bool target_has_kind(const struct target *target, enum rdb_kind kind);
+/* False while some node runs a release that lacks the feature. */
+bool target_has_feature(const struct target *target, enum feature feature);
 /* NULL if the cluster does not have the command. */
 const struct command_keys *target_find_command(const struct target *target,
                                                const struct bytes *argv, size_t argc);
@@ -67,6 +68,7 @@ int target_check_writes(struct target *target) TORC_MUST_USE;
 /* Deletes all keys and libraries. */
 int target_empty(struct target *target) TORC_MUST_USE;
 
+#define TARGET_WHOLE_PAYLOAD 0 /* as a version: key->value is all that RESTORE is to get */
 /* The arguments of target_restore, target_load_library and target_execute are borrowed until the
  * call returns. */
 int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,

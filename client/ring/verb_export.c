@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/new_file.h"
 #include "client/engine/clock.h"
+#include "client/import/backup.h"
 #include "client/ring/transfer.h"
 #include "client/ring/verb.h"
 #include "client/rules/reply.h"
@@ -22,6 +23,7 @@
 
 #define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end mark, or an error */
 #define WRITE_SIZE (256u * 1024)
+#define BEGINNING_SIZE 128 /* has the header, and the properties before the first definition */
 #define CHECKSUM_SIZE 8
 #define ATTEMPTS_MAX 3
 #define RETRY_PAUSE_MS 200
@@ -204,14 +206,29 @@ static int begin_again(struct transfer *transfer, struct download *download)
     return result;
 }
 
+/* Reads the header and the first properties. False: the file has no definitions. */
+static bool read_beginning(const struct download *download, struct rdb_file *file)
+{
+    char beginning[BEGINNING_SIZE];
+    const ssize_t size = pread(download->file.fd, beginning, sizeof(beginning), 0);
+    struct bytes rest = {beginning, size > 0 ? (size_t)size : 0};
+    struct rdb_record record;
+    while (rdb_file_next(file, rest, &record) == TORC_OK) {
+        if (record.kind == RDB_RECORD_PROPERTY &&
+            bytes_equal_nocase(record.name, RDB_PROPERTY_DEFINITIONS)) {
+            return true;
+        }
+        rest = (struct bytes){rest.data + record.size, rest.size - (size_t)record.size};
+    }
+    return false;
+}
+
 /* Says which servers load the file, and how to get a file for other servers. */
 static void show_result(struct transfer *transfer, const struct download *download)
 {
-    char header[RDB_HEADER_SIZE] = "";
     char size[CELL_SIZE], readers[RDB_READERS_SIZE];
     struct rdb_file file = {0};
-    (void)!pread(download->file.fd, header, sizeof(header), 0);
-    (void)!rdb_file_next(&file, (struct bytes){header, sizeof(header)}, &(struct rdb_record){0});
+    const bool has_definitions = read_beginning(download, &file);
     rdb_name_readers(file.version, download->modules, readers);
     cells_number(size, (double)download->job->done, 1024);
     transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
@@ -229,6 +246,11 @@ static void show_result(struct transfer *transfer, const struct download *downlo
     if (download->lost_flags > 0) {
         transfer_say(transfer, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", download->lost_flags);
     }
+    if (!has_definitions) {
+        transfer_say(transfer, BACKUP_LACKS_DEFINITIONS "\n");
+    }
+    transfer_say(transfer, BACKUP_LACKS_USERS
+                 "; to save the users, put the lines of ACL LIST into a file for --aclfile\n");
     rdb_file_deinit(&file);
 }
 

@@ -25,6 +25,7 @@ struct import {
     struct load_facts facts;
     struct tally plan;
     struct cluster_memory memory; /* when the plan was made */
+    struct definitions definitions;
     struct group_hints hints;
     struct pass pass; /* the pass that copies */
     bool scans;       /* the source forbids PSYNC */
@@ -104,14 +105,67 @@ static int make_plan(struct import *import)
                         .target = transfer->target,
                         .tally = &import->plan,
                         .planning = true,
+                        .definitions = &import->definitions,
                         .hints = import->request->dry_run ? &import->hints : NULL,
                         .holds_expiry = import->request->follow};
     int result = TORC_OK;
+    transfer_refresh_view(transfer);
+    definitions_init(&import->definitions, &transfer->job, session_view(transfer->session));
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
         result = load(import, &pass, i, &import->facts);
     }
     import->replays = import->request->follow || import->plan.commands > 0;
     return result;
+}
+
+static bool plan_has_keys(const struct import *import)
+{
+    return tally_keys(&import->plan) > 0 || import->plan.commands > 0;
+}
+
+/* A source that has nothing would not replace the functions and indexes, so they stay. */
+static bool flushes(const struct import *import)
+{
+    return import->request->flush &&
+           (plan_has_keys(import) || import->request->follow ||
+            import->plan.rows[RDB_KIND_LIBRARY].taken > 0 || import->definitions.count > 0);
+}
+
+static int plan_definitions(struct import *import)
+{
+    struct target *target = import->transfer.target;
+    struct link link = {0};
+    uint64_t keys = 0;
+    if (import->definitions.count == 0 && !flushes(import)) {
+        return TORC_OK;
+    }
+    const bool adds_groups = definitions_to_add(&import->definitions, RDB_DEFINITION_GROUP) > 0;
+    int result = adds_groups ? target_count_keys(target, &keys) : TORC_OK;
+    result = result == TORC_OK ? target_open_link(target, &link) : result;
+    if (result == TORC_OK) {
+        result = definitions_plan(&import->definitions, &link,
+                                  flushes(import) ? TARGET_FLUSHED
+                                  : keys > 0      ? TARGET_WITH_KEYS
+                                                  : TARGET_WITHOUT_KEYS);
+    }
+    link_close(&link);
+    return result;
+}
+
+static void write_tally(const struct import *import, bool is_plan, struct buf *text)
+{
+    const struct tally *tally = is_plan ? &import->plan : &import->transfer.tally;
+    const char *word = is_plan ? "to be left out:" : "left out:";
+    tally_write_rows(tally, is_plan ? "to copy" : "copied", text);
+    definitions_write_rows(&import->definitions, is_plan, text);
+    tally_write_reasons(tally, word, text);
+    definitions_write_reasons(&import->definitions, word, text);
+}
+
+static enum exit_code code_of(const struct import *import, const struct tally *tally)
+{
+    return tally->reason_count > 0 || definitions_are_left_out(&import->definitions) ? EXIT_PROBLEM
+                                                                                     : EXIT_WELL;
 }
 
 static bool largest_value_fits(const struct import *import)
@@ -137,12 +191,18 @@ static int show_plan(struct import *import)
     if (import->facts.writer[0] != '\0') {
         buf_append_format(&text, "written by %s\n", import->facts.writer);
     }
-    tally_write_rows(&import->plan, "to copy", &text);
-    tally_write_reasons(&import->plan, "to be left out:", &text);
+    if (import->facts.is_of_torc) {
+        buf_append_text(&text, BACKUP_LACKS_USERS "\n");
+        buf_append_text(&text, import->facts.has_definitions ? "" : BACKUP_LACKS_DEFINITIONS "\n");
+    }
+    write_tally(import, true, &text);
     cells_number(number, needed, 1024);
     buf_append_format(&text, "memory: about %s bytes with %zu %s%s", number, copies,
                       copies == 1 ? "copy" : "copies",
-                      import->plan.commands > 0 ? ", besides what the commands write" : "");
+                      import->plan.commands > 0 ? ", besides what the commands write"
+                      : definitions_to_add(&import->definitions, RDB_DEFINITION_INDEX) > 0
+                          ? ", besides the indexes"
+                          : "");
     if (isfinite(free_bytes)) {
         cells_number(number, free_bytes, 1024);
         buf_append_format(&text, "; the nodes have %s free%s", number,
@@ -162,12 +222,8 @@ static int show_plan(struct import *import)
         backup_write_warnings(&import->inputs.items[0], &import->facts, &text);
         transfer_warn(transfer, &text);
     }
+    transfer_warn(transfer, &import->definitions.dropped);
     return result;
-}
-
-static bool plan_has_keys(const struct import *import)
-{
-    return tally_keys(&import->plan) > 0 || import->plan.commands > 0;
 }
 
 static enum exit_code ask_operator(struct import *import, const char *question)
@@ -176,6 +232,16 @@ static enum exit_code ask_operator(struct import *import, const char *question)
     const enum exit_code code = confirm(import->transfer.session, question);
     job_hold_signals(true);
     return code;
+}
+
+static int check_rights(struct import *import)
+{
+    struct link link = {0};
+    int result = target_check_writes(import->transfer.target);
+    result = result == TORC_OK ? target_open_link(import->transfer.target, &link) : result;
+    result = result == TORC_OK ? definitions_check_rights(&import->definitions, &link) : result;
+    link_close(&link);
+    return result;
 }
 
 /* Refuses to delete the cluster's keys for an import that cannot replace them. Otherwise asks the
@@ -193,12 +259,13 @@ static enum exit_code confirm_flush(struct import *import, uint64_t keys)
             " keys and nothing is changed; to import anyway, send FLUSHALL first",
             fits ? "has no keys to copy" : "needs more memory than the cluster has", keys);
     }
-    if (target_check_writes(transfer->target) != TORC_OK) {
+    if (check_rights(import) != TORC_OK) {
         return session_refuse(transfer_fail(transfer, EXIT_REFUSED),
                               "nothing is changed; to import anyway, send FLUSHALL first");
     }
     (void)snprintf(question, sizeof(question),
-                   "Delete all %" PRIu64 " keys and all functions of the cluster?", keys);
+                   "Delete all %" PRIu64 " keys, and all functions and indexes of the cluster?",
+                   keys);
     return ask_operator(import, question);
 }
 
@@ -255,6 +322,13 @@ static enum exit_code check_again(struct import *import)
         code = input_check_unchanged(&import->inputs.items[i]) == TORC_OK ? code : EXIT_BAD_SOURCE;
     }
     transfer_refresh_view(transfer);
+    const struct view *view = session_view(transfer->session);
+    if (code == EXIT_WELL && definitions_to_add(&import->definitions, RDB_DEFINITION_GROUP) > 0 &&
+        (view->changing || key_groups_step(view->groups) != GROUPS_STEADY)) {
+        return session_refuse(EXIT_REFUSED,
+                              "the source's key groups cannot be added while the ring or a group "
+                              "changes, so nothing is changed; `watch` follows the change");
+    }
     if (code == EXIT_WELL && target_reopen(transfer->target) != TORC_OK) {
         code = EXIT_UNREACHABLE;
     }
@@ -265,16 +339,29 @@ static enum exit_code check_again(struct import *import)
 static enum exit_code empty_cluster(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
-    if (!plan_has_keys(import) && !import->request->follow &&
-        import->plan.rows[RDB_KIND_LIBRARY].taken == 0) {
-        return EXIT_WELL; /* nothing would replace the functions */
-    }
-    transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
+    transfer_say(transfer,
+                 "deleting the cluster's %" PRIu64 " keys, its functions and its indexes\n", keys);
     return target_empty(transfer->target) == TORC_OK ? EXIT_WELL
                                                      : transfer_fail(transfer, EXIT_UNFINISHED);
 }
 
 /* ---- writing ---- */
+
+/* Before the keys: then each key goes to its slot at once, and is indexed as it comes. */
+static int restore_definitions(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    struct link link;
+    if (import->definitions.count == 0) {
+        return TORC_OK;
+    }
+    job_begin(&transfer->job, NULL, 0);
+    int result = target_open_link(transfer->target, &link);
+    result = result == TORC_OK ? definitions_restore(&import->definitions, &link) : result;
+    link_close(&link);
+    result = result == TORC_OK ? transfer_watch(transfer, NULL) : result; /* for the new groups */
+    return result == TORC_OK ? target_reopen(transfer->target) : result;
+}
 
 /* After a lost node the snapshot is copied again, provided that its keys may overwrite existing
  * keys. */
@@ -411,8 +498,7 @@ static void show_summary(struct import *import, bool finished)
     struct buf text = {0};
     char duration[CELL_SIZE];
     cells_duration(duration, (double)(clock_now_ms() - transfer->begun_ms) / 1000);
-    tally_write_rows(&transfer->tally, "copied", &text);
-    tally_write_reasons(&transfer->tally, "left out:", &text);
+    write_tally(import, false, &text);
     buf_append_format(&text, "copied %" PRIu64 " keys in %s%s\n", tally_keys(&transfer->tally),
                       duration,
                       finished          ? ""
@@ -432,6 +518,7 @@ static enum exit_code write_all(struct import *import)
     struct transfer *transfer = &import->transfer;
     const struct import_request *request = import->request;
     int result = transfer_watch(transfer, NULL);
+    result = result == TORC_OK ? restore_definitions(import) : result;
     result = result == TORC_OK ? copy(import) : result;
     bool finished = false;
     if (result == TORC_OK && request->follow) {
@@ -454,9 +541,7 @@ static enum exit_code write_all(struct import *import)
     }
     finished = finished || result == TORC_OK;
     show_summary(import, finished);
-    return !finished                          ? EXIT_UNFINISHED
-           : transfer->tally.reason_count > 0 ? EXIT_PROBLEM
-                                              : EXIT_WELL;
+    return finished ? code_of(import, &transfer->tally) : EXIT_UNFINISHED;
 }
 
 static enum exit_code run(struct import *import)
@@ -472,17 +557,18 @@ static enum exit_code run(struct import *import)
     if (code != EXIT_WELL) {
         return code;
     }
-    if (make_plan(import) != TORC_OK || show_plan(import) != TORC_OK) {
+    if (make_plan(import) != TORC_OK || plan_definitions(import) != TORC_OK ||
+        show_plan(import) != TORC_OK) {
         return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
     }
     if (request->dry_run) {
         transfer_say(transfer, "dry run: nothing is changed\n");
-        return import->plan.reason_count > 0 ? EXIT_PROBLEM : EXIT_WELL;
+        return code_of(import, &import->plan);
     }
     uint64_t keys = 0;
     code = confirm_plan(import, &keys);
     code = code == EXIT_WELL ? check_again(import) : code;
-    code = code == EXIT_WELL && request->flush ? empty_cluster(import, keys) : code;
+    code = code == EXIT_WELL && flushes(import) ? empty_cluster(import, keys) : code;
     return code == EXIT_WELL ? write_all(import) : code;
 }
 
@@ -501,6 +587,7 @@ enum exit_code verb_import(struct session *session)
     code = code == EXIT_WELL ? run(&import) : code;
     transfer_deinit(&import.transfer);
     inputs_deinit(&import.inputs);
+    definitions_deinit(&import.definitions);
     holder_deinit(&import.pass.holder);
     return code;
 }

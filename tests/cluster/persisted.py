@@ -113,7 +113,7 @@ def fill(node, large=True):
     assert [reply for reply in replies if isinstance(reply, Exception)] == []
 
 
-def _value(raw, key):
+def value(raw, key):
     kind = raw.command("TYPE", key)
     if kind == b"hash":
         return pairs(raw.command("HGETALL", key)), raw.command("HPEXPIRETIME", key, "FIELDS", 2, "a", "b")
@@ -136,7 +136,7 @@ def contents(node):
             keys = raw.command("KEYS", "*")
             assert isinstance(keys, list), keys
             for key in keys:
-                found[database, key] = _value(raw, key), raw.command("PEXPIRETIME", key)
+                found[database, key] = value(raw, key), raw.command("PEXPIRETIME", key)
     return found
 
 

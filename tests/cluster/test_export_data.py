@@ -16,7 +16,7 @@ from disks import SmallDisk, run as run_tool
 from persisted import (MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, probe, start_all,
                        stop_all)
 from released import from_level
-from ring_tool import address, well
+from ring_tool import WELL, address, run, well
 from torc_cluster import NODE, PATIENCE, SLOT_COUNT, run_node, slot_of, wait_until
 
 COMPLETE, PARTIAL, FAILED, OUTDATED = range(4)
@@ -28,10 +28,16 @@ def export(path, *words):
     return run_node("--export-data", path, *(getattr(word, "state_dir", word) for word in words), limit=60)
 
 
-def load(cluster, path):
+def load(cluster, path, report=""):
+    """The import must warn of what the report of the export has named, and of nothing else."""
     ok(cluster[0], "FLUSHALL")
     ok(cluster[0], "FUNCTION", "FLUSH")
-    well(cluster, "import", path)
+    code, _, warnings = run(cluster, "import", path)
+    missing = sum(map(int, re.findall(r"^missing +(\d+) slots", report, re.MULTILINE)))
+    older = sum(map(int, re.findall(r"^older +(\d+) slots", report, re.MULTILINE)))
+    assert code == WELL and len(warnings.splitlines()) == (missing > 0) + (older > 0), warnings
+    assert not missing or f"lacks the keys of {missing} of the 16384 slots" in warnings
+    assert not older or f"{older} slots are older than the rest" in warnings
     return cluster[0]
 
 
@@ -40,7 +46,7 @@ def exported(cluster, tmp_path, *words, code=COMPLETE):
     path = tmp_path / "saved.rdb"
     found, text = export(path, "--replace", *words)
     assert found == code, text[-2000:]
-    return load(cluster, path), text
+    return load(cluster, path, text), text
 
 
 def missing_slots(text):
@@ -98,6 +104,8 @@ def test_the_files_of_a_release_are_exported(target, tmp_path, commit):
             assert contents(node) == sample_contents(folder), name
             assert ok(node, "FCALL", "answer", 0) == 42
             assert ("every write" in text) == (name.endswith("stop") or name.startswith("always")), text
+            assert ("groups    1" in text) == (folder / "node.state").exists(), text
+            assert [group[1] for group in ok(node, "TORC.GROUP", "LIST")] == [b"jobs"]
             assert listing(folder) == before
             (folder / "node.state").unlink(missing_ok=True)
 
@@ -361,7 +369,7 @@ def test_a_crash_during_a_change_of_groups_gives_each_key_once(new_cluster, targ
         path = tmp_path / "saved.rdb"
         code, text = export(path, "--replace", node)
         assert code == (OUTDATED if "doubtful" in text else COMPLETE) and "5000 keys," in text, text
-        assert ok(load(target, path), "MGET", *values) == list(values.values())
+        assert ok(load(target, path, text), "MGET", *values) == list(values.values())
         assert "doubtful" not in text or not (has_state and has_last_view)
 
 

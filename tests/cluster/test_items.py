@@ -97,7 +97,8 @@ def test_compression_is_no_write(new_cluster, tmp_path):
     compress_all(cluster)
     assert {key: fetch(cluster[1], key) for key in items} == items
     well(cluster, "check")
-    assert "27 memcached items" in well(cluster, "export", tmp_path / "dump.rdb")
+    well(cluster, "export", tmp_path / "dump.rdb")
+    assert (tmp_path / "dump.rdb").read_bytes().count(b"torc-flags") == 27
     assert ok(cluster[0], "COPY", "i:flags:3", "copy") == 1
     assert ask(cluster[0], storing("copy", "<", "prepend")) == b"STORED"
     assert ask(cluster[0], "md copy I") == b"HD"
@@ -198,12 +199,9 @@ def test_during_a_pause_gets_writes_nothing_and_its_token_is_safe(nodes):
     assert token != 0 and swap(primary, "key", token) == b"EXISTS"
 
 
-def test_an_export_says_that_flags_are_lost(nodes, tmp_path, control_program):
-    ok(nodes[0], "ITEM.SET", "no-flags", "text")
-    assert "flags" not in well(nodes, "export", tmp_path / "first.rdb").replace(str(tmp_path), "")
+def test_an_export_has_the_flags(nodes, tmp_path, control_program):
     items = fill(nodes[0])
-    said = well(nodes, "export", tmp_path / "dump.rdb")
-    assert "27 memcached items are plain strings in the file" in said
+    well(nodes, "export", tmp_path / "dump.rdb")
     with running_server(control_program, "--dir", tmp_path) as port, Raw(port) as redis:
         wait_until(lambda: redis.command("PING") == b"PONG")
         assert all(redis.command("GET", key) == item.value for key, item in items.items())
@@ -212,7 +210,7 @@ def test_an_export_says_that_flags_are_lost(nodes, tmp_path, control_program):
         assert redis.command("GET", "copy") == TEXT
     ok(nodes[0], "FLUSHALL")
     well(nodes, "import", tmp_path / "dump.rdb")
-    assert fetch(nodes[0], "i:flags:3")[:2] == (TEXT, 0)
+    assert all(fetch(nodes[0], key)[:2] == item[:2] for key, item in items.items())
 
 
 def test_a_change_of_key_groups(new_cluster):

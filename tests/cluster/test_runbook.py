@@ -8,9 +8,8 @@ import subprocess
 
 import pytest
 
-from data_samples import LIBRARY
-from persisted import (arguments, contents, data_files, fill, kill_all, ok, persisting, start, start_all,
-                       stop_all, wait_ready)
+from everything import FUNCTIONS, GROUPS, INDEXES, add_groups, contents, fill
+from persisted import arguments, data_files, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
 from released import COMMITS, released
 from ring_tool import address, run
 from torc_cluster import BUILD, PATIENCE, ROOT, slot_of, wait_until
@@ -90,11 +89,10 @@ def section(tmp_path):
 
 
 def filled(new_cluster, count, mode, *more, **options):
-    """A cluster, and its keys."""
+    """A cluster with one of everything, and its contents."""
     cluster = (persisting(new_cluster, count, mode, *more, **options) if mode
                else new_cluster(count, arguments(None, *more), **options))
-    wait_until(lambda: cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept")
-    fill(cluster[0], large=False)
+    fill(cluster[0])
     return cluster, contents(cluster[0])
 
 
@@ -143,8 +141,8 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
     survivor = cluster[2]
     with survivor.raw(direct=True) as raw:
         held = {(database, key): value for (database, key), value in written.items()
-                if raw.command("SELECT", database)
-                and raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))}
+                if database is None or raw.command("SELECT", database)
+                and raw.command("CLUSTER", "COUNTKEYSINSLOT", raw.command("CLUSTER", "KEYSLOT", key))}
     if mode:
         ok(survivor, "SAVE")
     ok(survivor, "CONFIG", "SET", "proxy-timeout-ms", 500)
@@ -155,15 +153,21 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
         node.kill()
     page.sees(survivor)
     assert "The majority is lost for good" in survivor.log()
-    assert f"has {len(held)} keys" in page.step() and 0 < len(held) < len(written)
+    said = page.step()
+    assert f"has {sum(database is not None for database, _ in held)} keys" in said and held != written
+    missing = re.search(r"(\d+) slots are missing", said)[1]
     page.names.update({"<pid>": survivor.process.pid, "/mnt/disk": cluster[0].state_dir})
     survivor.expected_to_end = True
     page.step()
     assert survivor.process.wait(60 * PATIENCE) == 0
     page.step() if mode else page.skip()
     new = page.machines["10.0.1.1"] = new_cluster(1)[0]
-    page.step() if mode else page.skip()
-    page.skip() if mode else page.step()
+    if mode:
+        assert "lacks the keys" not in page.step()
+        page.skip()
+    else:
+        page.skip()
+        assert f"warning: rescue.rdb lacks the keys of {missing} of the 16384 slots" in page.step()
     assert contents(new) == (written if mode else held) and ok(new, "FCALL", "answer", 0) == 42
     page.step()
     assert [path for node in cluster.nodes for path in node.state_dir.iterdir()] == []
@@ -194,6 +198,7 @@ def test_a_lone_node_loses_its_state_file(new_cluster, section, is_removed):
     page = section("If the node was alone", cluster)
     assert "The node will not start" in page.step(1, 0, 0)
     start_all(cluster)
+    add_groups(node)
     page.step()
     assert contents(node) == written and ok(node, "FCALL", "answer", 0) == 42
 
@@ -208,8 +213,8 @@ def test_a_damaged_settings_file(new_cluster, section, count):
     page.sees(cluster[0])
     page.step()
     start_all(cluster)
-    assert contents(cluster[0]) == written
     wait_until(lambda: (cluster[0].ask("FCALL", "answer", 0) == 42) == (count > 1))
+    assert contents(cluster[0]) == (written if count > 1 else {**written, FUNCTIONS: [], INDEXES: {}})
 
 
 def test_a_damaged_manifest(new_cluster, section):
@@ -255,7 +260,9 @@ def test_a_backup_is_restored(new_cluster, section, tmp_path):
     wait_until(lambda: run(cluster, "export", tmp_path / "backup.rdb")[0] == 0, 30)
     ok(cluster[0], "FLUSHDB")
     ok(cluster[0], "SET", "wrong", 1)
+    ok(cluster[0], "TORC.GROUP", "REMOVE", "jobs")
     before = contents(cluster[0])
+    assert before[GROUPS] != written[GROUPS] and before[INDEXES] != written[INDEXES]
     page.step()
     assert contents(cluster[0]) == before
     page.step()
