@@ -11,6 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#define DRAGONFLY_VERSION 9
+#define DRAGONFLY_BLOCK_SIZE 4096
+
 static int restore_item(struct pass *pass, uint64_t database, struct rdb_record key)
 {
     struct buf payload = {0};
@@ -110,6 +113,8 @@ static void note_foreign_property(struct pass *pass, struct load_facts *facts,
         facts->is_aof_base = bytes_equal_nocase(property->value, "1");
     } else if (bytes_equal_nocase(property->name, "slot-info")) {
         facts->is_shard = true; /* Valkey's form of RDB_OPCODE_SLOT_SIZES */
+    } else if (bytes_equal_nocase(property->name, "df-ver")) {
+        facts->is_of_dragonfly = true;
     } else if (bytes_equal_nocase(property->name, "keydb-subexpire-when")) {
         tally_add_reason(pass->tally,
                          "an expiry that EXPIREMEMBER of KeyDB has set; the member stays",
@@ -293,6 +298,17 @@ static int load_commands(struct pass *pass, struct input *input, bool is_of_redi
     return result == TORC_OK ? target_drain(pass->target) : result;
 }
 
+/* Dragonfly fills the last block of a file with any bytes. Its older releases do not name
+ * themselves. */
+static bool only_padding_follows(struct input *input, const struct load_facts *facts)
+{
+    return facts->is_of_dragonfly ||
+           (facts->version == DRAGONFLY_VERSION && input->compression == NULL &&
+            input->size % DRAGONFLY_BLOCK_SIZE == 0 &&
+            input->size - input->offset < DRAGONFLY_BLOCK_SIZE && input_want(input, 1) == TORC_OK &&
+            *buf_head(&input->window) != '*');
+}
+
 int load_input(struct pass *pass, struct input *input, enum share share, struct load_facts *facts)
 {
     job_begin(input->job, pass->planning ? "checking" : "copying", input->size);
@@ -305,8 +321,10 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     }
     const struct bytes beginning = buf_bytes(&input->window);
     bool is_of_redis_6 = !input->listed && !backup_names_part(input->name);
+    bool has_commands = true;
     if (rdb_file_begins(beginning)) {
         result = load_snapshot(pass, input, share, facts);
+        has_commands = result == TORC_OK && !only_padding_follows(input, facts);
         is_of_redis_6 = facts->version < RDB_VERSION_OF_REDIS_7_0;
     } else if (beginning.size > 0 && beginning.data[0] != '*' && beginning.data[0] != '#') {
         result = job_fail(input->job, TORC_ECORRUPT,
@@ -316,7 +334,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     } else {
         result = TORC_OK;
     }
-    result = result == TORC_OK ? load_commands(pass, input, is_of_redis_6) : result;
+    result = result == TORC_OK && has_commands ? load_commands(pass, input, is_of_redis_6) : result;
     buf_reset(&input->window, 0);
     return result;
 }

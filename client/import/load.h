@@ -18,7 +18,7 @@ struct load_facts {
     uint16_t version;              /* of the format */
     bool is_aof_base;              /* it is the first part of an appendonlydir */
     bool is_shard;                 /* a node of a cluster has written it */
-    bool is_of_torc;
+    bool is_of_torc, is_of_dragonfly;
     bool has_definitions;                            /* or says that there were none */
     uint64_t missing_slots, older_slots, lost_flags; /* see rdb_property.h */
 };

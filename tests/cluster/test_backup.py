@@ -286,6 +286,10 @@ def test_a_file_of_dragonfly(cluster, tmp_path):
         assert ask(raw, "HPEXPIRETIME hash FIELDS 2 a b") == [-1, 3_675_209_600_000]
         assert (ask(raw, "HMGET hash a b"), ask(raw, "JSON.GET doc")) == ([b"x", b"y"], b'{"a":[1]}')
         assert [ask(raw, f"ITEM.GET {key}")[2] for key in ("k", "sticky")] == [77, 0]
+    for records, padding in [(aux(b"df-ver", b"v1.30.0"), b"*"), (b"", b"\0")]:
+        path = rdb(tmp_path, records + KEY)
+        path.write_bytes(path.read_bytes().ljust(4096, padding))
+        assert "copied 1 keys" in well(cluster, "import", path, "--replace")
     for records, message in [(b"\x23\1k\1", "count-min sketches of Dragonfly"), (b"\xca\1a", "*.dfs")]:
         code, _, err = run(cluster, "import", rdb(tmp_path, records))
         assert code == BAD_SOURCE and message in err, err
