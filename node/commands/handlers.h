@@ -406,6 +406,7 @@
     X(exec)                                                                                        \
     X(torc_batch)                                                                                  \
     X(torc_look)                                                                                   \
+    X(torc_sizes)                                                                                  \
     X(torc_slots)                                                                                  \
     X(torc_pass)                                                                                   \
     X(torc_probe)                                                                                  \

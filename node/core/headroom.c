@@ -112,6 +112,18 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
     return refuse_unless(helper, could_fit(helper, size, kept), HEADROOM_ERROR);
 }
 
+bool headroom_reply_is_small(const struct node *node, uint64_t size)
+{
+    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    return limit == 0 || size <= limit / 100 * SMALL_PERCENT;
+}
+
+bool headroom_reply_is_too_large(const struct node *node, uint64_t size)
+{
+    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    return limit != 0 && size > limit;
+}
+
 bool headroom_is_used_up(struct node *node, uint64_t size)
 {
     ledger_grow(node, size);

@@ -104,6 +104,11 @@ bool headroom_count_step(struct node *node, struct slot *slot, const struct byte
                          size_t argc, int64_t grown) TORC_MUST_USE;
 /* The slot's transaction is committed or undone. */
 void headroom_end_steps(struct node *node, struct slot *slot);
+/* For a read over several slots, whose parts have `size` bytes of replies so far. Beyond what is
+ * small, it must be sized. It is refused if the whole is too large, as a read in one slot is. Any
+ * thread. */
+bool headroom_reply_is_small(const struct node *node, uint64_t size);
+bool headroom_reply_is_too_large(const struct node *node, uint64_t size);
 /* For small copies that add up, on any thread. True if the node is so far beyond its limit with
  * `size` more bytes that eviction does not keep up. */
 bool headroom_is_used_up(struct node *node, uint64_t size);

@@ -293,6 +293,7 @@ static void begin_execution(struct coordinator *self, bool shares_clock)
     self->has_lent = false;
     self->reply_bytes = 0;
     self->checked_bytes = 0;
+    self->round = (struct round_size){.admitted = self->round.admitted};
 }
 
 /* Slot lock held. */
@@ -580,6 +581,9 @@ static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
     }
     if (is_abandoned(self)) {
         return ABANDONED_ERROR;
+    }
+    if (self->round.is_too_large) {
+        return HEADROOM_ERROR;
     }
     if (open_script_is_killed(&self->scripts)) {
         return SCRIPT_KILLED;

@@ -43,6 +43,16 @@ enum help {
     HELP_DONE, /* the helper's result is in `state` or `decided` */
 };
 
+/* The replies to one round of a transaction that only reads. If they are large, they are first only
+ * counted, and the transaction restarts if they fit. So a refusal costs no keys. */
+struct round_size {
+    size_t awaited; /* steps; 0 between rounds */
+    size_t replies, bytes;
+    size_t admitted; /* bytes that need no sizing any more */
+    bool is_sizing;
+    bool is_too_large;
+};
+
 struct coordinator {
     struct task task;
     struct coordinator *next, *previous;
@@ -89,6 +99,7 @@ struct coordinator {
     bool is_long;         /* helpers do the work in the slots too */
     bool gives_way;       /* could continue at once, but yields to the worker's other work */
     unsigned attempts;
+    struct round_size round;
     struct script_progress scripts;
     enum help help;
     void (*long_work)(struct task *task, struct worker *helper, bool stopping);

@@ -134,7 +134,8 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
         if (self->state == PLAN_STEPS && self->is_long && !stopping && !step->asked &&
-            !step->is_executed && step->command == NULL && helper->headroom.refusal == NULL) {
+            !step->is_executed && buf_size(&step->request) == 0 && step->command == NULL &&
+            helper->headroom.refusal == NULL) {
             prepare_step(self, step, helper);
         }
     }

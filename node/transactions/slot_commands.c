@@ -512,7 +512,12 @@ void torc_transaction_steps_command(struct call *call)
     reply_array(call->reply, table.count + 1);
     for (size_t i = 0; i < table.count; i++) {
         const size_t before = buf_size(out);
-        votes = run_step(call, &steps[i], false, false) && votes;
+        if (headroom_reply_is_small(call->worker->node, before)) {
+            votes = run_step(call, &steps[i], false, false) && votes;
+        } else { /* only a helper can wait for memory */
+            reply_integer(call->reply, STEP_IS_LONG);
+            votes = false;
+        }
         results[i] = (struct step_result){(uint32_t)(buf_size(out) - before), VOTE_NO};
         may_free = may_free && steps[i].head.may_free;
         latest_us = steps[i].head.latest_us > latest_us ? steps[i].head.latest_us : latest_us;

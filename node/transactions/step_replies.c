@@ -55,8 +55,58 @@ static void take_times(struct coordinator *self, struct buf *reply)
     }
 }
 
+/* True if the round's replies exceed --memory, or if the plan would refuse them anyway: see
+ * long_work.c. */
+static bool is_too_large(const struct coordinator *self, const struct step *step)
+{
+    struct node *node = self->worker->node;
+    const size_t bytes = self->round.bytes;
+    if (headroom_reply_is_too_large(node, bytes) ||
+        bytes_begin_with(buf_bytes(&step->reply), BYTES_LITERAL("-OOM "))) {
+        return true;
+    }
+    if (!self->round.is_sizing || plan_copies(self->plan) == 0) {
+        return false;
+    }
+    const struct books books = ledger_books(node);
+    return !budget_could_fit(&books,
+                             (struct need){.account = ACCOUNT_COPIES,
+                                           .bytes = (int64_t)(plan_copies(self->plan) * bytes),
+                                           .spared = (int64_t)bytes});
+}
+
+/* May drop the step's reply: see struct round_size. */
+static void size_round(struct coordinator *self, struct step *step, size_t size)
+{
+    const struct node *node = self->worker->node;
+    struct round_size *round = &self->round;
+    if (round->awaited == 0) {
+        round->bytes = round->replies = 0;
+        for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
+            round->awaited += !at->replied;
+        }
+    }
+    assert(round->awaited > 0);
+    round->awaited--;
+    round->bytes += size;
+    round->replies++;
+    round->is_too_large = round->is_too_large || is_too_large(self, step);
+    round->is_sizing = round->is_sizing || (round->awaited > 0 && round->bytes > round->admitted &&
+                                            !headroom_reply_is_small(node, round->bytes));
+    if (round->is_sizing) {
+        buf_deinit(&step->reply);
+    }
+    if (round->is_too_large || (round->is_sizing && round->awaited == 0)) {
+        round->admitted = 2 * round->bytes; /* so that growing values cause few restarts */
+        self->lost = true;
+    }
+}
+
 static void count_reply(struct coordinator *self, struct step *step, size_t size)
 {
+    if (self->only_reads) {
+        size_round(self, step, size);
+    }
     step->replied = true;
     self->reply_bytes += size;
     self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;

@@ -148,12 +148,24 @@ static void ask(struct coordinator *self, struct step *step, enum step_votes vot
     }
 }
 
+/* True if another step may join the `sent` ones. Helpers write long replies faster than they are
+ * taken, so a read has only a small amount under way, judged by the round's replies so far. */
+static bool has_room_for_step(const struct coordinator *self, size_t sent)
+{
+    const struct round_size *round = &self->round;
+    const size_t expected = round->awaited == 0 ? SIZE_MAX : round->bytes / round->replies * sent;
+    return !self->is_long || !self->only_reads || sent == 0 ||
+           headroom_reply_is_small(self->worker->node, expected);
+}
+
 static bool ask_all(struct coordinator *self, enum step_votes votes)
 {
     bool all = true;
+    size_t sent = 0;
     for (struct step *step = plan_steps(self->plan); step != NULL && !self->lost;
          step = step->next) {
-        if (!step->asked) {
+        if (!step->asked && has_room_for_step(self, sent)) {
+            sent++;
             ask(self, step, votes, votes != VOTES_LATER);
         }
         all = all && step->replied;

@@ -2,26 +2,22 @@
 #include "node/requests/machine/coverage.h"
 
 #include "base/error.h"
-#include "node/bus/broadcast.h"
+#include "node/commands/repeated_keys.h"
 #include "node/core/helpers.h"
-#include "node/core/peers.h"
 #include "node/core/prefetch.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/fanout/bundle.h"
+#include "node/requests/fanout/gather_state.h"
 #include "node/requests/fanout/large_copy.h"
-#include "node/requests/fanout/reply_merge.h"
-#include "node/requests/fanout/scan_merge.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
-#include "node/requests/machine/join.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/long_command.h"
-#include "node/requests/machine/offload.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/order.h"
+#include "node/resp/element.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>
@@ -31,32 +27,6 @@
 #define TURN_BYTES (64u * 1024)  /* of requests: about a millisecond of work */
 #define REPLIES_BYTES_FIRST 1024 /* first allocation for the replies of local parts */
 #define OUTBOUND_MAX 256         /* parts that are sorted by node at a time */
-#define ROUNDS_MIN 3             /* a command on all keys gets so many, whatever its deadline */
-
-struct gather {
-    struct offload work; /* merges large replies, or waits for the next turn; must be first */
-    struct join join;
-    struct request *request; /* NULL as long as no part has had to wait */
-    struct part_replies parts;
-    size_t reply_bytes; /* of all parts */
-    bool failed;        /* the reply of a part is an error */
-    bool has_gaps;      /* parts were left out, and have no reply: see may_leave_nodes_out */
-    /* For a command that is split by slot. */
-    struct split split;
-    struct answer here; /* replies of the parts that needed no child request */
-    size_t missing;     /* parts that were not executed at once */
-    /* For a command whose parts are started in turns. Until a part is started, its item holds its
-     * request. */
-    size_t unstarted; /* parts */
-    /* For a command on all keys. The parts cover each slot exactly once only if all nodes use the
-     * same view. So a newer view starts another round. */
-    const struct command *command; /* of each part; NULL = there is one round */
-    struct buf text;               /* of each part */
-    uint64_t epoch;                /* of this round */
-    uint64_t until_ms;             /* no round begins later, after the first ROUNDS_MIN */
-    unsigned rounds;
-    struct buf items[]; /* the replies of `parts`. An item without capacity is a range of `here` */
-};
 
 static void free_replies(struct gather *gather)
 {
@@ -130,8 +100,6 @@ static void take_turn(struct task *task)
     gather_in_turns((struct gather *)task);
 }
 
-static void begin_next_round(struct gather *last);
-
 /* Removes the parts that have no reply. */
 static void close_gaps(struct part_replies *parts)
 {
@@ -153,8 +121,20 @@ static void all_replied(void *owner)
      * says so. A view that deposes this node changes its term first. */
     if (gather->command != NULL && !gather->failed &&
         worker_epoch_is_outdated(worker, gather->epoch)) {
-        begin_next_round(gather);
+        gather_begin_next_round(gather);
         return;
+    }
+    if (TORC_UNLIKELY(gather->is_too_large)) {
+        struct request *request = gather->request;
+        gather_destroy(gather);
+        command_stats_failed(&worker->command_stats, request->command);
+        request_fail(request, HEADROOM_ERROR);
+        return;
+    }
+    if (TORC_UNLIKELY(gather->is_sizing) && gather->unstarted == 0) {
+        gather->is_sizing = false;
+        gather->sized_bytes = 0;
+        gather->unstarted = gather->parts.count;
     }
     if (gather->has_gaps && !gather->failed) {
         close_gaps(&gather->parts);
@@ -175,8 +155,26 @@ static void all_replied(void *owner)
     }
 }
 
-/* Moves the reply of a part into its place. */
-static void keep_reply(struct gather *gather, size_t index, struct buf *reply)
+/* Call it when the reply is known to grow. Only a read may be refused for that. */
+static void judge_size(struct gather *gather)
+{
+    const size_t size = gather->reply_bytes + gather->sized_bytes;
+    gather->is_too_large = (gather->request->command->flags & COMMAND_READONLY) != 0 &&
+                           headroom_reply_is_too_large(gather->join.worker->node, size);
+}
+
+/* An error ends the sizing. The part's real request will report it, if it lasts. */
+static void take_size(struct gather *gather, struct bytes reply)
+{
+    if (bytes_begin_with(reply, BYTES_LITERAL(":"))) {
+        gather->sized_bytes += (size_t)element_number(reply, &reply);
+        judge_size(gather);
+    } else {
+        gather->unstarted = 0;
+    }
+}
+
+void gather_keep_reply(struct gather *gather, size_t index, struct buf *reply)
 {
     assert(gather->parts.items[index].data == NULL);
     gather->parts.items[index] = *reply;
@@ -197,7 +195,11 @@ static void take_reply(void *owner, struct request *child)
 {
     struct gather *gather = owner;
     const bool had_failed = gather->failed;
-    if (child->part == BUNDLE_ITSELF) {
+    if (child->part == BUNDLE_ITSELF || gather->is_too_large) {
+        return;
+    }
+    if (TORC_UNLIKELY(gather->is_sizing)) {
+        take_size(gather, buf_bytes(&child->answer.bytes));
         return;
     }
     const bool has_lost_node = request_has_lost_node(child);
@@ -205,7 +207,8 @@ static void take_reply(void *owner, struct request *child)
         gather->has_gaps = true;
         return;
     }
-    keep_reply(gather, child->part, &child->answer.bytes);
+    gather_keep_reply(gather, child->part, &child->answer.bytes);
+    judge_size(gather);
     /* An error from a node that was deposed does not fail the command: the next round asks
      * again. */
     if (gather->command != NULL && (child->uncertain || has_lost_node)) {
@@ -215,9 +218,8 @@ static void take_reply(void *owner, struct request *child)
 
 /* ---- parts ---- */
 
-/* NULL without memory. */
-static struct gather *gather_create(struct worker *worker, const struct command *command,
-                                    size_t part_count)
+struct gather *gather_create(struct worker *worker, const struct command *command,
+                             size_t part_count)
 {
     struct gather *gather = calloc(1, sizeof(*gather) + part_count * sizeof(*gather->items));
     if (gather != NULL) {
@@ -256,7 +258,7 @@ static struct request *add_child(void *owner, size_t index, uint16_t slot)
     return child;
 }
 
-static void start_child(struct gather *gather, const struct execution *part, size_t index,
+void gather_start_child(struct gather *gather, const struct execution *part, size_t index,
                         uint16_t target)
 {
     struct request *child = add_child(gather, index, part->slot);
@@ -297,6 +299,22 @@ static struct gather *create_by_slot(struct worker *worker, const struct key_gro
     return gather;
 }
 
+/* True for MGET and its kin, if there is a limit that they could exceed. */
+static bool may_be_sized(const struct node *node, const struct command *command)
+{
+    return command->merge == &merge_by_key && command->group == GROUP_STRING &&
+           ledger_mark(node, MARK_LIMIT) != 0 && node_may_use(node, FEATURE_SIZED_READS);
+}
+
+/* Sizing copies the keys, which must not take long on a worker. */
+static void want_sizing(struct gather *gather, const struct command *command)
+{
+    const struct split *split = &gather->split;
+    gather->is_sizing =
+        may_be_sized(gather->join.worker->node, command) &&
+        arguments_size(split->arguments, 1 + split->key_count) < LARGE_COPY_SIZE_MIN;
+}
+
 /* Takes one prefetch batch of parts, from `first` on, and executes those that need not wait. Their
  * items record where their replies are. Returns the index of the next part. */
 static size_t execute_batch(struct gather *gather, struct execution *part, size_t first,
@@ -317,15 +335,23 @@ static size_t execute_batch(struct gather *gather, struct execution *part, size_
         }
     }
     prefetch_finish(&keys, worker->node);
-    for (size_t i = 0; i < keys.count; i++) {
+    for (size_t i = 0; i < keys.count && !gather->is_sizing; i++) {
         const size_t start = replies->end;
         part->argv = split_arguments_of(split, indexes[i], &part->argc);
         part->slot = keys.slots[i];
         part->hash = keys.hashes[i];
-        if (execute_at_once(worker, part, is_first) == EXECUTED) {
+        const enum executed executed = execute_at_once(worker, part, is_first);
+        if (executed == EXECUTED) {
             gather->items[indexes[i]].start = start;
             gather->items[indexes[i]].end = replies->end;
             gather->missing--;
+        }
+        if (TORC_UNLIKELY(executed == EXECUTE_BY_HELPER || replies->end >= LEDGER_SMALL) &&
+            !gather->is_large &&
+            (executed == EXECUTE_BY_HELPER ||
+             !headroom_reply_is_small(worker->node, replies->end))) {
+            gather->is_large = true;
+            want_sizing(gather, part->command);
         }
     }
     return at;
@@ -347,12 +373,18 @@ struct gather *gather_execute(struct connection *connection, const struct execut
         gather_destroy(gather);
         return NULL;
     }
-    for (size_t next = 0; next < gather->parts.count;) {
+    if (TORC_UNLIKELY(gather->split.key_count >= gather->parts.count + REPEATED_KEYS_MIN) &&
+        may_be_sized(worker->node, part.command) &&
+        keys_are_repeated(execution->argv + 1, gather->split.key_count)) {
+        want_sizing(gather, part.command);
+    }
+    for (size_t next = 0; next < gather->parts.count && !gather->is_sizing;) {
         next = execute_batch(gather, &part, next, connection->first == NULL);
     }
     if (TORC_UNLIKELY(replies->failed)) {
         gather->missing = 0; /* it is unknown which parts were executed, so none is repeated */
     }
+    gather->is_sizing = gather->is_sizing && gather->missing > 0;
     gather->reply_bytes = buf_size(replies);
     return gather;
 }
@@ -416,8 +448,38 @@ static void send_outbound(struct gather *gather, struct outbound *all, struct ex
         }
         for (size_t i = 0; i < count; i++) {
             take_part(gather, taken[i], part);
-            start_child(gather, part, taken[i], PEER_NONE);
+            gather_start_child(gather, part, taken[i], PEER_NONE);
         }
+    }
+}
+
+/* Gives each part that has no reply its request, for gather_in_turns. False without memory. */
+static bool write_requests(struct gather *gather)
+{
+    gather->unstarted = gather->parts.count;
+    for (size_t i = 0; i < gather->parts.count; i++) {
+        if (buf_size(&gather->items[i]) == 0) {
+            size_t count = 0;
+            const struct bytes *arguments = split_arguments_of(&gather->split, i, &count);
+            request_append(&gather->items[i], count, arguments);
+        }
+        if (gather->items[i].failed) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The parts start later, so the client's next commands must wait for the whole. */
+static void begin_sizing(struct gather *gather)
+{
+    struct request *request = gather->request;
+    order_fence(request->connection, FRAME_NO_SLOT);
+    if (write_requests(gather)) {
+        gather_in_turns(gather);
+    } else {
+        gather_destroy(gather);
+        request_fail(request, "ERR out of memory");
     }
 }
 
@@ -428,6 +490,10 @@ void gather_keys(struct gather *gather, struct request *request, const struct ex
     outbound.count = 0;
     gather->request = request;
     answer_join(&request->answer, &gather->here); /* the whole waits for what a part does */
+    if (TORC_UNLIKELY(gather->is_sizing)) {
+        begin_sizing(gather);
+        return;
+    }
     for (size_t i = 0; gather->missing > 0; i++) {
         if (buf_size(&gather->items[i]) > 0) {
             continue;
@@ -438,7 +504,7 @@ void gather_keys(struct gather *gather, struct request *request, const struct ex
         order_note_if_read(request->connection, request, &part);
         const uint16_t peer = bundle_peer_for(request, &part);
         if (peer == PEER_NONE) {
-            start_child(gather, &part, i, PEER_NONE);
+            gather_start_child(gather, &part, i, PEER_NONE);
         } else {
             outbound.indexes[outbound.count] = (uint32_t)i;
             outbound.peers[outbound.count++] = peer;
@@ -458,17 +524,24 @@ struct gather *gather_split(struct request *request, const struct bytes *argv, s
         return NULL;
     }
     gather->request = request;
-    gather->unstarted = gather->parts.count;
-    for (size_t i = 0; i < gather->parts.count; i++) {
-        size_t count = 0;
-        const struct bytes *arguments = split_arguments_of(&gather->split, i, &count);
-        request_append(&gather->items[i], count, arguments);
-        if (gather->items[i].failed) {
-            gather_destroy(gather);
-            return NULL;
-        }
+    gather->is_sizing = may_be_sized(request->worker->node, request->command);
+    if (!write_requests(gather)) {
+        gather_destroy(gather);
+        return NULL;
     }
     return gather;
+}
+
+/* Makes the child ask for the size of the part whose request is `text`. */
+static void write_sizing(struct request *child, struct bytes text)
+{
+    struct reply_writer writer = {.out = &child->text, .protocol = 2};
+    child->command = command_find(child->worker->node->commands, BYTES_LITERAL("torc.sizes"));
+    child->tracked = false;
+    reply_array(&writer, (size_t)element_number(text, &text));
+    reply_bulk_text(&writer, child->command->name);
+    const size_t name_size = element_size(text);
+    buf_append(writer.out, text.data + name_size, text.size - name_size);
 }
 
 void gather_in_turns(struct gather *gather)
@@ -482,213 +555,28 @@ void gather_in_turns(struct gather *gather)
     request_wake_any(request);
     request_wait(request, WAIT_CHILDREN);
     request_renew_deadline(request);
-    for (size_t bytes = 0; bytes < TURN_BYTES && gather->unstarted > 0;) {
+    const size_t replies_max = gather->reply_bytes + LARGE_COPY_SIZE_MIN;
+    for (size_t bytes = 0;
+         bytes < TURN_BYTES && gather->reply_bytes < replies_max && gather->unstarted > 0;) {
         const size_t index = gather->parts.count - gather->unstarted--;
         struct buf *text = &gather->parts.items[index];
+        if (text->capacity == 0 || (gather->is_sizing && buf_size(text) >= LARGE_COPY_SIZE_MIN)) {
+            continue; /* it has its reply, or is too long to be copied here */
+        }
         struct request *child = add_child(gather, index, gather->split.parts[index].slot);
         bytes += buf_size(text);
         if (child == NULL) {
             buf_deinit(text);
             break;
         }
-        buf_deinit(&child->text);
-        child->text = *text;
-        buf_init(text);
+        if (gather->is_sizing) {
+            write_sizing(child, buf_bytes(text));
+        } else {
+            buf_deinit(&child->text);
+            child->text = *text;
+            buf_init(text);
+        }
         request_start(child);
     }
     join_wait(&gather->join);
-}
-
-/* ---- by node ---- */
-
-/* NULL without memory. */
-static struct gather *create_by_node(struct request *request, const struct view *view)
-{
-    struct gather *gather = gather_create(request->worker, request->command, view->node_count);
-    if (gather != NULL) {
-        gather->request = request;
-    }
-    return gather;
-}
-
-/* Executes this node's part, or starts a child for it. */
-static void begin_own_part(struct gather *gather, struct execution part, size_t index)
-{
-    struct answer answer = {0};
-    part.answer = &answer;
-    struct connection *client = gather->request->connection;
-    const bool is_first = client != NULL && client->first == gather->request;
-    if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
-        answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
-        keep_reply(gather, index, &answer.bytes);
-    } else {
-        answer_deinit(&answer); /* a handler that defers may have begun its reply */
-        order_note_if_read(client, gather->request, &part);
-        start_child(gather, &part, index, PEER_NONE);
-    }
-}
-
-/* The number of keys that a node has reported by gossip. */
-static uint64_t key_count_of(struct node *node, const struct node_id *id)
-{
-    pthread_mutex_lock(&node->gossip_lock);
-    const struct gossip_member *member =
-        node->gossip == NULL ? NULL : gossip_find(node->gossip, id);
-    const uint64_t count = member == NULL ? 0 : member->load.key_count;
-    pthread_mutex_unlock(&node->gossip_lock);
-    return count;
-}
-
-static void begin_parts_by_node(struct gather *gather, const struct execution *part,
-                                const struct view *view)
-{
-    struct node *node = gather->join.worker->node;
-    struct part_replies *parts = &gather->parts;
-    if (coverage_is_lacking(gather->request->command, view)) {
-        parts->count = 1;
-        if (gather->command != NULL) {
-            start_child(gather, part, 0, PEER_NONE); /* the child waits for the next round's view */
-        } else {
-            buf_append_text(&parts->items[0], "-CLUSTERDOWN a node cannot be reached\r\n");
-        }
-        return;
-    }
-    if (parts->merge->needs_weights) {
-        parts->weights = calloc(view->node_count, sizeof(*parts->weights));
-    }
-    struct recipients all = {.node = node, .view = view, .scope = TO_ALL_UP};
-    for (parts->count = 0; recipients_next(&all); parts->count++) {
-        const size_t index = parts->count;
-        if (parts->weights != NULL) {
-            parts->weights[index] = key_count_of(node, all.id);
-        }
-        if (all.peer != NULL) {
-            start_child(gather, part, index, all.peer->index);
-        } else if (node_id_equal(all.id, &node->id)) {
-            parts->own = index;
-            /* With rounds, the local part is a child request too. So it has waited for this node's
-             * lease by the time all_replied checks the epoch. */
-            gather->command != NULL ? start_child(gather, part, index, PEER_NONE)
-                                    : begin_own_part(gather, *part, index);
-        } else {
-            buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
-        }
-    }
-}
-
-/* Keeps the request's text for further rounds. A request with a huge pattern gets only one round,
- * because copying it would stall the worker. */
-static void allow_rounds(struct gather *gather, const struct execution *part,
-                         const struct view *view)
-{
-    if (!request_is_large(arguments_size(part->argv, part->argc))) {
-        request_append(&gather->text, part->argc, part->argv);
-        gather->command = part->command;
-        gather->epoch = view->epoch;
-        gather->until_ms = gather->request->deadline_ms;
-        gather->rounds = 1;
-    }
-}
-
-/* The last round may have seen a slot twice, or not at all. */
-static void begin_next_round(struct gather *last)
-{
-    struct request *request = last->request;
-    struct worker *worker = request->worker;
-    if (atomic_load(&worker->node->stopping) ||
-        (last->rounds >= ROUNDS_MIN && clock_monotonic_ms() >= last->until_ms)) {
-        gather_destroy(last);
-        request_fail(
-            request,
-            "TRYAGAIN slots keep changing their primary; the command may have missed some");
-        return;
-    }
-    const struct view *view = view_retain(worker_view(worker));
-    struct gather *gather = create_by_node(request, view);
-    if (gather != NULL) {
-        gather->command = last->command;
-        gather->text = last->text;
-        buf_init(&last->text);
-        gather->epoch = view->epoch;
-        gather->until_ms = last->until_ms;
-        gather->rounds = last->rounds + 1;
-        request_renew_deadline(request);
-        const struct execution part = {.command = gather->command, .slot = FRAME_NO_SLOT};
-        begin_parts_by_node(gather, &part, view);
-    }
-    view_release(view);
-    gather_destroy(last);
-    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
-}
-
-/* Returns the new arguments, which the caller frees. NULL without memory. */
-static struct bytes *wrap(struct execution *part, const struct gather_wrapper *wrapper)
-{
-    struct bytes *argv = malloc((part->argc + 2) * sizeof(*argv));
-    if (argv != NULL) {
-        argv[0] = bytes_of(wrapper->command->name);
-        argv[1] = wrapper->argument;
-        memcpy(argv + 2, part->argv, part->argc * sizeof(*argv));
-        part->command = wrapper->command;
-        part->argv = argv;
-        part->argc += 2;
-    }
-    return argv;
-}
-
-void gather_nodes(struct request *request, const struct execution *execution,
-                  const struct gather_wrapper *wrapper)
-{
-    struct worker *worker = request->worker;
-    struct execution part = *execution;
-    struct scan_request scan;
-    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-    /* Nodes are asked with torc.scan, whose reply says how far they got. */
-    if (execution->command->merge == &merge_scan &&
-        !scan_request_build(&scan, worker->node->commands, request->groups, execution, &part,
-                            &writer)) {
-        request_finish(request);
-        return;
-    }
-    part.slot = FRAME_NO_SLOT;
-    /* Starting a part may switch to a newer view, so keep this one for the whole loop. */
-    const struct view *view = view_retain(worker_view(worker));
-    struct bytes *wrapped = wrapper != NULL ? wrap(&part, wrapper) : NULL;
-    struct gather *gather =
-        wrapper != NULL && wrapped == NULL ? NULL : create_by_node(request, view);
-    if (gather != NULL && wrapper != NULL) {
-        gather->parts.merge = wrapper->merge;
-    }
-    if (gather != NULL && wrapper != NULL && wrapper->only_here) {
-        gather->parts.count = 1;
-        begin_own_part(gather, part, 0);
-    } else if (gather != NULL) {
-        if (wrapper == NULL && coverage_needs_one_view(execution->command)) {
-            allow_rounds(gather, &part, view);
-        }
-        begin_parts_by_node(gather, &part, view);
-    }
-    free(wrapped);
-    view_release(view);
-    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
-}
-
-void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t argc)
-{
-    if (worker_view(worker) == NULL) {
-        return;
-    }
-    struct join join = {.worker = worker};
-    struct recipients others = {
-        .node = worker->node, .view = view_retain(worker->view), .scope = TO_OTHERS_UP};
-    struct request *child;
-    while (recipients_next(&others) && (child = join_add(&join, 0)) != NULL) {
-        child->command = command_find(worker->node->commands, argv[0]);
-        child->target = others.peer->index;
-        child->protocol = 2;
-        request_append(&child->text, argc, argv);
-        request_start(child);
-    }
-    view_release(others.view);
-    join_cancel(&join); /* the children go on without a parent */
 }

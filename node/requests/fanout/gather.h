@@ -6,6 +6,12 @@
  * The replies of the parts are merged (reply_merge.h) into the reply of a parent request, which
  * waits in its client's queue. If all parts are executed at once, no parent request is needed. One
  * thread: the request's worker.
+ *
+ * The meter of each part sees only its own slot. So an MGET that may be large is *sized*: its parts
+ * first ask for the sizes of their values. If the sum exceeds --memory, the command is refused
+ * before a key is evicted. That costs a round trip, so it is done only if the parts of this node
+ * are large, if many keys are repeated, or if there are very many keys. Any other read is refused
+ * once the replies of its parts exceed --memory.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_GATHER_H
 #define TORC_NODE_REQUESTS_FANOUT_GATHER_H
