@@ -96,6 +96,7 @@ int supports_note(struct supports *supports, const struct node_id *id, uint64_t 
         support->died_ms = 0;
     }
     support->heard_ms = now_ms;
+    support->is_expected = false;
     if (length_ms > 0) {
         support->until_ms = now_ms + length_ms;
     }
@@ -114,6 +115,7 @@ void supports_expect(struct supports *supports, const struct view *view, uint64_
         if (supports_note(supports, &node->id, node->incarnation, 0, now_ms) != TORC_OK) {
             return;
         }
+        find(supports, &node->id)->is_expected = true;
     }
 }
 

@@ -42,6 +42,7 @@ struct support {
     uint64_t until_ms;       /* the voter supports the node until then */
     uint64_t heard_ms;       /* when the node last asked */
     uint64_t first_heard_ms; /* when this incarnation asked first */
+    bool is_expected;        /* it has not asked yet: those times are from supports_expect */
     bool ended;              /* a farewell has said that this incarnation serves nothing any more */
     uint64_t left_incarnation; /* the last that sent such a farewell itself; 0 = none */
     uint64_t left_epoch; /* of the newest view that it knew then: it served under no later one */

@@ -149,7 +149,8 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     if (support != NULL) {
         state.incarnation = support->incarnation;
         state.first_heard_ms = support->first_heard_ms;
-        state.heard_ms = support->heard_ms;
+        /* A node that is only expected may have died with the others: see awaits_other_ends. */
+        state.heard_ms = support->is_expected ? 0 : support->heard_ms;
         state.heard = quorum_hears(quorum, &node->id);
         state.late =
             is_late(quorum, support->heard_ms) && !node_id_equal(&node->id, &quorum->options.self);
