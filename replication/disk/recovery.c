@@ -153,6 +153,7 @@ struct survey {
     int self;
     bool accepts_loss;
     bool has_damage;          /* some node has damaged files */
+    uint64_t decided_below;   /* the view's recovery applies to slots last up before this epoch */
     struct slot_set left_out; /* slots that the cut of the view's recovery left out */
 };
 
@@ -199,7 +200,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
     struct slot_facts facts = {
         .slot = slot, .last_up = view_slot_last_up(survey->view, slot), .absent = -1};
     facts.is_kept = facts.last_up == UINT64_MAX;
-    facts.is_decided = facts.last_up < survey->view->persistence.recovery.epoch;
+    facts.is_decided = facts.last_up < survey->decided_below;
     facts.holder_count = facts.is_kept ? 0 : view_last_holders(survey->view, slot, facts.holders);
     for (size_t i = 0; i < facts.holder_count; i++) {
         const struct holdings *holder = survey->all[facts.holders[i]];
@@ -445,13 +446,25 @@ static enum load_kind plan_decided(const struct survey *survey, const struct slo
 
 /* ---- when no node has kept its memory ---- */
 
-/* Sets *lacking to the slots of `needed` that the cut neither has nor leaves out. */
+static bool is_regular(uint64_t cut)
+{
+    return !persistence_is_first_count(cut) && !persistence_is_last_count(cut);
+}
+
+/* Sets *lacking to the slots of `needed` that the cut neither has nor leaves out. A slot that goes
+ * on from an older copy counts as left out, or it would take all others back to its own time. */
 static unsigned count_lacking(const struct survey *survey, const struct slot_set *needed,
                               uint64_t cut, struct slot_set *lacking)
 {
     const struct held_cut all = join_claims(survey, cut);
     for (size_t i = 0; i < sizeof(lacking->bits); i++) {
         lacking->bits[i] = needed->bits[i] & (uint8_t) ~(all.slots.bits[i] | all.left_out.bits[i]);
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT && is_regular(cut); slot++) {
+        if (slot_set_has(lacking, slot) &&
+            persistence_last_count(view_slot_last_up(survey->view, (uint16_t)slot)) < cut) {
+            slot_set_put(lacking, slot, false);
+        }
     }
     return slot_set_count(lacking);
 }
@@ -574,15 +587,32 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
 
 /* ---- all slots ---- */
 
+/* No cut is made during a recovery, so a later cut shows that it has ended. The view may not show
+ * that: once a slot's holder is given up, the slot seems unserved since its other owners left. */
+static bool has_cut_after(const struct holdings *holdings, const struct recovery *recovery)
+{
+    bool found = holdings->running_claim > recovery->result;
+    for (size_t i = 0; i < holdings->cut_count; i++) {
+        const uint64_t cut = holdings->cuts[i].cut;
+        found = found || (cut > recovery->result && is_regular(cut));
+    }
+    return found;
+}
+
 void recovery_plan(const struct view *view, int self, const struct holdings *const *all,
                    struct recovery_plan *plan)
 {
-    struct survey survey = {.view = view, .all = all, .self = self};
+    const struct recovery *recovery = &view->persistence.recovery;
+    struct survey survey = {
+        .view = view, .all = all, .self = self, .decided_below = recovery->epoch};
     for (size_t i = 0; i < view->node_count; i++) {
+        if (all[i] != NULL && has_cut_after(all[i], recovery)) {
+            survey.decided_below = 0;
+        }
         survey.accepts_loss = survey.accepts_loss || (all[i] != NULL && all[i]->accepts_loss);
         survey.has_damage = survey.has_damage || (all[i] != NULL && all[i]->is_damaged);
     }
-    survey.left_out = join_claims(&survey, view->persistence.recovery.cut).left_out;
+    survey.left_out = join_claims(&survey, recovery->cut).left_out;
     *plan = (struct recovery_plan){.awaited = -1};
     if (must_decide(&survey, plan)) {
         plan->must_not_serve = true;

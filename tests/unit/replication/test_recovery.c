@@ -327,6 +327,28 @@ START_TEST(a_node_that_serves_still_tells_what_the_cut_left_out)
 }
 END_TEST
 
+/* One owner of SLOT went down in epoch 5, and the other is given up. `_i`: there was a recovery in
+ * between, which the view cannot tell from one that SLOT still waits for. */
+START_TEST(an_older_copy_takes_no_other_slot_back)
+{
+    const uint64_t old_cut = persistence_first_count(5) + 1;
+    const uint64_t last_cut = persistence_first_count(9) + 1;
+    CHANGE_VIEW(&rig, {
+        view->nodes[owners[0]].last_up = 5;
+        view->nodes[owners[1]].last_up = 0;
+        view->nodes[owners[1]].lost = view->nodes[owners[1]].removing = true;
+        view->persistence.recovery.epoch = _i ? 7 : 0;
+        view->persistence.recovery.result = _i ? persistence_first_count(7) : 0;
+    });
+    take_down(owners[1]);
+    claim(owners[0], old_cut);
+    claim(other, old_cut);
+    claim(other, last_cut);
+    expect_and_grant(PROPOSE_RECOVERY, last_cut);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
+}
+END_TEST
+
 START_TEST(an_orderly_stop_during_a_recovery_keeps_what_was_served)
 {
     claim_at_all(5);
@@ -451,6 +473,7 @@ int main(void)
     tcase_add_test(tests, a_holder_waits_for_an_owner_that_may_have_claimed_more);
     tcase_add_test(tests, a_slot_that_has_returned_after_the_cut_loads_its_first_return);
     tcase_add_test(tests, a_node_that_serves_still_tells_what_the_cut_left_out);
+    tcase_add_loop_test(tests, an_older_copy_takes_no_other_slot_back, 0, 2);
     tcase_add_test(tests, an_orderly_stop_during_a_recovery_keeps_what_was_served);
     tcase_add_test(tests, damage_at_a_former_owner_does_not_lead_to_an_earlier_cut);
     tcase_add_test(tests, a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since);
