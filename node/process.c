@@ -289,6 +289,8 @@ static void take_signal(struct signal_thread *self, enum signal_event event)
         credentials_reload(node->credentials);
     } else if (event == SIGNAL_REMOVE) {
         removal_ask(&node->control->removal);
+    } else if (event == SIGNAL_STOP_TOGETHER) {
+        leave_together(&node->control->leave);
     } else if (event == SIGNAL_UNUSED) {
         log_info(&node->log, "ignoring SIGUSR1 or SIGUSR2");
     }

@@ -155,3 +155,17 @@ bool absent_has_last_files(const struct view *view, size_t index)
     }
     return false;
 }
+
+bool absent_keep_older(struct view *next, const struct persistence_proposal *proposal)
+{
+    const uint64_t index = proposal->value;
+    if (proposal->kind != PROPOSE_KEEP_OLDER || index >= next->node_count ||
+        next->nodes[index].status != NODE_DOWN || view_node_is_given_up(&next->nodes[index])) {
+        return false;
+    }
+    next->nodes[index].removing = next->nodes[index].lost = true;
+    for (size_t i = 0; i < next->node_count; i++) {
+        next->nodes[i].last_up = next->nodes[i].lost ? 0 : next->nodes[i].last_up;
+    }
+    return true;
+}

@@ -43,6 +43,11 @@ bool absent_hold_up_rest(const struct view *view, const struct member_state *sta
  * operator may give up such a node. */
 bool absent_has_last_files(const struct view *view, size_t index);
 
+/* Grants PROPOSE_KEEP_OLDER: gives up the node if it is down, as CLUSTER FORGET does. But the view
+ * also forgets when the lost nodes were last up, so the newest copies that are left count: see
+ * view_last_holders. True if `next` has changed. */
+bool absent_keep_older(struct view *next, const struct persistence_proposal *proposal);
+
 /* True if the node has begun to remove itself, but no ring change takes its slots yet. With
  * persistence it waits while the other nodes would have to evict keys. So if such a node stops,
  * only the operator may give it up. */

@@ -257,6 +257,7 @@ static bool update_nodes(const struct membership_input *input, struct view *next
             changed = true;
         }
     }
+    changed = absent_keep_older(next, &input->persistence) || changed;
     announced_keep_placement(input->view, next);
     return update_preferred(input, next) || changed;
 }
@@ -740,7 +741,7 @@ static struct view *raise_level(const struct membership_input *input)
  * being down yet, and then nobody could decide anything again. True if the voters changed. */
 static bool choose_voters(const struct membership_input *input, struct view *next)
 {
-    if (!voters_choose(next)) {
+    if (!voters_choose(next, input->view)) {
         return false;
     }
     size_t heard = 0;

@@ -608,6 +608,11 @@ void quorum_leave(struct quorum *quorum, uint64_t now_ms)
     quorum->left = true;
 }
 
+void quorum_abstain(struct quorum *quorum)
+{
+    quorum->vote_at_ms = UINT64_MAX;
+}
+
 uint64_t quorum_lease_until_ms(const struct quorum *quorum)
 {
     return lease_until_ms(&quorum->lease);

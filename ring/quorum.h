@@ -115,6 +115,8 @@ void quorum_propose_persistence(struct quorum *quorum, struct persistence_propos
 /* Tells the voters that this node serves nothing from now on, so that none waits for its lease to
  * end. */
 void quorum_leave(struct quorum *quorum, uint64_t now_ms);
+/* This run of the node takes part in no further vote. It still grants leases, and learns views. */
+void quorum_abstain(struct quorum *quorum);
 
 /* One run of a node's process. */
 struct quorum_run {

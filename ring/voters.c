@@ -120,31 +120,59 @@ static void spread(struct view *view)
     }
 }
 
-/* If too few voters would be left to decide anything once those that leave are gone, the others
- * decide alone from now on: afterwards nobody could agree to that. */
-static void outlast_leavers(struct view *view)
+/* Until `count` voters are left. Those that are down go first: they may never return. */
+static void remove_weak(struct view *view, size_t count)
 {
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = view->voter_count; i > 0 && view->voter_count > count; i--) {
+            const struct view_node *node = &view->nodes[view_find(view, &view->voters[i - 1])];
+            if (pass == 0 ? node->status == NODE_DOWN : is_weak(node)) {
+                remove_voter(view, i - 1);
+            }
+        }
+    }
+}
+
+static bool has_every_slot(const struct view *present, const struct view_node *node)
+{
+    const int index = view_find(present, &node->id);
+    bool has = node->status == NODE_UP;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && has; slot++) {
+        uint16_t owners[COPIES_MAX];
+        has = view_list_has(owners, view_owners(present, (uint16_t)slot, owners), index);
+    }
+    return has;
+}
+
+/* If too few voters would be left to decide anything once those that leave are gone, the others
+ * decide alone from now on: afterwards nobody could agree to that. With persistence, the next start
+ * of all nodes would depend on the machine of a single voter. So three voters stay, unless the last
+ * node can serve every slot. */
+static void outlast_leavers(struct view *view, const struct view *present)
+{
+    const struct view_node *last = NULL;
     size_t lasting = 0;
     bool leaves = false;
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct view_node *node = &view->nodes[view_find(view, &view->voters[i])];
+        last = is_weak(node) ? last : node;
         lasting += !is_weak(node);
         leaves = leaves || (node->leaving && node->status != NODE_DOWN);
     }
-    if (!leaves || lasting == 0 || lasting > view->voter_count / 2) {
+    if (!leaves || last == NULL || lasting > view->voter_count / 2) {
         return;
     }
-    for (size_t i = view->voter_count; i > 0; i--) {
-        if (is_weak(&view->nodes[view_find(view, &view->voters[i - 1])])) {
-            remove_voter(view, i - 1);
-        }
+    const bool persists = persistence_is_on(&view->persistence);
+    if (persists && lasting == 1 && !has_every_slot(present, last)) {
+        return;
     }
+    remove_weak(view, persists && lasting > 1 ? 3 : 1);
     if (view->voter_count % 2 == 0) {
         remove_voter(view, worst_voter(view));
     }
 }
 
-bool voters_choose(struct view *next)
+bool voters_choose(struct view *next, const struct view *present)
 {
     struct node_id before[VOTERS_MAX];
     size_t before_count = next->voter_count;
@@ -167,10 +195,31 @@ bool voters_choose(struct view *next)
         remove_voter(next, worst_voter(next));
     }
     spread(next);
-    outlast_leavers(next);
+    outlast_leavers(next, present);
     bool same = before_count == next->voter_count;
     for (size_t i = 0; same && i < before_count; i++) {
         same = view_is_voter(next, &before[i]);
     }
     return !same;
+}
+
+static bool most_stay(const struct view *view)
+{
+    size_t staying = 0;
+    for (size_t i = 0; i < view->voter_count; i++) {
+        const struct view_node *node = &view->nodes[view_find(view, &view->voters[i])];
+        staying += node->status != NODE_DOWN && !node->leaving;
+    }
+    return staying > view->voter_count / 2;
+}
+
+bool voters_stop_with_leavers(const struct view *view)
+{
+    if (!persistence_is_on(&view->persistence) || most_stay(view)) {
+        return false;
+    }
+    struct view *next = view_clone(view);
+    const bool stop = next != NULL && !(voters_choose(next, view) && most_stay(next));
+    view_release(next);
+    return stop;
 }

@@ -17,7 +17,15 @@
  * A voter that is down or leaving is replaced as soon as another node can take its place. Until
  * then it stays, unless it will never come back (it is removed, or replaced). Without it there
  * would be fewer voters, and the cluster would survive fewer failures, not more.
+ *
+ * If orderly stops would take the majority away, the voters shrink to those that stay. With
+ * persistence they shrink below three only to a node that has every slot in `present`, the sealed
+ * view before `next`. Without persistence, `present` may be NULL.
  */
-bool voters_choose(struct view *next);
+bool voters_choose(struct view *next, const struct view *present);
+
+/* True if persistence is on, and the cluster stops with the nodes that are leaving: no majority of
+ * the voters stays, and no other choice of voters would help. For a sealed view. */
+bool voters_stop_with_leavers(const struct view *view);
 
 #endif

@@ -2,6 +2,19 @@
 
 #include <string.h>
 
+/* True if an owner that went down before the slot's only holder has written files. */
+static bool has_older_files(const struct view *view, uint16_t slot, uint16_t holder)
+{
+    uint16_t nodes[COPIES_MAX];
+    bool found = false;
+    for (size_t i = view_owners_placed(view, slot, nodes); i > 0; i--) {
+        const struct view_node *node = &view->nodes[nodes[i - 1]];
+        found = found || (nodes[i - 1] != holder && !node->lost &&
+                          node->last_up >= view->persistence.on_epoch);
+    }
+    return found;
+}
+
 /* Nobody serves the slot. If a node that is syncing leads it, that node has to be refilled first.
  * Otherwise the newest copy is at the nodes that went down last. */
 static void count_unserved(const struct view *view, uint16_t slot, int leader, struct waits *out)
@@ -14,6 +27,11 @@ static void count_unserved(const struct view *view, uint16_t slot, int leader, s
     }
     for (size_t i = 0; i < count; i++) {
         out[holders[i]].slots[WAIT_TO_BE_SERVED] += view->nodes[holders[i]].status == NODE_DOWN;
+    }
+    if (count == 1 && persistence_is_on(&view->persistence)) {
+        const bool has_older = has_older_files(view, slot, holders[0]);
+        out[holders[0]].emptied += !(has_older && view->keeps_older);
+        out[holders[0]].older += has_older && !view->keeps_older;
     }
 }
 

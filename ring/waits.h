@@ -22,6 +22,9 @@ enum wait_reason {
 /* How many slots wait for one node. Each is counted once, for its gravest reason. */
 struct waits {
     uint32_t slots[WAIT_REASONS];
+    /* With persistence: the slots that begin empty if the node, which is down, is forgotten; and
+     * those of them of which another node has older files. */
+    uint32_t emptied, older;
 };
 
 /* Fills one element for each node of the sealed view. */

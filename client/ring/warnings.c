@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/ring/cells.h"
 #include "client/ring/holdup.h"
+#include "ring/feature_level.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -208,6 +209,28 @@ static void warn_of_files(struct summary *summary)
     summary->warning_count += buf_size(&summary->warnings) > before;
 }
 
+/* Says what it would cost to forget the node. */
+static void warn_of_forgetting(struct summary *summary, size_t index)
+{
+    const struct waits *waits = &summary->nodes[index].waits;
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&summary->view->nodes[index].id, id);
+    buf_append_format(&summary->warnings,
+                      "after CLUSTER FORGET of node %.*s, %u slots would begin empty\n", ID_WIDTH,
+                      id, waits->emptied);
+    summary->warning_count++;
+    if (waits->older > 0 && level_has(summary->view->level, FEATURE_KEEP_OLDER_ONCE)) {
+        buf_append_format(&summary->warnings,
+                          "other nodes have older keys of %u of them; to keep those, send\n"
+                          "TORC.RECOVER KEEP-OLDER %s\n",
+                          waits->older, id);
+    } else if (waits->older > 0) {
+        buf_append_format(&summary->warnings,
+                          "to keep older keys of %u of them, export the files: see the runbook\n",
+                          waits->older);
+    }
+}
+
 static const char *plural(uint32_t count)
 {
     return count == 1 ? "slot has" : "slots have";
@@ -237,6 +260,12 @@ int warnings_collect(struct summary *summary)
     warn_of_nodes(summary, has_bad_disk, "have trouble with their disks");
     warn_of_nodes(summary, is_loading, "are loading their files");
     warn_of_files(summary);
+    for (size_t i = 0, found = 0; i < summary->view->node_count && found < OF_A_KIND_MAX; i++) {
+        if (summary->nodes[i].waits.emptied > 0) {
+            warn_of_forgetting(summary, i);
+            found++;
+        }
+    }
     warn_of_versions(summary);
     warn_of_twins(summary);
     warn_of_evicted_queues(summary);

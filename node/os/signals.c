@@ -12,8 +12,9 @@
 
 #define SIGNAL_WAKE SIGRTMIN
 #define SIGNAL_BACKTRACE (SIGRTMIN + 1)
-#define SIGNAL_FOR_REMOVAL                                                                         \
-    (SIGRTMIN + 2)                      /* not SIGUSR1 or 2, which tools send for other purposes */
+/* These two are not SIGUSR1 and SIGUSR2, which tools send for other purposes. */
+#define SIGNAL_FOR_REMOVAL (SIGRTMIN + 2)
+#define SIGNAL_FOR_ALL (SIGRTMIN + 3)
 #define STACK_SIZE ((size_t)128 * 1024) /* for a handler; untouched until one runs */
 #define BACKTRACE_WAIT_MS 200
 #define CRASH_LIMIT_S 10 /* a crashed process may hold any lock, also those of the unwinder */
@@ -37,8 +38,8 @@ static struct {
 
 static sigset_t awaited_signals(void)
 {
-    const int numbers[] = {SIGTERM,           SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGNAL_WAKE,
-                           SIGNAL_FOR_REMOVAL};
+    const int numbers[] = {
+        SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGNAL_WAKE, SIGNAL_FOR_REMOVAL, SIGNAL_FOR_ALL};
     sigset_t set;
     sigemptyset(&set);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -66,7 +67,10 @@ enum signal_event signals_wait(uint32_t limit_ms)
     case SIGHUP: return SIGNAL_RELOAD;
     case SIGUSR1:
     case SIGUSR2: return SIGNAL_UNUSED;
-    default: return number == SIGNAL_FOR_REMOVAL ? SIGNAL_REMOVE : SIGNAL_NONE;
+    default:
+        return number == SIGNAL_FOR_REMOVAL ? SIGNAL_REMOVE
+               : number == SIGNAL_FOR_ALL   ? SIGNAL_STOP_TOGETHER
+                                            : SIGNAL_NONE;
     }
 }
 

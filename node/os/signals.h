@@ -16,11 +16,12 @@
 /* ---- an operator's signals ---- */
 
 enum signal_event {
-    SIGNAL_NONE,   /* the time is over, or signals_wake was called */
-    SIGNAL_STOP,   /* SIGTERM, SIGINT */
-    SIGNAL_RELOAD, /* SIGHUP */
-    SIGNAL_REMOVE, /* SIGRTMIN+2 */
-    SIGNAL_UNUSED, /* SIGUSR1, SIGUSR2 */
+    SIGNAL_NONE,          /* the time is over, or signals_wake was called */
+    SIGNAL_STOP,          /* SIGTERM, SIGINT */
+    SIGNAL_RELOAD,        /* SIGHUP */
+    SIGNAL_REMOVE,        /* SIGRTMIN+2 */
+    SIGNAL_STOP_TOGETHER, /* SIGRTMIN+3 */
+    SIGNAL_UNUSED,        /* SIGUSR1, SIGUSR2 */
 };
 
 /* Call it before any thread starts. From now on these signals are delivered only to signals_wait,

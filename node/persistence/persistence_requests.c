@@ -1,5 +1,6 @@
 /* SAVE, BGSAVE, BGREWRITEAOF, WAITAOF, LASTSAVE, CONFIG SET persist and TORC.RECOVER. A worker
  * posts the request, and the control thread replies when the disks have done what it asks for. */
+#include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
@@ -7,6 +8,7 @@
 #include "node/persistence/persistence_state.h"
 #include "node/requests/client/late_commands.h"
 #include "node/requests/replies/async_reply.h"
+#include "ring/feature_level.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +29,8 @@ enum request_kind {
     REQUEST_REWRITE,
     REQUEST_WAIT,
     REQUEST_MODE,
-    REQUEST_ACCEPT_LOSS
+    REQUEST_ACCEPT_LOSS,
+    REQUEST_KEEP_OLDER
 };
 
 /* Times are of the monotonic clock; 0 = not set yet. */
@@ -38,6 +41,7 @@ struct persist_request {
     enum request_kind kind;
     bool is_direct;          /* REQUEST_REWRITE: a cluster client sends the command to every node */
     enum persist_mode mode;  /* REQUEST_MODE */
+    struct node_id node;     /* REQUEST_KEEP_OLDER */
     int64_t local, replicas; /* REQUEST_WAIT */
     uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
 
@@ -159,11 +163,15 @@ void waitaof_command(struct call *call)
     }
 }
 
-/* TORC.RECOVER ACCEPT-LOSS */
+/* TORC.RECOVER ACCEPT-LOSS | KEEP-OLDER node-id */
 void torc_recover_command(struct call *call)
 {
-    if (call_argument_is(call, 1, "accept-loss")) {
+    struct node_id id;
+    if (call->argc == 2 && call_argument_is(call, 1, "accept-loss")) {
         post_or_refuse(call, (struct persist_request){.kind = REQUEST_ACCEPT_LOSS});
+    } else if (call->argc == 3 && call_argument_is(call, 1, "keep-older") &&
+               node_id_parse(&id, call->argv[2]) == TORC_OK) {
+        post_or_refuse(call, (struct persist_request){.kind = REQUEST_KEEP_OLDER, .node = id});
     } else {
         call_reply_syntax_error(call);
     }
@@ -386,6 +394,34 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
     return await_cut(driver, request, now->has_cut ? reached : 0, writer, now_ms);
 }
 
+/* Replies once a view has given the node up. */
+static bool step_keep_older(struct persistence_driver *driver, struct persist_request *request,
+                            struct reply_writer *writer, uint64_t now_ms)
+{
+    const struct view *view = driver->view;
+    const int index = view_find(view, &request->node);
+    if (!level_has(view->level, FEATURE_KEEP_OLDER_ONCE)) {
+        return refuse(writer, "ERR KEEP-OLDER needs every node to have run 0.4.0 or later: see "
+                              "\"Keep the older keys\" in docs/runbook.md");
+    }
+    if (index < 0 || view_node_is_given_up(&view->nodes[index])) {
+        if (request->until_ms == 0) {
+            return refuse(writer, "ERR that node is unknown, or was forgotten already");
+        }
+        return index < 0 || view->nodes[index].last_up == 0
+                   ? say(writer, "OK")
+                   : refuse(writer, "ERR another client has sent CLUSTER FORGET meanwhile");
+    }
+    if (view->nodes[index].status != NODE_DOWN) {
+        return refuse(writer, "ERR the voters have not found that node down");
+    }
+    request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
+    persistence_propose(driver, (struct persistence_proposal){PROPOSE_KEEP_OLDER, (uint64_t)index},
+                        now_ms);
+    return now_ms > request->until_ms &&
+           refuse(writer, "UNCERTAIN the node is not given up yet: most voters cannot be reached");
+}
+
 /* True if the client has gone, and the cluster has begun all that the client asked for. */
 static bool is_needless(const struct persist_request *request)
 {
@@ -410,6 +446,9 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
     }
     if (mode_of(driver) == PERSIST_OFF) {
         return refuse(writer, IS_OFF_ERROR);
+    }
+    if (request->kind == REQUEST_KEEP_OLDER) {
+        return step_keep_older(driver, request, writer, now_ms);
     }
     if (request->kind != REQUEST_ACCEPT_LOSS) {
         if (!knows_count(driver, request, now_ms)) {

@@ -5,6 +5,8 @@
 #include "node/persistence/files/checkpoint.h"
 #include "node/persistence/files/slot_text.h"
 #include "node/persistence/persistence_state.h"
+#include "ring/feature_level.h"
+#include "ring/waits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -215,20 +217,50 @@ static void say_damage(struct persistence_driver *driver)
     driver->recovery.damaged_files += count;
 }
 
+/* Says what CLUSTER FORGET of the awaited node would cost. */
+static void say_emptied(struct persistence_driver *driver, const struct waits *waits,
+                        const char *id)
+{
+    const struct log *log = &driver->node->log;
+    if (waits->older > 0 && level_has(driver->view->level, FEATURE_KEEP_OLDER_ONCE)) {
+        log_warning(log,
+                    "after CLUSTER FORGET, %u slots would begin empty. Other nodes have older keys "
+                    "of %u of them; to keep those, send TORC.RECOVER KEEP-OLDER %s instead",
+                    waits->emptied, waits->older, id);
+    } else if (waits->emptied > 0) {
+        log_warning(log, "after CLUSTER FORGET, %u slots would begin empty. %s", waits->emptied,
+                    waits->older > 0 ? "To keep their older keys, first export the files: see "
+                                       "\"Keep the older keys\" in docs/runbook.md"
+                                     : "No other node has files of them");
+    }
+}
+
+static void say_awaited(struct persistence_driver *driver, const struct recovery_plan *plan)
+{
+    const struct view *view = driver->view;
+    const struct view_node *node = &view->nodes[plan->awaited];
+    struct waits *waits = calloc(view->node_count, sizeof(*waits));
+    char id[NODE_ID_TEXT_SIZE];
+    char text[HOST_SIZE_MAX + NODE_ID_TEXT_SIZE + 200];
+    if (waits == NULL) {
+        return; /* no advice without its cost */
+    }
+    node_id_format(&node->id, id);
+    snprintf(text, sizeof(text),
+             "wait for the files of nodes that are down, such as %s:%u. Start all %zu nodes of the "
+             "cluster; or if that one is gone for good, send CLUSTER FORGET %s",
+             node->host, node->client_port, view->node_count, id);
+    say_slots(driver, LOG_WARNING, &plan->waiting, text);
+    waits_count(view, waits);
+    say_emptied(driver, &waits[plan->awaited], id);
+    free(waits);
+}
+
 static void say_waiting(struct persistence_driver *driver)
 {
     const struct recovery_plan *plan = &driver->recovery.loader.plan;
     if (plan->awaited >= 0) {
-        const struct view_node *node = &driver->view->nodes[plan->awaited];
-        char id[NODE_ID_TEXT_SIZE];
-        char text[HOST_SIZE_MAX + 2 * NODE_ID_TEXT_SIZE + 160];
-        node_id_format(&node->id, id);
-        snprintf(text, sizeof(text),
-                 "wait for the files of nodes that are down, such as %s:%u. Start it; or if it is "
-                 "gone for good, "
-                 "send CLUSTER FORGET %s",
-                 node->host, node->client_port, id);
-        say_slots(driver, LOG_WARNING, &plan->waiting, text);
+        say_awaited(driver, plan);
     }
     say_slots(
         driver, LOG_ERROR, &plan->stuck,
@@ -455,6 +487,9 @@ void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms)
 void recovery_driver_follow_view(struct persistence_driver *driver)
 {
     driver->recovery.accepts_loss = driver->recovery.accepts_loss && is_needed(driver);
+    if (driver->recovery.stage == RECOVERY_WAITING) {
+        driver->recovery.say_at_ms = 0; /* the advice was for the view before */
+    }
     plan_anew(driver);
 }
 

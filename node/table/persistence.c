@@ -18,9 +18,9 @@ const struct command persistence_rows[] = {
      .info = NOSCRIPT | INFO_NO_ASYNC_LOADING | INFO_NO_MULTI},
     {"torc.disk", -1, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_disk_command,
      "Passes on a message about cuts or files.", "7.0.0", "O(1)", NULL},
-    {"torc.recover", 2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_recover_command,
-     "Lets slots whose files are damaged or missing go on with what is left.", "7.0.0", "O(1)",
-     .syntax = "ACCEPT-LOSS"},
+    {"torc.recover", -2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_recover_command,
+     "Lets slots whose newest files are damaged or lost go on with what is left.", "7.0.0", "O(1)",
+     .syntax = "(ACCEPT-LOSS | KEEP-OLDER node-id)"},
     /* It is of use only at a node that is behind. It replies with no data, and only who can read
      * the node's state directory can read its file. */
     {"torc.rescue", 1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_rescue_command,

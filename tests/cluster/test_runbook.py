@@ -134,6 +134,66 @@ def test_a_machine_never_returns(new_cluster, section, all_crash):
     assert contents(cluster[2]) == written
 
 
+def stop_in_turn(nodes):
+    for node in nodes:
+        assert node.terminate() == 0
+
+
+@pytest.mark.parametrize("keeps_older", [True, False])
+def test_the_last_node_to_stop_never_returns(new_cluster, section, keeps_older):
+    cluster, written = filled(new_cluster, 3, "everysec")
+    page = section("Keep the older keys", cluster)
+    name = page.names["<id>"] = ok(cluster[2], "CLUSTER", "MYID").decode()
+    with cluster[1].raw(direct=True) as raw:
+        held = {(database, key): value for (database, key), value in written.items()
+                if raw.command("SELECT", database)
+                and raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))}
+    stop_in_turn(cluster.nodes[:1])
+    changed = next(key for database, key in written.keys() - held.keys() if key.startswith(b"key:"))
+    ok(cluster[1], "SET", changed, "only the last node has this")
+    stop_in_turn(cluster.nodes[1:])
+    assert "the cluster stops serving" in cluster[1].log()
+    assert "only voter" not in cluster[2].log().partition("is up, leaving")[2]
+
+    start(cluster.nodes[:2])
+    page.sees(cluster[0])
+    assert f"TORC.RECOVER KEEP-OLDER {name}" in cluster[0].log()
+    emptied = re.findall(r"(\d+) slots would begin empty", cluster[0].log())[-1]
+    status = page.step(1)
+    assert f"{emptied} slots would begin empty" in status and f"TORC.RECOVER KEEP-OLDER {name}" in status
+    alive = ok(cluster[1], "CLUSTER", "MYID")
+    for words, error in [([alive], "not found that node down"), (["0" * 40], "unknown"), (["x"], "syntax"),
+                         ([], "syntax")]:
+        assert error in str(cluster[0].ask("TORC.RECOVER", "KEEP-OLDER", *words))
+    if keeps_older:
+        page.step()
+    else:
+        page.skip()
+        assert ok(cluster[0], "CLUSTER", "FORGET", name) == b"OK"
+    wait_ready(cluster)
+    assert contents(cluster[0]) == (written if keeps_older else held)
+
+
+@pytest.mark.parametrize("count, copies", [(5, 2), (3, 3)])
+def test_too_few_nodes_have_returned(new_cluster, section, count, copies):
+    cluster, written = filled(new_cluster, count, "everysec", "--copies", copies)
+    page = section("Too few nodes have returned", cluster)
+    last = cluster[count - 1]
+    name = ok(last, "CLUSTER", "MYID")
+    stop_in_turn(cluster.nodes)
+    assert (f"(127.0.0.1:{last.port}) is the only voter" in last.log()) == (copies == count)
+    start(cluster.nodes[:-2] if count == 5 else cluster.nodes[:-1])
+    cluster[0].ask("CLUSTER", "FORGET", name)  # a minority decides nothing
+    for line in range(3):
+        page.sees(cluster[0], line)
+    log = cluster[0].log()
+    assert f"start all {count}," in log and f"the voter 127.0.0.1:{last.port} is missing" in log
+    assert "lost for good" not in log
+    start([node for node in cluster.nodes if not node.alive()])
+    wait_ready(cluster)
+    assert contents(cluster[0]) == written
+
+
 @pytest.mark.parametrize("mode", [None, "snapshot", "everysec", "always"])
 def test_the_majority_is_lost_for_good(new_cluster, section, mode):
     cluster, written = filled(new_cluster, 3, mode)

@@ -309,6 +309,21 @@ def expect_group(cluster, name, keys):
 
 
 @each_of(from_level(2))
+def test_all_nodes_stop_in_turn_while_older_releases_vote(new_cluster, old):
+    """The releases differ in when the voters shrink. Either view may be decided."""
+    cluster = persisting(new_cluster, 3, "everysec", "--copies", 2, program=old.node)
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    for node in cluster.nodes[:2]:
+        upgrade(cluster, node)
+        assert "0.4.0 or later" in str(node.ask("TORC.RECOVER", "KEEP-OLDER", "0" * 40))
+        for order in (cluster.nodes, cluster.nodes[::-1]):
+            assert [each.terminate(EXIT_SECONDS) for each in order] == [0, 0, 0]
+            start_all(cluster)
+            assert contents(node) == written
+
+
+@each_of(from_level(2))
 @pytest.mark.parametrize("mode", MODES)
 def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     """After each node's upgrade, keys move into a new group, and all nodes crash during transactions. Nodes

@@ -166,7 +166,7 @@ static struct view *first_view(struct cluster *cluster)
             abort();
         }
     }
-    voters_choose(view);
+    voters_choose(view, NULL);
     if (view_seal(view) != 0) {
         abort();
     }

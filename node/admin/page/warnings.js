@@ -95,7 +95,7 @@ function* persistenceWarnings(nodes) {
   }
   if (waiting) {
     const awaited = nodes.find((node) => node.id === waiting.now.recovery_awaited_node)?.address ?? 'a node';
-    yield ['critical', `The recovery waits for the files of ${awaited}.`, 'Start it, or forget it if it is gone for good.'];
+    yield ['critical', `The recovery waits for the files of ${awaited}.`, 'Start it. If it is gone for good, torc-ring status says what forgetting it would lose.'];
   }
   if (overdue) {
     yield ['warning', `What is on disk is ${format.seconds(overdue.value('persist_age_ms') / 1000)} old.`,

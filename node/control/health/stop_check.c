@@ -8,7 +8,7 @@
 bool stop_check_voters(const struct view *view)
 {
     struct view *next = view_clone(view);
-    bool complete = next != NULL && !voters_choose(next);
+    bool complete = next != NULL && !voters_choose(next, view);
     view_release(next);
     return complete;
 }

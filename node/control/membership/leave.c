@@ -11,12 +11,14 @@
 #include "node/os/service_manager.h"
 #include "node/store/keys/databases.h"
 #include "ring/quorum.h"
+#include "ring/voters.h"
 
 #include <assert.h>
 
 #define LOOK_PERIOD_MS 20
 #define GOODBYE_LIMIT_MS 1500 /* to wait for the view that counts this node as down */
 #define CLOSE_LIMIT_MS 1000   /* to wait for clients that do not take their last replies */
+#define TOGETHER_MS 3000      /* for the signal to reach the other nodes, when all stop together */
 #define SAY_PERIOD_MS 5000    /* between lines about what is not handed over */
 
 /* True if that node has said goodbye, which the view may not show yet. The caller holds the gossip
@@ -208,6 +210,27 @@ void leave_after_removal(struct leave *leave, uint64_t now_ms)
     drain_briefly(leave, now_ms);
 }
 
+void leave_together(struct leave *leave)
+{
+    atomic_store(&leave->thread->stops_together, true);
+    node_leave(leave->thread->node);
+}
+
+/* A view that took a node down now would make its files older than those of the nodes that stop a
+ * moment later. So this node votes for none, and says no goodbye. */
+static void stop_with_cluster(struct leave *leave, uint64_t now_ms)
+{
+    const bool is_together = atomic_load(&leave->thread->stops_together);
+    quorum_abstain(leave->thread->quorum);
+    if (is_together && now_ms < leave->began_ms + TOGETHER_MS) {
+        return;
+    }
+    log_info(&leave->thread->node->log, "leaving: %s",
+             is_together ? "all nodes stop together"
+                         : "no majority of the voters stays, so the cluster stops serving");
+    drain_briefly(leave, now_ms);
+}
+
 static void begin(struct leave *leave, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
@@ -216,7 +239,9 @@ static void begin(struct leave *leave, uint64_t now_ms)
     leave->began_ms = now_ms;
     leave->until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
     leave->say_at_ms = now_ms + SAY_PERIOD_MS / 2;
-    log_info(&node->log, "leaving: handing the slots over");
+    log_info(&node->log, "leaving: %s",
+             atomic_load(&leave->thread->stops_together) ? "waiting a moment for the other nodes"
+                                                         : "handing the slots over");
     service_manager_stopping(&node->log, node->config.leave_timeout_s);
 }
 
@@ -224,8 +249,13 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
 {
     struct node *node = leave->thread->node;
     assert(leave->state == LEAVE_HANDING_OVER);
-    if (is_cut_off(node, view)) {
+    const bool is_together = atomic_load(&leave->thread->stops_together);
+    if (!is_together && is_cut_off(node, view)) {
         node_stop(node);
+        return;
+    }
+    if (is_together || (view->node_count > 1 && voters_stop_with_leavers(view))) {
+        stop_with_cluster(leave, now_ms);
         return;
     }
     if (!somebody_takes(node, view, self)) {

@@ -9,7 +9,8 @@
  * date, its clients have moved (sentinel/moving.h), and the other owners have answered
  * (ring/farewell.h). Then it drains its clients (requests/client/drain.h), while it still has the
  * lease that their requests need. At last it says goodbye, so that nobody waits for its lease to
- * end. If no other node can take its slots, it only drains its clients.
+ * end. If no other node can take its slots, it only drains its clients. It does the same if the
+ * whole cluster stops: see voters_stop_with_leavers and leave_together.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
@@ -46,6 +47,9 @@ struct leave {
 /* Once node_leave was called, checks how far the handover has come, and stops the node in the end.
  */
 void leave_tick(struct leave *leave, uint64_t now_ms);
+/* Any thread. As node_leave, for a node that knows that all nodes stop. It stops voting at once,
+ * and exits a few seconds later. So no view takes a node down, and all copies stay current. */
+void leave_together(struct leave *leave);
 /* For a node that is no member any more: drains its clients briefly, and stops the node. */
 void leave_after_removal(struct leave *leave, uint64_t now_ms);
 

@@ -142,6 +142,31 @@ static void log_view(struct node *node, const struct view *before, const struct 
     }
 }
 
+/* With persistence, the next start of all nodes depends on a single voter. */
+static void log_only_voter(struct node *node, const struct view *before, const struct view *view)
+{
+    const bool had_several = before != NULL && before->voter_count > 1;
+    if (!persistence_is_on(&view->persistence) || view->node_count == 1) {
+        return;
+    }
+    if (view->voter_count > 1 && before != NULL && !had_several) {
+        log_info(&node->log, "view %llu: there are %zu voters now", (unsigned long long)view->epoch,
+                 view->voter_count);
+    }
+    const bool is_known = before != NULL && !had_several && view_is_voter(before, &view->voters[0]);
+    if (view->voter_count != 1 || is_known) {
+        return;
+    }
+    const struct view_node *voter = &view->nodes[view_find(view, &view->voters[0])];
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&voter->id, id);
+    log_write(
+        &node->log, had_several ? LOG_WARNING : LOG_INFO,
+        "view %llu: node %.8s (%s:%u) is the only voter. If it stops, it must return with its "
+        "state directory before any node serves again",
+        (unsigned long long)view->epoch, id, voter->host, voter->client_port);
+}
+
 /* Warns at the first view that has this run of the node. See announced_keep_placement. */
 static void log_kept_zone(struct node *node, const struct view *before, const struct view *view)
 {
@@ -185,6 +210,7 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
         view_install(node, &driver->thread->adapter, view, driver->thread->peers_of_view);
     assert(is_newer);
     log_view(node, before, view);
+    log_only_voter(node, before, view);
     log_kept_zone(node, before, view);
     driver->was_drained = driver->was_drained || removes_drained(node, before, view);
     view_release(before);

@@ -275,11 +275,14 @@ void voter_report_update(struct voter_report *report, uint64_t now_ms)
     look(report, now_ms);
     update_moves(report, now_ms);
     find_slow(report, now_ms);
+    /* Nodes that stop together need no view, and one that stayed undecided would end the leases. */
+    const bool leaving = atomic_load(&report->thread->node->leaving) &&
+                         !atomic_load(&report->thread->stops_together);
     struct quorum_report told = {.complete_epoch = report->complete_epoch,
                                  .ready = report->any_ready ? report->ready : NULL,
                                  .slow = report->slow,
                                  .slow_count = report->slow_count,
-                                 .leaving = atomic_load(&report->thread->node->leaving),
+                                 .leaving = leaving,
                                  .capacity = memory_capacity(report->thread->node)};
     told.capacity.files_are_needed =
         persistence_files_are_needed(report->thread->node->persistence);

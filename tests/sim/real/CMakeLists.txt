@@ -64,6 +64,11 @@ add_test(NAME sim/real_scripted COMMAND sim_real --scripted --seeds 3 --from ${f
 math(EXPR from "${first_seed} + ${short_seeds}")
 add_test(NAME sim/real_outages COMMAND sim_real --script outages --seeds ${outage_seeds} --from ${from})
 if(NOT TORC_SANITIZE)
+  # So many seeds in a row have every order of stops, with each node lost in turn.
+  add_test(NAME sim/real_stops_3 COMMAND sim_real --script stop-orders-of-three --seeds 18 --from ${first_seed})
+  add_test(NAME sim/real_stops_4 COMMAND sim_real --script stop-orders-of-four --seeds 96 --from ${first_seed})
+  add_test(NAME sim/real_stops_5 COMMAND sim_real --script stop-orders-of-five --seeds 600 --from ${first_seed})
+  set_tests_properties(sim/real_stops_3 PROPERTIES LABELS gate)
   math(EXPR after_first "${first_seed} + 3")
   add_test(NAME sim/real_scripted_more COMMAND sim_real --scripted --seeds 37 --from ${after_first})
   add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 1000)

@@ -61,5 +61,7 @@ _Noreturn void host_crash_here(void);
 void hosts_show_waiting_threads(void);
 /* As SIGTERM does. */
 void host_ask_to_stop(struct host *host);
+/* As SIGRTMIN+3 does. */
+void host_ask_to_stop_together(struct host *host);
 
 #endif

@@ -100,20 +100,22 @@ static void watch_copies(struct client *client)
 
 /* ---- CLUSTER FORGET ---- */
 
-/* The machine loses its power and its state directory. Writes the id of its node. */
-static void lose_machine(struct host *host, char id[NODE_ID_TEXT_SIZE])
+void losses_lose_machine(struct host *host)
 {
     trace("fault: %s is lost for good", host->name);
-    node_id_format(&host->node->id, id);
     host_kill(host, true);
     host->files = NULL;
+    if (scenario.persist != PERSIST_OFF) {
+        disk_remove_files(host, true);
+    }
 }
 
 /* The reply to CLUSTER FORGET only says that the voters are asked, so an operator looks again. */
-static void forget(const char *id)
+void losses_forget(const char *command, const char *id)
 {
     struct client client = {.name = "operator", .is_steady = true};
-    bool is_accepted = false;
+    /* A new node at the same address may take the place of one that no slot waits for. */
+    bool may_be_gone = scenario.persist != PERSIST_OFF;
     for (const uint64_t began = world_now();; fiber_sleep(LEASE / 2)) {
         if (world_now() > began + FORGET_LIMIT) {
             fail("healing", "the node %s is not forgotten", id);
@@ -122,13 +124,13 @@ static void forget(const char *id)
             continue;
         }
         const struct reply *nodes = client_call(&client, "CLUSTER NODES");
-        if (is_accepted && nodes != NULL && strstr(nodes->text, "myself") != NULL &&
+        if (may_be_gone && nodes != NULL && strstr(nodes->text, "myself") != NULL &&
             strstr(nodes->text, id) == NULL) {
             break;
         }
         const struct reply *reply =
-            nodes == NULL ? NULL : client_call(&client, "CLUSTER FORGET %s", id);
-        is_accepted = is_accepted || (reply != NULL && reply->type != REPLY_FAILURE);
+            nodes == NULL ? NULL : client_call(&client, "%s %s", command, id);
+        may_be_gone = may_be_gone || (reply != NULL && reply->type != REPLY_FAILURE);
     }
     client_close(&client);
 }
@@ -163,14 +165,15 @@ void losses_after_forget(struct client *client)
     add_writers();
     fiber_sleep(LEASE);
     client_connect_to(client, host_at(0));
-    lose_machine(host, id);
+    node_id_format(&host->node->id, id);
+    losses_lose_machine(host);
     fiber_sleep(3 * LEASE);
     if (waiting < LEDGERS &&
         outcome_of(client, client_call(client, "LLEN %s", ledger_key(waiting))) == OUTCOME_DONE) {
         fail("losses", "a slot begins empty before its last copy is given up");
     }
     allow_loss(is_lost, LEDGER_LOSES_ALL);
-    forget(id);
+    losses_forget("CLUSTER FORGET", id);
     scenario_start_node(host);
     fiber_sleep(LEASE);
     scenario_end_load(client);
@@ -254,8 +257,9 @@ static void replace_machine(struct host *host)
     }
     char id[NODE_ID_TEXT_SIZE];
     losses.has_lost_a_machine = true;
-    lose_machine(host, id);
-    forget(id);
+    node_id_format(&host->node->id, id);
+    losses_lose_machine(host);
+    losses_forget("CLUSTER FORGET", id);
     scenario_start_node(host);
 }
 

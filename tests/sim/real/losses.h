@@ -19,4 +19,9 @@ void losses_after_forget(struct client *client);
 void losses_set_up_damage(void);
 void losses_after_damage(struct client *client);
 
+/* The machine loses its power, its state directory and its data files. */
+void losses_lose_machine(struct host *host);
+/* Sends the command, followed by the id, until that node is no member any more. */
+void losses_forget(const char *command, const char *id);
+
 #endif

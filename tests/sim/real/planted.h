@@ -81,6 +81,11 @@ enum {
     REPLY_FIRST,        /* a reply waits for the replicas that are in sync */
     OLDER_UNASKED,      /* a slot goes on from an older copy only with --last-copy-lost older */
     FORGET_IGNORED,     /* CLUSTER FORGET takes a node that is down out of the cluster */
+    VOTERS_SHRINK,      /* with persistence, a node that lacks slots never becomes the only voter */
+    LAST_STOPS_APART,   /* a node whose stop ends the majority says no goodbye */
+    VOTES_WHILE_ALL_GO, /* no view takes a node down while all nodes stop together */
+    EXPECTED_IS_HEARD,  /* a node that is only expected has not outlived those that restarted */
+    OLDER_DROPPED,      /* after TORC.RECOVER KEEP-OLDER, the older copies count */
     LOSS_UNASKED,       /* slots with damaged files wait for the operator */
     FAREWELL_IGNORED,   /* voters do not wait for the lease of a process that has ended */
     FAREWELL_EARLY,     /* a watcher waits until all threads of the node have ended */

@@ -10,6 +10,8 @@
 #include "replication/copy_disk.h"
 #include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
+#include "ring/lease.h"
+#include "ring/quorum.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
 
@@ -142,4 +144,49 @@ REPLACE(enum snapshot_progress, snapshot_read, struct worker *worker, struct sna
     const enum snapshot_progress progress = __real_snapshot_read(worker, read, answer);
     read->pace = is_planted(LOAD_UNTOLD) ? SNAPSHOT_FREE : read->pace;
     return progress;
+}
+
+/* ---- a stop of all nodes ---- */
+
+bool __real_voters_choose(struct view *next, const struct view *present);
+REPLACE(bool, voters_choose, struct view *next, const struct view *present)
+{
+    const uint8_t mode = next->persistence.mode;
+    next->persistence.mode = is_planted(VOTERS_SHRINK) ? PERSIST_OFF : mode;
+    const bool changed = __real_voters_choose(next, present);
+    next->persistence.mode = mode;
+    return changed;
+}
+
+bool __real_voters_stop_with_leavers(const struct view *view);
+REPLACE(bool, voters_stop_with_leavers, const struct view *view)
+{
+    return !is_planted(LAST_STOPS_APART) && __real_voters_stop_with_leavers(view);
+}
+
+void __real_quorum_abstain(struct quorum *quorum);
+REPLACE(void, quorum_abstain, struct quorum *quorum)
+{
+    if (!is_planted(VOTES_WHILE_ALL_GO)) {
+        __real_quorum_abstain(quorum);
+    }
+}
+
+void __real_supports_expect(struct supports *supports, const struct view *view, uint64_t now_ms);
+REPLACE(void, supports_expect, struct supports *supports, const struct view *view, uint64_t now_ms)
+{
+    __real_supports_expect(supports, view, now_ms);
+    for (size_t i = 0; i < supports->count && is_planted(EXPECTED_IS_HEARD); i++) {
+        supports->items[i].is_expected = false;
+    }
+}
+
+bool __real_absent_keep_older(struct view *next, const struct persistence_proposal *proposal);
+REPLACE(bool, absent_keep_older, struct view *next, const struct persistence_proposal *proposal)
+{
+    const bool changed = __real_absent_keep_older(next, proposal);
+    if (changed && is_planted(OLDER_DROPPED)) {
+        next->nodes[proposal->value].last_up = next->epoch;
+    }
+    return changed;
 }

@@ -10,6 +10,7 @@
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/full_disks.h"
+#include "tests/sim/real/full_stops.h"
 #include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
@@ -652,6 +653,13 @@ const struct script scripts[] = {
     {"once-delayed-on-its-way", with_three_nodes_and_no_fault, once_delayed_on_its_way},
     {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
     {"forget-the-last-copy", with_one_copy, losses_after_forget},
+    {"stop-orders-of-three", full_stops_set_up_three, full_stops_in_one_order},
+    {"stop-orders-of-four", full_stops_set_up_four, full_stops_in_one_order},
+    {"stop-orders-of-five", full_stops_set_up_five, full_stops_in_one_order},
+    {"stop-together", full_stops_set_up_any, full_stops_together},
+    {"stop-down-to-one-voter", full_stops_set_up_three_copies, full_stops_down_to_one_voter},
+    {"stop-long-before-a-loss", full_stops_set_up_three, full_stops_long_before_a_loss},
+    {"stop-during-a-vote", full_stops_set_up_three, full_stops_during_a_vote},
     {"accept-loss", losses_set_up_damage, losses_after_damage},
     {"read-at-a-cut-off-replica", with_three_nodes, read_at_a_cut_off_replica},
     {"read-everywhere-after-writes", with_three_nodes_and_no_fault, read_everywhere_after_writes},

@@ -28,6 +28,12 @@ void host_ask_to_stop(struct host *host)
     send_signal(host, SIGNAL_STOP);
 }
 
+void host_ask_to_stop_together(struct host *host)
+{
+    host->may_end = true;
+    send_signal(host, SIGNAL_STOP_TOGETHER);
+}
+
 void signals_block(void)
 {
     signals[host_self()->index].has_event = false;

@@ -38,6 +38,11 @@ void world_init(uint64_t seed, bool tracing)
 
 /* ---- time ---- */
 
+uint64_t world_seed(void)
+{
+    return world.seed;
+}
+
 uint64_t world_now(void)
 {
     return world.now_ns / 1000;

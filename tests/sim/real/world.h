@@ -26,6 +26,7 @@
     type __wrap_##name(__VA_ARGS__)
 
 void world_init(uint64_t seed, bool tracing);
+uint64_t world_seed(void);
 uint64_t world_now(void);
 /* Lets a little time pass within an event, so that a loop that watches the clock ends. */
 uint64_t world_read_clock_ns(void);

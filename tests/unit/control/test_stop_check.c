@@ -28,7 +28,7 @@ static void begin(unsigned count)
         snprintf(node.host, sizeof(node.host), "10.0.0.%u", i);
         ck_assert_int_eq(view_put_node(view, &node), 0);
     }
-    voters_choose(view);
+    voters_choose(view, NULL);
 }
 
 static void set_down(size_t index)
@@ -70,7 +70,7 @@ START_TEST(nodes_that_are_not_up_are_named)
     set_down(1);
     view->nodes[2].status = NODE_SYNCING;
     view->nodes[3].leaving = true;
-    voters_choose(view);
+    voters_choose(view, NULL);
     expect("node 02000000 (10.0.0.2:7001) is down\n"
            "node 03000000 (10.0.0.3:7001) is being refilled\n"
            "node 04000000 (10.0.0.4:7001) is leaving\n"
@@ -85,7 +85,7 @@ START_TEST(a_node_that_was_replaced_does_not_matter)
     set_down(5);
     view->nodes[5].lost = true;
     view->nodes[5].weight_current = view->nodes[5].weight_target = 0;
-    voters_choose(view);
+    voters_choose(view, NULL);
     expect("");
 }
 END_TEST

@@ -1,5 +1,7 @@
 /* Nodes that leave in an orderly way just when the voters come to count on them. */
 #include "ring/feature_level.h"
+#include "ring/voters.h"
+#include "ring/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* Node 1 was taken down, and node 2 left before it knew that: node 1 still has what both held. */
@@ -144,6 +146,112 @@ START_TEST(the_vote_does_not_go_to_a_node_that_may_be_gone)
 }
 END_TEST
 
+static void rig_persisting(struct rig *rig, size_t count, uint8_t copies)
+{
+    rig_init(rig, count);
+    CHANGE_VIEW(rig, {
+        view->level = FEATURE_LEVEL;
+        view->copies = copies;
+        view->persistence =
+            ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});
+    });
+}
+
+/* False if the cluster stops with that node. */
+static bool stop_in_order(struct rig *rig, size_t index)
+{
+    rig->states[index].leaving = true;
+    if (voters_stop_with_leavers(next_of(rig))) {
+        return false;
+    }
+    rig->states[index].silent = true;
+    ck_assert_int_eq((int)next_of(rig)->nodes[index].status, NODE_DOWN);
+    return true;
+}
+
+START_TEST(with_persistence_the_last_two_nodes_serve_and_three_voters_stay)
+{
+    const size_t count = (size_t)_i;
+    struct rig rig;
+    rig_persisting(&rig, count, 2);
+    for (size_t i = 0; i < count - 1; i++) {
+        ck_assert(stop_in_order(&rig, i) == (i < count - 2));
+    }
+    ck_assert_uint_eq(rig.view->voter_count, 3);
+    for (size_t i = count - 3; i < count; i++) {
+        ck_assert(view_is_voter(rig.view, &rig.view->nodes[i].id));
+    }
+    rig_deinit(&rig);
+}
+END_TEST
+
+/* By three copies, or by a zone of its own and half of the weight. */
+START_TEST(with_persistence_a_node_with_every_slot_becomes_the_only_voter)
+{
+    struct rig rig;
+    rig_persisting(&rig, 3, _i == 0 ? 3 : 2);
+    CHANGE_VIEW(&rig, {
+        for (size_t i = 0; i < 3 && _i == 1; i++) {
+            view->nodes[i].zone[0] = i < 2 ? 'a' : 'b';
+            view->nodes[i].weight_current *= i < 2 ? 1 : 2;
+            view->nodes[i].weight_target = view->nodes[i].weight_current;
+        }
+    });
+    ck_assert(stop_in_order(&rig, 0));
+    ck_assert(stop_in_order(&rig, 1));
+    ck_assert_uint_eq(rig.view->voter_count, 1);
+    ck_assert(view_serves_all_slots(rig.view));
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(the_cluster_does_not_stop_while_other_nodes_could_vote)
+{
+    struct rig rig;
+    rig_persisting(&rig, 8, 2);
+    CHANGE_VIEW(&rig,
+                view->nodes[0].leaving = view->nodes[1].leaving = view->nodes[2].leaving = true);
+    ck_assert(!voters_stop_with_leavers(rig.view));
+    rig_deinit(&rig);
+}
+END_TEST
+
+static size_t count_without_holder(const struct view *view)
+{
+    size_t count = 0;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t holders[COPIES_MAX];
+        count += !view_slot_is_served(view, (uint16_t)slot) &&
+                 view_last_holders(view, (uint16_t)slot, holders) == 0;
+    }
+    return count;
+}
+
+START_TEST(older_copies_count_only_on_request)
+{
+    struct rig rig;
+    struct waits waits[3];
+    rig_persisting(&rig, 3, 2);
+    CHANGE_VIEW(&rig, (view->nodes[0].status = NODE_DOWN, view->nodes[0].last_up = 5,
+                       view->nodes[2].status = NODE_DOWN, view->nodes[2].last_up = 8));
+    waits_count(rig.view, waits);
+    ck_assert_uint_gt(waits[2].emptied, SLOT_COUNT / 4);
+    ck_assert_uint_eq(waits[2].older, waits[2].emptied);
+    ck_assert_uint_eq(waits[0].emptied, 0);
+    for (uint64_t not_down = 1; not_down <= 3; not_down += 2) {
+        rig.input.persistence = (struct persistence_proposal){PROPOSE_KEEP_OLDER, not_down};
+        expect_nothing(&rig);
+    }
+    const struct node_id lost = rig.view->nodes[2].id;
+    rig.input.persistence = (struct persistence_proposal){_i ? PROPOSE_KEEP_OLDER : 0, 2};
+    rig.input.forget = _i ? NULL : &lost;
+    ck_assert(view_node_is_given_up(&next_of(&rig)->nodes[2]));
+    ck_assert_uint_eq(count_without_holder(rig.view), _i ? 0 : waits[2].emptied);
+    ck_assert(!rig.view->keeps_older);
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("membership_leaving");
@@ -154,6 +262,13 @@ int main(void)
     tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);
     tcase_add_test(tcase, no_slot_moves_to_a_node_that_may_be_gone);
     tcase_add_loop_test(tcase, the_vote_does_not_go_to_a_node_that_may_be_gone, 0, 3);
+    tcase_add_loop_test(tcase, with_persistence_the_last_two_nodes_serve_and_three_voters_stay, 3,
+                        NODES_USED);
+    tcase_add_loop_test(tcase, with_persistence_a_node_with_every_slot_becomes_the_only_voter, 0,
+                        2);
+    tcase_add_test(tcase, the_cluster_does_not_stop_while_other_nodes_could_vote);
+    tcase_add_loop_test(tcase, older_copies_count_only_on_request, 0, 2);
+    tcase_set_timeout(tcase, 60);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -42,9 +42,9 @@ START_TEST(as_many_as_there_are_nodes_for)
     static const size_t expected[] = {0, 1, 1, 3, 3, 5, 5, 5};
     for (uint8_t count = 1; count < 8; count++) {
         struct view *view = make_view(count, 0);
-        ck_assert(voters_choose(view));
+        ck_assert(voters_choose(view, NULL));
         ck_assert_uint_eq(view->voter_count, expected[count]);
-        ck_assert(!voters_choose(view));
+        ck_assert(!voters_choose(view, NULL));
         view_release(view);
     }
 }
@@ -53,7 +53,7 @@ END_TEST
 START_TEST(they_are_spread_over_the_zones)
 {
     struct view *view = make_view(9, 3);
-    voters_choose(view);
+    voters_choose(view, NULL);
     unsigned load[3] = {0};
     for (size_t i = 0; i < view->voter_count; i++) {
         load[view->nodes[view_find(view, &view->voters[i])].zone[0] - 'a']++;
@@ -72,10 +72,10 @@ START_TEST(they_are_spread_over_the_zones)
     for (uint8_t i = 0; i < 3; i++) {
         view->voters[i] = id_of((uint8_t)(i + 1)); /* all in one zone, when node 4 comes */
     }
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_ne(voters_of(view) & 1u << 4, 0);
     ck_assert_uint_eq(view->voter_count, 3);
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view_release(view);
 }
 END_TEST
@@ -97,9 +97,9 @@ START_TEST(a_weak_voter_gives_way_when_another_can_take_its_place)
         view->nodes[1].status = weakness == 0 ? NODE_DOWN : NODE_UP;
         view->nodes[1].leaving = weakness == 1;
         view->nodes[1].removing = weakness == 2;
-        ck_assert(voters_choose(view));
+        ck_assert(voters_choose(view, NULL));
         ck_assert_uint_eq(voters_of(view), BITS(1, 3, 4));
-        ck_assert(!voters_choose(view));
+        ck_assert(!voters_choose(view, NULL));
         view_release(view);
     }
 }
@@ -109,7 +109,7 @@ START_TEST(a_weak_voter_stays_without_another)
 {
     struct view *view = make_three_of(3);
     view->nodes[1].status = NODE_DOWN;
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     ck_assert_uint_eq(voters_of(view), BITS(1, 2, 3));
     view_release(view);
 
@@ -120,7 +120,7 @@ START_TEST(a_weak_voter_stays_without_another)
         view->nodes[3].status = unfit == 0 ? NODE_SYNCING : unfit == 1 ? NODE_DOWN : NODE_UP;
         view->nodes[3].leaving = unfit == 2;
         view->nodes[3].removing = unfit == 3;
-        ck_assert(!voters_choose(view));
+        ck_assert(!voters_choose(view, NULL));
         view_release(view);
     }
 }
@@ -132,7 +132,7 @@ START_TEST(the_dead_give_way_before_the_leaving)
         struct view *view = make_three_of(4);
         view->nodes[dead].status = NODE_DOWN;
         view->nodes[(dead + 1) % 3].leaving = true;
-        ck_assert(voters_choose(view));
+        ck_assert(voters_choose(view, NULL));
         ck_assert_uint_eq(voters_of(view) & 2u << dead, 0);
         view_release(view);
     }
@@ -143,7 +143,7 @@ START_TEST(a_syncing_voter_stays)
 {
     struct view *view = make_three_of(4);
     view->nodes[1].status = NODE_SYNCING;
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view_release(view);
 }
 END_TEST
@@ -154,18 +154,18 @@ START_TEST(fewer_voters_only_when_nodes_are_given_up)
     struct view *view = make_three_of(3);
     view->nodes[1].status = NODE_DOWN;
     view->nodes[1].lost = true;
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_eq(view->voter_count, 1);
     ck_assert_uint_eq(voters_of(view) & 1u << 2, 0); /* the dead one is not who is left */
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view_release(view);
 
     view = make_view(5, 0);
-    voters_choose(view);
+    voters_choose(view, NULL);
     view->nodes[0].status = view->nodes[1].status = NODE_DOWN;
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view->nodes[0].lost = true;
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_eq(view->voter_count, 3);
     ck_assert_uint_eq(voters_of(view) & 1u << 1, 0);
     view_release(view);
@@ -175,11 +175,11 @@ END_TEST
 START_TEST(two_weak_ones_are_replaced_at_once)
 {
     struct view *view = make_view(9, 0);
-    voters_choose(view);
+    voters_choose(view, NULL);
     uint32_t before = voters_of(view);
     ck_assert_uint_eq(before, 1u << 1 | 1u << 2 | 1u << 3 | 1u << 4 | 1u << 5);
     view->nodes[0].status = view->nodes[4].status = NODE_DOWN;
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_eq(voters_of(view), 1u << 2 | 1u << 3 | 1u << 4 | 1u << 6 | 1u << 7);
     view_release(view);
 }
@@ -188,20 +188,20 @@ END_TEST
 START_TEST(those_that_stay_decide_alone_if_too_few_will_be_left)
 {
     struct view *view = make_view(3, 0);
-    voters_choose(view);
+    voters_choose(view, NULL);
     view->nodes[0].leaving = true;
-    ck_assert(!voters_choose(view)); /* two of three will be left */
+    ck_assert(!voters_choose(view, NULL)); /* two of three will be left */
     view->nodes[0].leaving = false;
     view->nodes[2].status = NODE_DOWN;
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view->nodes[0].leaving = true;
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_eq(voters_of(view), 1u << 2);
     view->nodes[0].status = NODE_DOWN;
-    ck_assert(!voters_choose(view));
+    ck_assert(!voters_choose(view, NULL));
     view->nodes[0].status = view->nodes[2].status = NODE_UP;
     view->nodes[0].leaving = false;
-    ck_assert(voters_choose(view));
+    ck_assert(voters_choose(view, NULL));
     ck_assert_uint_eq(voters_of(view), 1u << 1 | 1u << 2 | 1u << 3);
     view_release(view);
 }
@@ -225,7 +225,7 @@ START_TEST(choices_come_to_rest)
                 node->zone[0] = (char)(prng_below(&prng, 2) == 0 ? 'a' + prng_below(&prng, 3) : 0);
             }
             unsigned steps = 0;
-            while (voters_choose(view)) {
+            while (voters_choose(view, NULL)) {
                 ck_assert_msg(++steps < 8, "round %u", round);
             }
             voters_of(view);

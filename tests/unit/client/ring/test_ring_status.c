@@ -281,6 +281,32 @@ START_TEST(warns_of_disks_and_of_old_files)
 }
 END_TEST
 
+/* `_i`: the cluster's level has TORC.RECOVER KEEP-OLDER. */
+START_TEST(says_what_it_would_cost_to_forget_a_node)
+{
+    struct view *whole = made_view(3, 3, 2, 0);
+    struct view *made = view_clone(whole);
+    view_release(whole);
+    made->epoch = 9;
+    made->level = feature_levels[_i ? FEATURE_KEEP_OLDER_ONCE : FEATURE_PERSISTENCE];
+    made->persistence = (struct persistence){.mode = PERSIST_EVERYSEC, .on_epoch = 2};
+    made->nodes[0].status = NODE_SYNCING;
+    made->nodes[2].status = NODE_DOWN;
+    made->nodes[0].last_up = 5;
+    made->nodes[2].last_up = 8;
+    ck_assert_int_eq(view_seal(made), 0);
+    begin(made);
+    const char *shown = render(false);
+    char line[80];
+    (void)snprintf(line, sizeof(line), "of node 03ab0000, %u slots would begin empty\n",
+                   summary.slots_without_owner);
+    shown_expect(shown, line);
+    shown_expect(shown, _i ? "TORC.RECOVER KEEP-OLDER 03ab0000" : "export the files");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(warns_of_leases_versions_and_clocks)
 {
     begin_answered(made_view(3, 3, 2, 0));
@@ -533,6 +559,7 @@ int main(void)
     tcase_add_test(tests, who_answers_for_a_dead_node_is_counted_once);
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
     tcase_add_test(tests, warns_of_disks_and_of_old_files);
+    tcase_add_loop_test(tests, says_what_it_would_cost_to_forget_a_node, 0, 2);
     tcase_add_test(tests, warns_of_leases_versions_and_clocks);
     tcase_add_test(tests, warns_of_bytes_only_where_there_are_many);
     tcase_add_test(tests, due_is_the_weight_in_the_ring_or_the_one_asked_for);
