@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from deployment import DEPLOY, Chart, run
+from persisted import contents, fill, ok, persisting, start, wait_ready
 from torc_cluster import PATIENCE, Cluster, listening_socket, wait_until
 
 SCALE = "/apis/apps/v1/namespaces/shop/statefulsets/cache-torc/scale"
@@ -107,8 +108,8 @@ def test_only_a_pod_that_is_scaled_away_removes_its_node(new_cluster, pre_stop):
     cluster = new_cluster(3, ["--threads", 1], room=4)
     node = cluster.add("--rejoin", "yes")
     cluster.wait_formed(60)
-    with ThreadPoolExecutor(3) as pool:
-        for done in pool.map(lambda count: pre_stop(node, 10, [count]), [11, 0, None]):
+    with ThreadPoolExecutor(2) as pool:
+        for done in pool.map(lambda count: pre_stop(node, 10, [count]), [11, None]):
             assert done.returncode == 0 and done.stdout.endswith("safe\n"), done
     assert "removing" not in node.log()
 
@@ -125,6 +126,39 @@ def test_a_removal_that_cannot_end_fails_with_the_remedy_unless_it_is_taken_back
     assert timed_out.returncode == 1
     assert "kubectl -n shop scale statefulset cache-torc --replicas=4" in timed_out.stdout
     assert "this pod only stops" in taken_back.stdout and "kubectl" not in taken_back.stdout
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("copies", [2, 3])
+def test_scaling_to_0_is_one_stop_after_which_any_volume_may_be_lost(new_cluster, pre_stop, copies):
+    cluster = persisting(new_cluster, 3, "everysec", "--copies", copies)
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    lost = ok(cluster[2], "CLUSTER", "MYID")
+
+    def delete_pod(node):
+        node.expected_to_end = True
+        done = pre_stop(node, node.index, [0])
+        assert done.returncode == 0 and "all nodes stop together" in done.stdout, done
+        assert node.terminate() == 0
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(delete_pod, cluster.nodes))
+    for node in cluster.nodes:
+        since = node.log().partition("waiting a moment for the other nodes")[2]
+        assert "all nodes stop together" in since and " is down" not in since and "only voter" not in since
+    start(cluster.nodes[:2])
+    wait_until(lambda: cluster[0].ask("CLUSTER", "FORGET", lost) == b"OK", 30)
+    wait_ready(cluster)
+    assert contents(cluster[0]) == written
+
+
+def test_a_pod_that_is_being_removed_stops_with_the_others_at_0(pre_stop):
+    with Cluster(1, ["--threads", 1]) as cluster:
+        cluster[0].expected_to_end = True
+        done = pre_stop(cluster[0], 3, [3, 0])
+        assert done.returncode == 0 and "all nodes stop together" in done.stdout, done
+        assert cluster[0].process.wait(30 * PATIENCE) == 0
 
 
 def health(port):

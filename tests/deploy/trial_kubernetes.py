@@ -240,6 +240,23 @@ def test_a_move_that_outlasts_the_grace_period_loses_nothing(release):
     assert release.ask("DBSIZE") == "5000"
 
 
+def test_scaling_to_0_is_one_stop_after_which_any_volume_may_be_lost(release):
+    release.install("persist=everysec")
+    release.fill(3000, 100)
+    for turn in range(10):
+        assert release.ask("SET", f"turn:{turn}", 1) == "OK"
+        began = time.monotonic()
+        release.scale(0)
+        release.wait_for_pods(0)
+        took = time.monotonic() - began
+        print(f"turn {turn}: all pods stopped in {took:.0f} s")
+        assert took < 60, "a pod has waited for shutdown.waitSeconds"
+        kubectl("delete", "persistentvolumeclaim", f"state-torc-{turn % 3}")
+        release.scale(3)
+        release.wait_for(3)  # no slot waits for the lost node, so the new one takes its place
+        assert release.ask("DBSIZE") == str(3001 + turn)
+
+
 def test_with_tls_and_users_the_notes_work_and_pods_are_removed(release, tmp_path):
     certificate, key = tmp_path / "tls.crt", tmp_path / "tls.key"
     run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=torc", "-keyout", key,
