@@ -134,6 +134,14 @@ def test_a_machine_never_returns(new_cluster, section, all_crash):
     assert contents(cluster[2]) == written
 
 
+def held_by(node, written):
+    """The definitions, and the keys of which the node has a copy."""
+    with node.raw(direct=True) as raw:
+        return {(database, key): value for (database, key), value in written.items()
+                if database is None or raw.command("SELECT", database)
+                and raw.command("CLUSTER", "COUNTKEYSINSLOT", raw.command("CLUSTER", "KEYSLOT", key))}
+
+
 def stop_in_turn(nodes):
     for node in nodes:
         assert node.terminate() == 0
@@ -144,10 +152,7 @@ def test_the_last_node_to_stop_never_returns(new_cluster, section, keeps_older):
     cluster, written = filled(new_cluster, 3, "everysec")
     page = section("Keep the older keys", cluster)
     name = page.names["<id>"] = ok(cluster[2], "CLUSTER", "MYID").decode()
-    with cluster[1].raw(direct=True) as raw:
-        held = {(database, key): value for (database, key), value in written.items()
-                if raw.command("SELECT", database)
-                and raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))}
+    held = held_by(cluster[1], written)
     stop_in_turn(cluster.nodes[:1])
     changed = next(key for database, key in written.keys() - held.keys() if key.startswith(b"key:"))
     ok(cluster[1], "SET", changed, "only the last node has this")
@@ -199,10 +204,7 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
     cluster, written = filled(new_cluster, 3, mode)
     page = section("The majority is lost for good", cluster)
     survivor = cluster[2]
-    with survivor.raw(direct=True) as raw:
-        held = {(database, key): value for (database, key), value in written.items()
-                if database is None or raw.command("SELECT", database)
-                and raw.command("CLUSTER", "COUNTKEYSINSLOT", raw.command("CLUSTER", "KEYSLOT", key))}
+    held = held_by(survivor, written)
     if mode:
         ok(survivor, "SAVE")
     ok(survivor, "CONFIG", "SET", "proxy-timeout-ms", 500)
