@@ -115,7 +115,10 @@ reply_and_change(const struct fetch *fetch, struct object *object, struct item_r
     reply->details.ttl_before_s = has(fetch, ITEM_DETAILS) ? item_ttl_s(call, old_ms) : 0;
     reply->details.ttl_s = has(fetch, ITEM_DETAILS) ? item_ttl_s(call, new_ms) : 0;
     const size_t mark = reply_mark(call);
-    item_reply(call, reply); /* before the value moves */
+    item_reply(call, reply);        /* before the value moves */
+    if (call->reply->dropped > 0) { /* the meter has stopped the call, which will run again */
+        return;
+    }
     if (changes ? !item_write(call, fetch->key, fetch->hash, &change, NULL)
                 : new_ms != old_ms && !touch(fetch, new_ms)) {
         reply_undo(call, mark);

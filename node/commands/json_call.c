@@ -74,6 +74,8 @@ bool json_call_fail(struct json_call *json, int result)
 
 /* No text of a document is so many times larger than the document, unless it is indented. */
 #define TEXT_EXPANSION_MAX 8
+#define TEXT_EXPANSION_USUAL 2
+#define MORE_THAN_ANY_MEMORY (UINT64_C(1) << 42)
 
 static bool run_out_of_steps(struct json_call *json)
 {
@@ -86,19 +88,30 @@ bool json_call_spend(struct json_call *json, uint64_t steps)
     return json_budget_spend(&json->budget, steps) || run_out_of_steps(json);
 }
 
+/* False for bytes that a path or a format has multiplied: they are working memory. */
+static bool is_copy(const struct json_call *json, uint64_t size)
+{
+    if (!call_is_read(json->call) || json->object == NULL) {
+        return json->match_count <= 1;
+    }
+    const uint64_t stored = json_size(json_root(json->object));
+    return json->match_count <= 1 ? size <= TEXT_EXPANSION_MAX * stored
+                                  : json->bytes_spent <= TEXT_EXPANSION_USUAL * stored;
+}
+
 bool json_call_spend_bytes(struct json_call *json, uint64_t size)
 {
     struct call *call = json->call;
     json->bytes_spent += size;
     if (json->bytes_spent >= METER_BYTES_SMALL &&
         json->bytes_spent > keyspace_allocation_max(call->keys)) {
-        return json_call_refuse(json, "OOM the result is too large for 'maxmemory'");
+        /* While the call is sized, the error must come before keys are evicted for the rest. */
+        return call->is_sizing
+                   ? !call_defer_copy(call, MORE_THAN_ANY_MEMORY)
+                   : json_call_refuse(json, "OOM the result is too large for 'maxmemory'");
     }
-    const bool is_copy =
-        json->match_count <= 1 && (!call_is_read(call) || json->object == NULL ||
-                                   size / TEXT_EXPANSION_MAX <= json_size(json_root(json->object)));
     return json_call_spend(json, size / JSON_STEP_BYTES) &&
-           (is_copy ? !call_defer_copy(call, size) : meter_reserve(&call->meter, size));
+           (is_copy(json, size) ? !call_defer_copy(call, size) : meter_reserve(&call->meter, size));
 }
 
 /* ---- arguments ---- */

@@ -341,7 +341,15 @@ static void entitle_to_value(struct call *call, int64_t bytes)
     if (!call->worker->headroom.can_undo) {
         work->entitled = larger(work->entitled, work->of_request + VALUE_COPIES * bytes);
     } else if (!stores_for_a_while(call) && call->changes <= call->expired) {
-        headroom_entitle(call->worker, (uint64_t)bytes);
+        /* HMGET announces one value in pieces. */
+        work->pieces += bytes;
+        const struct object *first =
+            work->pieces == bytes || call->command->first_key == 0 || call->keys == NULL
+                ? NULL
+                : keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
+        const int64_t whole = first == NULL ? 0 : (int64_t)object_plain_memory(first);
+        headroom_entitle(call->worker,
+                         (uint64_t)larger(bytes, work->pieces < whole ? work->pieces : whole));
     }
 }
 
@@ -474,6 +482,7 @@ static void call_with_room(struct call *call)
     }
     const uint64_t copies = argument_copies(call);
     work->arguments += (int64_t)copies;
+    work->pieces = 0;
     call->meter = (struct meter){HELPER_STEPS, headroom_check};
     call->copies_values = call->is_sizing = false;
     /* While an EXEC is sized, a small command still runs, to announce what else it needs. */
@@ -485,16 +494,15 @@ static void call_with_room(struct call *call)
     work->keys = enters_slot ? NULL : work->keys;
 }
 
-/* Judges a request that has been sized, before anything is evicted for it. True: run it again. */
+/* Judges a request that has been sized, before anything is evicted for it. True: run it again. It
+ * may then be sized once more, if it reads what a command that was left out has stored. */
 static bool admit_sized(struct call *call)
 {
     struct worker *helper = call->worker;
     struct work_memory *work = &helper->headroom.work;
     const int64_t size = larger(work->announced, work->written);
-    /* Commands that were left out may have changed what later ones copy. */
-    const bool fits = !work->adds_data
-                          ? size <= limit_of(helper)
-                          : work->sized == 0 && could_fit(helper, (uint64_t)size, spared_for(call));
+    const bool fits = work->adds_data ? could_fit(helper, (uint64_t)size, spared_for(call))
+                                      : size <= limit_of(helper);
     work->sized = size;
     work->announced = work->written = work->arguments = 0;
     work->is_sizing = false;
@@ -518,6 +526,28 @@ static void call_outermost(struct call *call, size_t mark)
     (void)headroom_close(call->worker);
 }
 
+static bool is_removal(const struct call *call)
+{
+    const unsigned flags = call->command->flags & (COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_BATCH);
+    return flags == COMMAND_WRITE && call->keys != NULL;
+}
+
+/* A removal must not get its script or transaction refused. It is entitled to have what it has
+ * removed in the journal, the effects and the reply. */
+static void call_removal(struct call *call)
+{
+    struct work_memory *work = &call->worker->headroom.work;
+    struct keyspace *all = keyspace_find_in(call->keys, 0);
+    const int64_t held = held_by(work);
+    const int64_t stored = (int64_t)databases_memory(all);
+    call_with_room(call);
+    const int64_t most = VALUE_COPIES * (stored - (int64_t)databases_memory(all));
+    const int64_t grown = held_by(work) - held;
+    const int64_t bytes = larger(grown < most ? grown : most, 0);
+    work->of_request += bytes;
+    work->entitled += bytes;
+}
+
 static void call_on_helper(struct call *call)
 {
     struct worker *helper = call->worker;
@@ -525,15 +555,11 @@ static void call_on_helper(struct call *call)
     struct large_value own = {0};
     const size_t mark = reply_mark(call);
     const uint64_t changes = call->changes;
-    struct work_memory *work = &helper->headroom.work;
     call->large = outer != NULL ? outer : &own;
-    if (!work->is_open) {
+    if (!helper->headroom.work.is_open) {
         call_outermost(call, mark);
-    } else if ((call->command->flags & COMMAND_WRITE) != 0 && is_certain(call, METER_STEPS)) {
-        const int64_t held = held_by(work); /* a removal's journal and effects stop no EXEC */
-        call_with_room(call);
-        work->of_request += larger(held_by(work) - held, 0);
-        work->entitled += larger(held_by(work) - held, 0);
+    } else if (is_removal(call)) {
+        call_removal(call);
     } else {
         call_with_room(call);
     }

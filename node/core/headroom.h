@@ -42,12 +42,13 @@ struct worker;
 /* The memory of one piece of work on a helper, in bytes. */
 struct work_memory {
     bool is_open;
-    int64_t baseline;      /* allocator_thread_bytes, less what the work had before */
-    int64_t expected;      /* what it was about to have at the last check */
-    int64_t of_request;    /* its entitlement to copies of its arguments */
-    int64_t entitled;      /* with copies of stored values */
-    int64_t working;       /* in ACCOUNT_WORK */
-    int64_t stored;        /* the part of `working` that is in the slot: see ledger.uncommitted */
+    int64_t baseline;   /* allocator_thread_bytes, less what the work had before */
+    int64_t expected;   /* what it was about to have at the last check */
+    int64_t of_request; /* its entitlement to copies of its arguments */
+    int64_t entitled;   /* with copies of stored values */
+    int64_t working;    /* in ACCOUNT_WORK */
+    int64_t stored;     /* the part of `working` that is in the slot: see ledger.uncommitted */
+    int64_t pieces;     /* the copies that the present command of a script or step has announced */
     struct keyspace *keys; /* of the slot that it has locked; or NULL */
     int64_t keys_before;
 

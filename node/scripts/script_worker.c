@@ -5,6 +5,7 @@
 #include "node/core/helpers.h"
 #include "node/core/script_cache.h"
 #include "node/core/worker.h"
+#include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
 #include "node/os/thread.h"
@@ -290,7 +291,14 @@ const struct script *script_worker_function(struct worker *worker, struct bytes 
     }
     struct known_library *library = &set->libraries[known->library];
     if (library->loaded == NULL) {
+        /* FUNCTION LOAD has judged its memory, which stays when this call ends. */
+        struct work_memory *work = &worker->headroom.work;
+        const bool was_open = work->is_open;
+        const int64_t before = allocator_thread_bytes();
+        work->is_open = false;
         library->loaded = script_worker_load(worker, library->text, limits, time_us, reply, result);
+        work->is_open = was_open;
+        work->baseline += allocator_thread_bytes() - before;
     }
     if (library->loaded == NULL) {
         return NULL;

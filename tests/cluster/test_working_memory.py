@@ -59,6 +59,7 @@ def script(text, *keys):
 
 REFUSED = {
     "a value named often": [("MGET", *["{a}large"] * 800)],
+    "a document named often": [("JSON.MGET", *["{a}doc"] * 800, "$")],
     "a value read often in MULTI": multi([("GET", "{a}large")] * 800),
     "a value read often in a script": script(
         "local t = {} for i = 1, 800 do t[i] = redis.call('GET', KEYS[1]) .. i end", "{a}large"),
@@ -132,9 +133,35 @@ def test_plain_reads_and_removals_are_not_refused(cache_of, eviction):
     assert cache.ask(*multi([("LPOP", "{a}list", 24), ("EXISTS", "{a}list")])) == [whole, 0]
 
 
+def test_a_script_removes_much_from_a_full_node_without_eviction(cache_of):
+    cache = cache_of(0, "--eviction", "none")
+    cache.ask(*[("ZADD", "{a}set", i, b"%1000d" % i) for i in range(6000)],
+              *[("RPUSH", "{a}list", *[b"%100d" % i] * 100) for i in range(400)])
+    for first in range(0, 6000, 100):
+        cache.ask(*[("SET", f"key:{i}", VALUE) for i in range(first, first + 100)])
+    text = ("redis.call('LTRIM', KEYS[1], 0, 9) redis.call('ZREMRANGEBYRANK', KEYS[2], 0, 4999) "
+            "return {redis.call('LLEN', KEYS[1]), redis.call('ZCARD', KEYS[2])}")
+    assert cache.ask(*script(text, "{a}list", "{a}set")) == [10, 1000]
+
+
+def test_a_value_that_is_read_in_pieces_is_no_working_memory(cache_of):
+    cache = cache_of(6000)
+    names = [f"f{i}" for i in range(6000)]
+    cache.ask(*[("HSET", "{a}hash", name, VALUE[:1000]) for name in names])
+    replies = cache.ask(*multi([("EXISTS", "other"), ("HMGET", "{a}hash", *names)]))
+    assert replies == [0, [VALUE[:1000]] * 6000]
+    text = json.dumps([VALUE.decode()] * 600, separators=(",", ":")).encode()
+    assert cache.ask(("JSON.SET", "{a}list", "$", text), ("JSON.GET", "{a}list", "$[*]")) == text
+
+
 def test_a_transaction_that_fits_may_evict_for_all_that_it_stores(cache_of):
     cache = cache_of(6000)
     assert cache.ask(*multi([("SETBIT", f"{{a}}new{i}", 480_000, 1) for i in range(250)])) == [0] * 250
+
+
+def test_a_transaction_may_read_what_it_has_stored(cache_of):
+    requests = [("SETRANGE", "{a}k", 3_000_000, "x"), ("COPY", "{a}k", "{a}l"), ("GET", "{a}l")]
+    assert cache_of(0).ask(*multi(requests)) == [3_000_001, 1, b"\0" * 3_000_000 + b"x"]
 
 
 @pytest.mark.parametrize("before", [[], [("SET", "{a}x", 1)]])

@@ -174,7 +174,11 @@ static void keep_total(struct worker *worker, void (*disconnect)(struct connecti
             most = at;
         }
     }
-    if (most != NULL && stat_read(&most->session.output_bytes) >= CONNECTION_OUTPUT_PAUSE) {
+    const uint64_t bytes = most == NULL ? 0 : stat_read(&most->session.output_bytes);
+    /* One reply may be as large as --memory, and a client that reads it must get all of it. */
+    const bool reads_one = bytes >= stat_read(&node->unread_bytes) / 2 && bytes <= limit &&
+                           most != NULL && most->unread_looks < STALLED_LOOKS;
+    if (bytes >= CONNECTION_OUTPUT_PAUSE && !reads_one) {
         log_closing(most, "and all clients together half of --memory");
         disconnect(most);
     }

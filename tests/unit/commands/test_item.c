@@ -232,6 +232,23 @@ START_TEST(only_the_first_gets_of_a_plain_string_writes)
 }
 END_TEST
 
+START_TEST(a_read_whose_reply_is_deferred_wins_only_when_it_runs_again)
+{
+    enum { SIZE = METER_BYTES_SMALL - 24 }; /* only with its framing is the reply not small */
+    static char value[SIZE];
+    const struct bytes argv[] = {BYTES_LITERAL("SET"), BYTES_LITERAL("a"), {value, SIZE}};
+    ck_assert_str_eq(harness_run_arguments(&h, 3, argv), "+OK\r\n");
+    ANSWERS("HD f0", "ITEM.DEL a I");
+    buf_reset(&h.reply, 0);
+    h.may_defer = h.under_pressure = true;
+    ck_assert_str_eq(harness_run(&h, "ITEM.GET a w"), "");
+    ck_assert(call_is_deferred(&h.call));
+    h.may_defer = false;
+    (void)ask("ITEM.GET a w");
+    ck_assert_uint_eq(last.marks & ITEM_WON, ITEM_WON);
+}
+END_TEST
+
 START_TEST(one_client_wins)
 {
     ANSWERS("HD f0 W", "ITEM.GETEX a 'N30 w'");
@@ -437,6 +454,7 @@ int main(void)
                         sizeof(writes) / sizeof(writes[0]));
     tcase_add_test(tests, a_new_expiry_keeps_the_token);
     tcase_add_test(tests, only_the_first_gets_of_a_plain_string_writes);
+    tcase_add_test(tests, a_read_whose_reply_is_deferred_wins_only_when_it_runs_again);
     tcase_add_test(tests, one_client_wins);
     tcase_add_test(tests, tokens_of_clients_are_ordered);
     tcase_add_test(tests, counters);

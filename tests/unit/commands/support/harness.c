@@ -147,11 +147,13 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .database = (uint16_t)harness->database,
                                   .applying = harness->applying,
                                   .may_defer = harness->may_defer,
+                                  .under_pressure = harness->under_pressure,
                                   .from_replica = harness->from_replica,
                                   .large = &harness->large,
                                   .may_consume = true,
                                   .no_touch = harness->session->no_touch,
                                   .wait = &harness->wait};
+    writer.meter = call_meter(&harness->call);
     harness->wait = (struct call_wait){0};
     harness->large = (struct large_value){.request = argv[argc - 1]};
     const struct command *container = command_find(harness->commands, argv[0]);
@@ -167,6 +169,9 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
     } else {
         run_handler(harness, command);
         complete_effects(harness);
+    }
+    if (writer.dropped > 0) {
+        reply_drop(&writer, 0);
     }
     harness->call.reply = NULL;
     buf_append(&harness->reply, "", 1);

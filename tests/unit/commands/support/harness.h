@@ -31,7 +31,8 @@ struct harness {
     int protocol;
     bool by_slot; /* keys go to their slots; else all to slot 0, so that any keys go together */
     bool applying;
-    bool may_defer;    /* as on a worker: see call_defer */
+    bool may_defer; /* as on a worker: see call_defer */
+    bool under_pressure;
     bool from_replica; /* commands read as at a replica */
     unsigned database; /* in which commands are executed */
     struct prng prng;
