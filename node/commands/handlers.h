@@ -150,6 +150,7 @@
     X(memory_purge)                                                                                \
     X(memory_usage)                                                                                \
     X(mget)                                                                                        \
+    X(torc_sizes)                                                                                  \
     X(move)                                                                                        \
     X(mset)                                                                                        \
     X(msetex)                                                                                      \
@@ -406,7 +407,6 @@
     X(exec)                                                                                        \
     X(torc_batch)                                                                                  \
     X(torc_look)                                                                                   \
-    X(torc_sizes)                                                                                  \
     X(torc_slots)                                                                                  \
     X(torc_pass)                                                                                   \
     X(torc_probe)                                                                                  \
