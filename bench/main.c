@@ -261,7 +261,9 @@ static int prepare_workload(struct run *run)
     }
     switch (request_format_init(&run->format, &format)) {
     case TORC_OK: return EXIT_GOOD;
-    case TORC_EINVAL: complain("--command: empty, or __same__ before the first __key__"); break;
+    case TORC_EINVAL:
+        complain("--command: empty, an unbalanced quote, or __same__ before the first __key__");
+        break;
     case TORC_ETOOBIG: complain("--command: more than 1000 times __key__"); break;
     default: complain("out of memory"); break;
     }

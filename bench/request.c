@@ -2,9 +2,11 @@
 
 #include "base/error.h"
 #include "base/prng.h"
+#include "node/resp/split.h"
 
 #include <assert.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -119,20 +121,52 @@ static int append_word(const struct request_format *format, struct request_templ
     return TORC_OK;
 }
 
+/* Cuts a word off the front of a line, and takes its quotes off as redis-cli does. Only a quote at
+ * the start of a word counts, so that JSON such as {"a":1} needs no quotes around it. */
+static int next_word(char **line, struct buf *words)
+{
+    char *start = *line;
+    char *end = start + 1;
+    const bool is_quoted = *start == '"' || *start == '\'';
+    while (is_quoted && *end != '\0' && *end != *start) {
+        end += end[0] == '\\' && (end[1] == *start || (*start == '"' && end[1] != '\0')) ? 2 : 1;
+    }
+    end += strcspn(end, " ");
+    *line = end + strspn(end, " ");
+    struct bytes word = {start, (size_t)(end - start)};
+    if (is_quoted) {
+        struct bytes *items = malloc(split_count_max(word.size) * sizeof(*items));
+        size_t count = 0;
+        int result = items == NULL ? TORC_ENOMEM : split_arguments(start, word.size, items, &count);
+        result = result == TORC_OK && count != 1 ? TORC_EINVAL : result;
+        word = result == TORC_OK ? items[0] : word;
+        free(items);
+        if (result != TORC_OK) {
+            return result;
+        }
+    }
+    start[word.data - start + (ptrdiff_t)word.size] = '\0'; /* no placeholder reaches beyond it */
+    buf_append(words, &word, sizeof(word));
+    return words->failed ? TORC_ENOMEM : TORC_OK;
+}
+
 static int append_command(const struct request_format *format, struct request_template *template,
                           const char *command)
 {
-    size_t count = 0;
-    for (const char *at = command; *at != '\0'; at++) {
-        count += at[0] != ' ' && (at[1] == ' ' || at[1] == '\0');
+    char *line = strdup(command + strspn(command, " "));
+    struct buf found = {0};
+    int result = line == NULL ? TORC_ENOMEM : *line == '\0' ? TORC_EINVAL : TORC_OK;
+    for (char *rest = line; result == TORC_OK && *rest != '\0';) {
+        result = next_word(&rest, &found);
     }
-    int result = count > 0 ? TORC_OK : TORC_EINVAL;
+    const struct bytes *words = (const struct bytes *)(const void *)buf_head(&found);
+    const size_t count = buf_size(&found) / sizeof(*words);
     buf_append_format(&template->bytes, "*%zu\r\n", count);
     for (size_t i = 0; i < count && result == TORC_OK; i++) {
-        const char *word = command + strspn(command, " ");
-        command = word + strcspn(word, " ");
-        result = append_word(format, template, word, command);
+        result = append_word(format, template, words[i].data, words[i].data + words[i].size);
     }
+    buf_deinit(&found);
+    free(line);
     if (template->bytes.failed || template->holes.failed) {
         return TORC_ENOMEM;
     }

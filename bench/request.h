@@ -53,7 +53,8 @@ struct request_options {
 };
 
 /* 0, TORC_ENOMEM, TORC_ETOOBIG (the prefix, or more than REQUEST_KEYS_MAX keys), or TORC_EINVAL (a
- * command without words, or __same__ before the first __key__). */
+ * command without words, a quote that does not end its word, or __same__ before the first __key__).
+ */
 int request_format_init(struct request_format *format,
                         const struct request_options *options) TORC_MUST_USE;
 void request_format_deinit(struct request_format *format);

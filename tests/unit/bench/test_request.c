@@ -175,6 +175,24 @@ START_TEST(commands_have_their_keys_in_place)
 }
 END_TEST
 
+START_TEST(quotes_keep_a_word_together)
+{
+    struct request_format format;
+    struct buf buf = {0};
+    ck_assert_int_eq(make_commands(&format, "EVAL \"return \\\"a\\\" \\\\\" '' '__key__ \\'\\n'",
+                                   "X {\"a\":1} it's \"a__key_\""),
+                     TORC_OK);
+    request_append_commands(&format, &buf, (const uint64_t[]){7});
+    expect(&buf, "*4\r\n$4\r\nEVAL\r\n$12\r\nreturn \"a\" \\\r\n$0\r\n\r\n$7\r\nk07 '\\n\r\n"
+                 "*4\r\n$1\r\nX\r\n$7\r\n{\"a\":1}\r\n$4\r\nit's\r\n$7\r\na__key_\r\n");
+    buf_deinit(&buf);
+    request_format_deinit(&format);
+    ck_assert_int_eq(make_commands(&format, "PING", "ECHO \"a b"), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&format, "PING", "ECHO 'a'b"), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&format, "PING", "ECHO \"a\\"), TORC_EINVAL);
+}
+END_TEST
+
 START_TEST(wrong_commands_are_refused)
 {
     struct request_format format;
@@ -205,6 +223,7 @@ int main(void)
     tcase_add_test(tcase, values_follow_the_seed);
     tcase_add_test(tcase, long_prefix_is_refused);
     tcase_add_test(tcase, commands_have_their_keys_in_place);
+    tcase_add_test(tcase, quotes_keep_a_word_together);
     tcase_add_test(tcase, wrong_commands_are_refused);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
