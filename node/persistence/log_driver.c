@@ -426,6 +426,30 @@ static void begin_generation_if_due(struct persistence_driver *driver, const str
     }
 }
 
+bool log_driver_uses_damaged_files(const struct log_driver *log)
+{
+    return log->orders.damaged_last != 0 && log->report.manifest.first <= log->orders.damaged_last;
+}
+
+/* Loaded slots go on from their old segments, so only a new generation ends the use of a damaged
+ * one. A rewrite makes that in every mode. It waits until no slot can need anybody's old files. */
+static void replace_damaged_files(struct persistence_driver *driver)
+{
+    struct generations *generations = &driver->log.generations;
+    const bool uses_them = log_driver_uses_damaged_files(&driver->log);
+    if (uses_them && !generations->replaces_damaged && is_up(driver) && !leaves_slots_out(driver)) {
+        log_info(&driver->node->log, "writing all keys again, to replace the damaged files");
+        generations->replaces_damaged = true;
+        cuts_driver_want(driver, cuts_now(&driver->node->cuts), true);
+    } else if (!uses_them && generations->replaces_damaged) {
+        log_info(&driver->node->log,
+                 "the damaged files are no longer in use. They stay in %s, with the suffix "
+                 ".damaged, until you delete them",
+                 driver->node->config.data_dir);
+        generations->replaces_damaged = false;
+    }
+}
+
 static void follow_generations(struct persistence_driver *driver)
 {
     struct log_driver *log = &driver->log;
@@ -471,6 +495,7 @@ void log_driver_step(struct persistence_driver *driver, uint64_t now_ms)
 {
     follow_log(driver, now_ms);
     follow_manifest(driver, now_ms);
+    replace_damaged_files(driver);
     follow_generations(driver);
     sync_regularly(driver, now_ms);
 }

@@ -41,8 +41,9 @@ struct generations {
     uint64_t effects_before; /* disk_effect_bytes when the last generation began */
     uint64_t keys_before, files_before; /* as in struct disk_room, at that time */
     bool has_asked_for_cut;             /* which lets the older generation go */
-    uint64_t rewrite;   /* the count of the last BGREWRITEAOF that this node has begun */
-    uint64_t rewritten; /* the count of the last BGREWRITEAOF that this node has finished */
+    bool replaces_damaged; /* this node has asked for a rewrite, and still uses damaged files */
+    uint64_t rewrite;      /* the count of the last BGREWRITEAOF that this node has begun */
+    uint64_t rewritten;    /* the count of the last BGREWRITEAOF that this node has finished */
 };
 
 struct log_driver {
@@ -87,6 +88,8 @@ bool log_driver_is_ready(const struct persistence_driver *driver, uint64_t posit
 bool log_driver_writes_checkpoint(const struct persistence_driver *driver);
 /* True from the beginning of a checkpoint until the files before it are deleted. */
 bool log_driver_rewrites(const struct persistence_driver *driver);
+/* True while the manifest lists segments in which the recovery has found damage. */
+bool log_driver_uses_damaged_files(const struct log_driver *log);
 struct disk_room log_driver_room(const struct persistence_driver *driver);
 /* The bytes that the checkpoint under way has yet to write; an estimate. */
 uint64_t log_driver_unwritten(const struct persistence_driver *driver);

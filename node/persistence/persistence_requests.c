@@ -17,6 +17,7 @@
 #define LEASE_RETRY_MS 50      /* a lease that comes back is no event */
 #define LAST_CUT_LIMIT_MS 2000
 #define FILE_CHECK_LIMIT_MS 1000 /* then WAITAOF waits for a cut, which other disks can make */
+#define DAMAGED_LIMIT_MS 5000    /* SAVE waits so long for damaged files to be replaced */
 #define REWRITE_STARTED "Background append only file rewriting started"
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
@@ -49,6 +50,7 @@ struct persist_request {
     uint64_t count; /* no write before the request has a higher count; 0 = not known yet */
     bool has_asked_for_cut;
     uint64_t cut_until_ms;          /* see awaits_last_cut */
+    uint64_t damaged_until_ms;      /* see awaits_sound_files */
     uint64_t check, check_until_ms; /* see awaits_file_check */
 };
 
@@ -252,9 +254,23 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
     return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
 }
 
+/* Whoever restarts a node after SAVE does not expect to hear of the same damage again. */
+static bool awaits_sound_files(struct persistence_driver *driver, struct persist_request *request,
+                               uint64_t now_ms)
+{
+    if (request->damaged_until_ms == 0) {
+        request->damaged_until_ms = now_ms + DAMAGED_LIMIT_MS;
+    }
+    return log_driver_uses_damaged_files(&driver->log) &&
+           waits_until(driver, request->damaged_until_ms, now_ms);
+}
+
 static bool step_save(struct persistence_driver *driver, struct persist_request *request,
                       struct reply_writer *writer, uint64_t now_ms)
 {
+    if (awaits_sound_files(driver, request, now_ms)) {
+        return false;
+    }
     if (leaves_slots_out(driver) && driver->cuts.progress.saved > request->count) {
         return refuse(writer, LEFT_OUT_ERROR "saved");
     }

@@ -87,6 +87,8 @@ def test_damage_at_one_node_loses_nothing(new_cluster, damage):
     assert f"{path} {said}" in cluster[1].log() and scrape(cluster[1]).value("torc_disk_damaged_files") == 1
     assert "found damaged files" in run(cluster, "status")[1]
     well(cluster, "check")
+    wait_until(lambda: "the damaged files are no longer in use" in cluster[1].log(), 20)
+    assert not path.exists() and path.with_suffix(".data.damaged").exists() == (damage != "missing")
 
 
 @pytest.mark.parametrize("damage", DAMAGES)
@@ -104,17 +106,40 @@ def test_damage_of_the_only_copy_waits_for_the_operator(new_cluster, damage):
     assert probe(node, "/readyz") == (
         503, "not ready\n16384 slots are damaged or missing in all files: see the log\n")
     assert probe(node, "/healthz")[0] == 200 and "no files can give 16384 slots" in run(cluster, "status")[1]
+    assert "which has damaged or missing data files" in probe(node, "/cluster-health")[1]
+    assert "refilled" not in probe(node, "/safe-to-stop")[1]
 
     assert ok(node, "TORC.RECOVER", "ACCEPT-LOSS") == b"OK"
     wait_ready(cluster)
     ok(node, "SET", "new", 1)
-    ok(node, "BGREWRITEAOF")
     if left is not None:
         wait_until(lambda: path.with_suffix(".data.damaged").read_bytes() == left)
     salvaged = contents(node)
     stop_all(cluster)
     start_all(cluster)
     assert contents(node) == salvaged
+    assert info(node)["disk_damaged_files"] == "0"
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_every_node_names_the_damage_and_an_accepted_loss_ends_it(new_cluster, mode):
+    """The third node has sound files, but lacks a third of the slots."""
+    cluster = persisting(new_cluster, 3, mode)
+    fill(cluster[0], large=False)
+    ok(cluster[0], "SAVE")
+    stop_all(cluster)
+    for node in cluster.nodes[:2]:
+        data_files(node)[-1].unlink()
+    start(cluster.nodes)
+    for node in cluster.nodes:
+        wait_until(lambda: "which has damaged or missing" in probe(node, "/cluster-health")[1], 20)
+    ok(cluster[0], "TORC.RECOVER", "ACCEPT-LOSS")
+    wait_ready(cluster)
+    for node in cluster.nodes[:2]:
+        wait_until(lambda: "the damaged files are no longer in use" in node.log(), 20)
+    stop_all(cluster)
+    start_all(cluster)
+    assert [info(node)["disk_damaged_files"] for node in cluster.nodes] == ["0"] * 3
 
 
 def test_files_that_are_put_back_give_everything(new_cluster):

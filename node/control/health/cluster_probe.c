@@ -1,7 +1,10 @@
 #include "node/control/health/cluster_probe.h"
 
+#include "node/control/health/peer_figures.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
+#include "node/persistence/persistence.h"
+#include "node/resp/info_text.h"
 #include "ring/absent.h"
 #include "ring/quorum.h"
 #include "ring/waits.h"
@@ -32,7 +35,42 @@ static void name_node(const struct view_node *node, struct buf *out)
     buf_append_format(out, "node %.8s (%s:%u)", id, node->host, node->client_port);
 }
 
-static void explain_unserved(const struct view *view, struct buf *problems)
+/* Another node's answer is that of an earlier probe, because a probe never waits. */
+static bool is_stuck(const struct cluster_probe *probe, const struct view *view,
+                     const struct node_id *id)
+{
+    struct node *node = probe->thread->node;
+    if (node_id_equal(id, &node->id)) {
+        struct persistence_status status;
+        persistence_status(node, &status);
+        return status.stage == RECOVERY_STUCK;
+    }
+    struct buf figures = {0};
+    peer_figures_refresh(probe->figures);
+    const bool result = peer_figures_read(probe->figures, view, id, &figures) == FIGURES_FRESH &&
+                        info_text_sum(buf_bytes(&figures), "recovery_stuck_slots") > 0;
+    buf_deinit(&figures);
+    return result;
+}
+
+/* Why a node that has the newest copy of some slots does not serve them. */
+static const char *obstacle(const struct cluster_probe *probe, const struct view *view,
+                            const struct view_node *node)
+{
+    if (node->status == NODE_DOWN) {
+        return "is down";
+    }
+    if (!persistence_is_on(&view->persistence)) {
+        return "is being refilled";
+    }
+    return is_stuck(probe, view, &node->id)
+               ? "has damaged or missing data files: see \"Data files are damaged everywhere\" in "
+                 "docs/runbook.md"
+               : "recovers from its files: its /readyz says how far it is";
+}
+
+static void explain_unserved(const struct cluster_probe *probe, const struct view *view,
+                             struct buf *problems)
 {
     unsigned unserved = 0;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
@@ -51,9 +89,7 @@ static void explain_unserved(const struct view *view, struct buf *problems)
         if (waits[i].slots[WAIT_TO_BE_SERVED] > 0) {
             buf_append_format(problems, "%u slots wait for ", waits[i].slots[WAIT_TO_BE_SERVED]);
             name_node(&view->nodes[i], problems);
-            buf_append_text(problems, view->nodes[i].status == NODE_DOWN
-                                          ? ", which is down\n"
-                                          : ", which is being refilled\n");
+            buf_append_format(problems, ", which %s\n", obstacle(probe, view, &view->nodes[i]));
         }
     }
     free(waits);
@@ -83,7 +119,7 @@ void cluster_probe_explain(const struct cluster_probe *probe, struct buf *proble
     if (!node_has_lease(node)) {
         buf_append_text(problems, "this node has no lease, and may not know the others' state\n");
     }
-    explain_unserved(view, problems);
+    explain_unserved(probe, view, problems);
     if (atomic_load(&probe->removal_is_stalled)) {
         explain_stalled(view, problems);
     }

@@ -12,9 +12,11 @@
 #include <stdint.h>
 
 struct control_thread;
+struct peer_figures;
 
 struct cluster_probe {
     struct control_thread *thread;
+    struct peer_figures *figures;
     uint64_t moving_ms; /* control thread; monotonic: when no node last waited to be drained */
     _Atomic bool removal_is_stalled; /* any thread */
 };

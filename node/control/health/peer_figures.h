@@ -1,7 +1,7 @@
 /*
  * Caches the statistics of the other nodes for the dashboard. The control thread asks for them only
- * while a dashboard page is open. Readers never wait for a node, so a node that hangs cannot delay
- * the health probes on the HTTP port.
+ * while a dashboard page is open, or while /cluster-health has a recovery to explain. Readers never
+ * wait for a node, so a node that hangs cannot delay the health probes on the HTTP port.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H
 #define TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H

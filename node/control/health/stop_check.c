@@ -26,8 +26,11 @@ static void check_node(const struct view *view, size_t index, const struct waits
                        struct buf *reasons)
 {
     const struct view_node *node = &view->nodes[index];
+    const bool recovers =
+        persistence_is_on(&view->persistence) && waits->slots[WAIT_TO_BE_SERVED] > 0;
+    const char *syncing = recovers ? "recovers from its files" : "is being refilled";
     const char *state = node->status == NODE_DOWN      ? "is down"
-                        : node->status == NODE_SYNCING ? "is being refilled"
+                        : node->status == NODE_SYNCING ? syncing
                         : node->leaving                ? "is leaving"
                                                        : NULL;
     /* A node that is down does not matter once it is no voter and no slot waits for it. */
