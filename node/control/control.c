@@ -234,6 +234,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)events;
     struct control *control = watcher->data;
     watchdog_watch_workers(&control->watchdog);
+    lease_log_tick(&control->lease_log, (uint64_t)(watcher->repeat * 1000));
     uint64_t now_ms = clock_monotonic_ms();
     twins_tick(&control->twins, now_ms);
     gossip_driver_tick(&control->gossip, now_ms);
@@ -338,7 +339,8 @@ static void connect_modules(struct control *control)
     control->watchdog = (struct watchdog){.thread = thread, .crash_notice = &control->crash_notice};
     control->readiness = (struct readiness){.thread = thread, .watchdog = &control->watchdog};
     control->wait_log = (struct wait_log){.thread = thread, .takeover = control->takeover};
-    control->cluster_probe = (struct cluster_probe){.thread = thread};
+    control->lease_log = (struct lease_log){.thread = thread};
+    control->cluster_probe = (struct cluster_probe){.thread = thread, .figures = &control->figures};
     control->clock_watch = (struct clock_watch){.thread = thread};
     control->groups = (struct groups_driver){.thread = thread, .readiness = &control->readiness};
     control->report = (struct voter_report){

@@ -19,6 +19,7 @@
 #include "node/control/health/clock_watch.h"
 #include "node/control/health/cluster_probe.h"
 #include "node/control/health/crash_notice.h"
+#include "node/control/health/lease_log.h"
 #include "node/control/health/peer_figures.h"
 #include "node/control/health/readiness.h"
 #include "node/control/health/wait_log.h"
@@ -53,6 +54,7 @@ struct control {
     struct watchdog watchdog;
     struct readiness readiness;
     struct wait_log wait_log;
+    struct lease_log lease_log;
     struct cluster_probe cluster_probe;
     struct clock_watch clock_watch;
     struct peer_figures figures;

@@ -56,6 +56,9 @@ size_t memory_allocation_max(struct node *node)
 
 uint64_t memory_shortage(struct node *node)
 {
+    if (compression_will_make_room(node, false) || compression_will_make_room(node, true)) {
+        return 0;
+    }
     const struct books books = ledger_books(node);
     return (uint64_t)(budget_credit(&books) == 0 ? books.stock.awaited + books.stock.missing
                                                  : books.refused);

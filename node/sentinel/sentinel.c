@@ -113,6 +113,7 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
     }
     const uint64_t lapsed_wall_ms = worker->now_wall_ms - (now_ms - *lapsed_ms);
     struct connection *next;
+    unsigned closed = 0;
     for (struct connection *at = worker->connections; at != NULL; at = next) {
         struct session *session = &at->session;
         next = at->next;
@@ -121,9 +122,16 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
         }
         if (session->created_ms < lapsed_wall_ms) {
             connection_close(at);
+            closed++;
         } else if (at->first != NULL) {
             session_end(session);
         }
+    }
+    if (closed > 0) {
+        log_warning(&worker->node->log,
+                    "this node has no lease: disconnected %u clients of worker %u, so that they "
+                    "ask a sentinel for another node",
+                    closed, worker->index);
     }
 }
 

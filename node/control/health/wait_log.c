@@ -14,6 +14,7 @@
 
 #define FIRST_MS 5000 /* a restart or a failover takes less */
 #define REPEAT_MS 60000
+#define EVICTING_MS 30000 /* busy primaries may take so long to evict for a refill */
 
 struct waited {
     int index;       /* of the node in the view; -1: none */
@@ -56,7 +57,10 @@ static struct waited find_waited(const struct wait_log *log, const struct view *
         const struct waits *of = &waits[found.index];
         bool down = view->nodes[found.index].status == NODE_DOWN;
         found.slots = of->slots[WAIT_TO_BE_SERVED];
-        found.why = down ? "which is down and has their newest copy" : "which is being refilled";
+        found.why = down ? "which is down and has their newest copy"
+                    : persistence_is_on(&view->persistence)
+                        ? "which recovers from its files: see its log"
+                        : "which is being refilled";
         if (found.slots == 0) {
             found.slots = of->slots[WAIT_TO_MOVE];
             found.why = down ? "which is down and is to get them"
@@ -74,8 +78,10 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
     struct node *self = log->thread->node;
     /* A load from the data files fills the memory only for a while. */
     const uint64_t own = atomic_load(&self->disk.is_recovering) ? 0 : memory_shortage(self);
+    const bool stands = own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16;
+    log->shortage_since_ms = stands ? log->shortage_since_ms : now_ms;
     const struct shortage shortage =
-        own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16
+        stands && (!node_may_evict(self) || now_ms >= log->shortage_since_ms + EVICTING_MS)
             ? (struct shortage){.node = log->thread->node->id, .bytes = own}
         : log->for_removal.bytes > 0 ? log->for_removal
                                      : quorum_shortage(log->thread->quorum);

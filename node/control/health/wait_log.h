@@ -21,6 +21,7 @@ struct wait_log {
     uint64_t say_at_ms;  /* when to log that node next */
     uint64_t shortage_say_at_ms;
     uint64_t shortage;           /* bytes that this node lacked at the last check */
+    uint64_t shortage_since_ms;  /* from when on that shortage has not shrunk */
     struct shortage for_removal; /* keeps this node from removing itself: membership/removal.h */
     /* Any thread; for INFO. The memory that some node lacks to take its slots: see quorum_shortage
      * and memory_shortage. */

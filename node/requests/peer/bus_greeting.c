@@ -7,13 +7,13 @@
 #include "node/replicas/stream_receiver.h"
 #include "node/requests/peer/arrival.h"
 
-void bus_greeting_refuse(struct bus_connection *bus, const char *why)
+static void refuse(struct bus_connection *bus, enum log_level level, const char *why)
 {
     char from[SESSION_ADDRESS_SIZE] = "another node"; /* a channel of a trunk has no socket */
     if (bus->transport.fd >= 0) {
         net_peer_name(bus->transport.fd, from, sizeof(from));
     }
-    log_warning(&bus->worker->node->log, "bus: refused a connection from %s: %s", from, why);
+    log_write(&bus->worker->node->log, level, "bus: refused a connection from %s: %s", from, why);
     struct frame frame = {.kind = FRAME_REFUSED,
                           .flags = 0,
                           .slot = FRAME_NO_SLOT,
@@ -22,6 +22,11 @@ void bus_greeting_refuse(struct bus_connection *bus, const char *why)
     frame_encode(&bus->out, &frame);
     (void)transport_send_now(&bus->transport,
                              buf_bytes(&bus->out)); /* the connection is closed in any case */
+}
+
+void bus_greeting_refuse(struct bus_connection *bus, const char *why)
+{
+    refuse(bus, LOG_WARNING, why);
 }
 
 /* Passes the socket to the worker with the same index as the peer's worker, so that both workers
@@ -49,9 +54,12 @@ bool bus_greeting_take(struct bus_connection *bus, const struct frame *frame)
         return false;
     }
     const struct view *view = worker_view(bus->worker);
-    if (view == NULL || !node_id_equal(&view->cluster_id, &hello.cluster_id)) {
-        bus_greeting_refuse(bus, view == NULL ? "the node has not joined a cluster yet"
-                                              : "another cluster");
+    if (view == NULL) { /* normal at a start: the peer tries again */
+        refuse(bus, LOG_DEBUG, "the node has not joined a cluster yet");
+        return false;
+    }
+    if (!node_id_equal(&view->cluster_id, &hello.cluster_id)) {
+        bus_greeting_refuse(bus, "another cluster");
         return false;
     }
     if (hello.purpose == BUS_STREAM && hello.shard >= WORKERS_MAX) {
@@ -76,8 +84,8 @@ bool bus_greeting_take(struct bus_connection *bus, const struct frame *frame)
         struct receive_state state;
         enum receive_start start = peer_receive_begin(bus->peer, bus->shard, hello.incarnation,
                                                       hello.generation, bus->number, &state);
-        if (start == RECEIVE_OUTDATED) {
-            bus_greeting_refuse(bus, "a stream older than one that has begun");
+        if (start == RECEIVE_OUTDATED) { /* its successor has overtaken it */
+            refuse(bus, LOG_DEBUG, "a stream older than one that has begun");
         }
         if (start != RECEIVE_STARTED || !stream_may_resume(bus)) {
             return false;

@@ -1,0 +1,58 @@
+#include "node/control/health/lease_log.h"
+
+#include "node/control/thread/control_thread.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "ring/quorum.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+/* Shares of a lease */
+#define GAP_SHARE 8   /* a shorter gap is not logged; clients are sent away after twice as long */
+#define STALL_SHARE 2 /* a shorter delay would have left the time to renew the lease */
+
+static void warn(const struct lease_log *log, const struct view *view, const struct view_node *self)
+{
+    char why[120];
+    if (log->stood_ms > view->lease_ms / STALL_SHARE) {
+        snprintf(why, sizeof(why),
+                 "it stood still for %.1f s. Check the machine for swapping and lack of CPU",
+                 (double)log->stood_ms / 1000);
+    } else {
+        snprintf(why, sizeof(why), "%s",
+                 self->status == NODE_UP
+                     ? "no majority of the voters answers. Check them and the network"
+                     : "the voters have taken it for down. It comes back by itself if it can");
+    }
+    log_warning(&log->thread->node->log, "this node has lost its lease, and does not serve: %s",
+                why);
+}
+
+void lease_log_tick(struct lease_log *log, uint64_t slept_ms)
+{
+    assert(control_thread_is_current(log->thread));
+    struct node *node = log->thread->node;
+    const uint64_t now_ms = clock_lease_ms();
+    const uint64_t due_ms = log->ticked_ms + slept_ms;
+    const uint64_t until_ms = atomic_load(&node->lease_until_ms);
+    log->ticked_ms = now_ms;
+    if (now_ms < until_ms) {
+        if (log->has_warned) {
+            log_info(&node->log, "this node serves again, after %.1f s without a lease",
+                     (double)(now_ms - log->until_ms) / 1000);
+        }
+        *log = (struct lease_log){.thread = log->thread, .ticked_ms = now_ms, .until_ms = until_ms};
+        return;
+    }
+    log->until_ms = log->until_ms < now_ms ? log->until_ms : now_ms; /* it may have been given up */
+    log->stood_ms = now_ms > due_ms + log->stood_ms ? now_ms - due_ms : log->stood_ms;
+    const struct view *view = quorum_view(log->thread->quorum);
+    const int self = view_find(view, &node->id);
+    /* A node that stops or is removed gives its lease up. */
+    if (!log->has_warned && log->until_ms != 0 && self >= 0 && !view->nodes[self].removing &&
+        !atomic_load(&node->leaving) && now_ms >= log->until_ms + view->lease_ms / GAP_SHARE) {
+        log->has_warned = true;
+        warn(log, view, &view->nodes[self]);
+    }
+}

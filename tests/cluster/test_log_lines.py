@@ -1,0 +1,42 @@
+"""What is normal causes no warning, and a node that stops serving says why."""
+
+import pytest
+
+from persisted import fill, persisting, start, start_all, stop_all
+from torc_cluster import PATIENCE, wait_until
+
+
+def warnings(cluster):
+    return [line for node in cluster.nodes for line in node.log().splitlines()
+            if line.split()[1] in ("warning", "error")]
+
+
+def test_starts_and_stops_cause_no_warning(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec")
+    fill(cluster[0], large=False)
+    for node in cluster.nodes:
+        assert node.terminate(30) == 0
+        start([node])
+        wait_until(lambda: "has all its copies" in node.log()[node.log_start:], 30)
+        cluster.wait_formed()
+    stop_all(cluster)
+    start_all(cluster)
+    assert warnings(cluster) == []
+
+
+@pytest.mark.failover
+def test_a_node_says_why_it_has_lost_its_lease(new_cluster):
+    cluster = new_cluster(3, ["--lease-ms", int(1000 * PATIENCE)])
+    node, *others = cluster.nodes
+    node.pause()
+    wait_until(lambda: cluster.info(others[0])["cluster_nodes_down"] == "1", 20)
+    node.resume()
+    wait_until(lambda: "this node serves again, after" in node.log(), 20)
+    assert "has lost its lease, and does not serve: it stood still for" in node.log()
+    cluster.wait_formed()
+    for other in others:
+        other.pause()
+    wait_until(lambda: "does not serve: no majority of the voters answers" in node.log(), 20)
+    for other in others:
+        other.resume()
+    wait_until(lambda: node.log().count("this node serves again") >= 2, 20)
