@@ -149,8 +149,11 @@ class Names:
 
     def set(self, hosts):
         """Each name also has an address that the nodes, which are bound to IPv4, cannot use."""
-        (self.folder / "hosts").write_text("".join(
-            f"fd00::1 {name}\n{host} {name}\n" for name, host in hosts.items()))
+        path = self.folder / "hosts"
+        path.touch()
+        with open(path, "r+") as file:  # a lookup in an empty file would go to the silent server
+            file.write("".join(f"fd00::1 {name}\n{host} {name}\n" for name, host in hosts.items()))
+            file.truncate()
 
     def server_was_asked(self):
         return bool(select.select([self.socket], [], [], 0)[0])
@@ -195,6 +198,21 @@ def test_names_lead_to_new_addresses():
             for node in cluster.nodes:
                 wait_until(lambda: node.ask("SET", "key", node.name) == b"OK", 10, "it serves")
             cluster.wait_formed()
+
+
+def test_a_name_may_follow_its_node_late():
+    with Names() as names:
+        names.set({f"cache-{index}.test": f"127.0.0.{11 + index}" for index in range(3)})
+        with NamedCluster(names) as cluster:
+            node = cluster[2]
+            node.kill()
+            move([node])
+            before = len(node.log())
+            cluster.start_all()
+            wait_until(lambda: "the other nodes look for this node at 127.0.0.13:" in node.log(), 20)
+            names.set({each.name: each.host for each in cluster.nodes})
+            wait_until(lambda: "has all its copies" in node.log()[before:], 30)
+            assert f"has a new address: other nodes are sent to {node.host}:" in node.log()
 
 
 class Ipv6Node(NamedNode):

@@ -8,6 +8,7 @@
 #include "node/control/views/quorum_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/session.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
@@ -77,20 +78,57 @@ static int find_own_address(struct gossip_driver *driver, struct gossip_address 
     return result;
 }
 
+/* The voters have heard this run of the node, and have lost it again. */
+static bool is_given_up(const struct gossip_driver *driver)
+{
+    const struct node *node = driver->thread->node;
+    const struct view *view = quorum_view(driver->thread->quorum);
+    const int self = view_find(view, &node->id);
+    return self >= 0 && view->nodes[self].status == NODE_DOWN &&
+           view->nodes[self].incarnation == node->incarnation && !atomic_load(&node->leaving);
+}
+
+static void warn_if_elsewhere(struct gossip_driver *driver, uint64_t now_ms)
+{
+    const struct node *node = driver->thread->node;
+    struct gossip_address own;
+    char text[SESSION_ADDRESS_SIZE];
+    if (now_ms >= driver->name_say_ms && is_given_up(driver) &&
+        net_parse_address(node->own_host, driver->address.port, &own) == TORC_OK &&
+        memcmp(&own, &driver->address, sizeof(own)) != 0) {
+        driver->name_say_ms = now_ms + NAME_SAY_MS;
+        net_format(&driver->address, text, sizeof(text));
+        log_warning(&node->log,
+                    "the other nodes look for this node at %s, but it runs at %s. Unless that "
+                    "address leads here, correct %s (--announce)",
+                    text, node->own_host, node->announce);
+    }
+}
+
 void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
 {
     struct node *node = driver->thread->node;
     struct gossip_address address;
-    if (driver->name_known) {
+    /* A lease proves that the others reach this node. So it keeps its address, even if its name
+     * has been passed on to the machine that will replace it. */
+    if (driver->name_known && node_has_lease(node)) {
         return;
     }
-    int result = find_own_address(driver, &address);
-    driver->name_known = result == TORC_OK;
-    if (driver->name_known) {
+    const int result = find_own_address(driver, &address);
+    if (result == TORC_OK) {
         pthread_mutex_lock(&node->gossip_lock);
         gossip_set_address(node->gossip, &address);
         pthread_mutex_unlock(&node->gossip_lock);
-    } else if (result == TORC_ERESOLVE && now_ms >= driver->name_say_ms) {
+        if (driver->name_known && memcmp(&address, &driver->address, sizeof(address)) != 0) {
+            char text[SESSION_ADDRESS_SIZE];
+            net_format(&address, text, sizeof(text));
+            log_info(&node->log, "%s (--announce) has a new address: other nodes are sent to %s",
+                     node->announce, text);
+        }
+        driver->name_known = true;
+        driver->address = address;
+        warn_if_elsewhere(driver, now_ms);
+    } else if (result == TORC_ERESOLVE && !driver->name_known && now_ms >= driver->name_say_ms) {
         driver->name_say_ms = now_ms + NAME_SAY_MS;
         log_warning(&node->log, "cannot resolve %s (--announce): other nodes are sent to %s so far",
                     node->announce, node->own_host);
@@ -136,6 +174,7 @@ int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
                                      .seed = prng_next(&driver->thread->prng)};
     struct buf meta = {0};
     driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
+    driver->address = options.address;
     driver->meta_level = view->level;
     int result = encode_meta(driver, view->level, &meta);
     options.meta = buf_bytes(&meta);

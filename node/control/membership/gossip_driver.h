@@ -6,6 +6,7 @@
 #define TORC_NODE_CONTROL_MEMBERSHIP_GOSSIP_DRIVER_H
 
 #include "base/attributes.h"
+#include "ring/gossip.h"
 #include "ring/view.h"
 
 #include <stdbool.h>
@@ -21,8 +22,9 @@ struct gossip_driver {
     uint16_t meta_level; /* the cluster's level for which this node's meta was written */
     bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
     bool meta_is_outdated;
-    bool name_known;      /* this node's announced name has been resolved */
-    uint64_t name_say_ms; /* no warning about the name is logged before */
+    bool name_known;               /* this node's announced name has been resolved */
+    struct gossip_address address; /* to which gossip sends the other nodes */
+    uint64_t name_say_ms;          /* no warning about the name is logged before */
 };
 
 /* Creates the node's gossip for the cluster of this view. TORC_E..., logged. */
@@ -33,8 +35,9 @@ void gossip_driver_receive(struct gossip_driver *driver);
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms);
 /* Exchanges full states with a random node. */
 void gossip_driver_exchange(struct gossip_driver *driver);
-/* Resolves this node's announced name, and gives gossip the address once there is one. Call it from
- * time to time. */
+/* Resolves this node's announced name, and gives gossip the address once there is one. A node
+ * without a lease does so again: after a move, the name may follow late. Call it from time to time.
+ */
 void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms);
 /* From now on this node asks for weight 0, but leaves the ring change to a proposal. */
 void gossip_driver_ask_for_no_slots(struct gossip_driver *driver);
