@@ -96,6 +96,31 @@ static void write_prefixes(struct buf *out, const struct key_groups *groups)
     }
 }
 
+static void write_hex(struct buf *out, const char *before, struct bytes text)
+{
+    buf_append_format(out, "%s\"", before);
+    for (size_t i = 0; i < text.size; i++) {
+        buf_append_format(out, "%02x", (uint8_t)text.data[i]);
+    }
+    buf_append_text(out, "\"");
+}
+
+static void write_groups(struct buf *out, const struct key_groups *groups)
+{
+    const struct group_prefix *first = key_groups_after(groups, NULL);
+    for (const struct group_prefix *at = first; at != NULL; at = key_groups_after(groups, at)) {
+        write_hex(out, at == first ? "{\"name\":" : ",{\"name\":", bytes_of(at->name));
+        buf_append_format(out, ",\"slot\":%u,\"keep\":%s,\"prefixes\":[", at->slot,
+                          at->keep ? "true" : "false");
+        for (size_t i = 0, written = 0; i < groups->in_force; i++) {
+            if (strcmp(groups->prefixes[i].name, at->name) == 0) {
+                write_hex(out, written++ == 0 ? "" : ",", group_prefix_text(&groups->prefixes[i]));
+            }
+        }
+        buf_append_text(out, "]}");
+    }
+}
+
 void dashboard_write_ring(struct dashboard *dashboard, const struct view *view, struct buf *out)
 {
     struct buf *ring = &dashboard->ring;
@@ -108,6 +133,8 @@ void dashboard_write_ring(struct dashboard *dashboard, const struct view *view, 
         write_runs(ring, view);
         buf_append_text(ring, "],\"prefixes\":[");
         write_prefixes(ring, view->groups);
+        buf_append_text(ring, "],\"groups\":[");
+        write_groups(ring, view->groups);
         buf_append_text(ring, "]}");
     }
     append_cached(out, ring);

@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/resp/info_text.h"
 #include "node/search/search.h"
+#include "node/store/keys/databases.h"
 
 #include <inttypes.h>
 
@@ -82,6 +83,30 @@ static void write_big_keys(struct buf *out, struct node *node)
     }
 }
 
+/* The slots of key groups that this node leads. A slot that a long command holds is left out. */
+static void write_group_slots(struct buf *out, struct node *node)
+{
+    const struct view *view = node_view(node);
+    const struct key_groups *groups = view == NULL ? NULL : view->groups;
+    size_t count = 0;
+    for (const struct group_prefix *at = key_groups_after(groups, NULL); at != NULL;
+         at = key_groups_after(groups, at)) {
+        struct slot *slot = &node->slots[at->slot];
+        if (!slot_try_lock(slot)) {
+            continue;
+        }
+        const bool leads = slot->copy.role == COPY_PRIMARY;
+        const size_t keys = databases_count(slot_keys(slot));
+        const size_t bytes = databases_memory(slot_keys(slot));
+        slot_unlock(slot);
+        if (leads) {
+            buf_append_format(out, "group_slot%zu:slot=%u,keys=%zu,bytes=%zu\r\n", count++,
+                              at->slot, keys, bytes);
+        }
+    }
+    view_release(view);
+}
+
 void figures_write(struct buf *out, struct node *node, bool keyspace)
 {
     write_info(out, node, keyspace);
@@ -90,6 +115,7 @@ void figures_write(struct buf *out, struct node *node, bool keyspace)
     write_times(out, node);
     write_hot_keys(out, node);
     write_big_keys(out, node);
+    write_group_slots(out, node);
     search_write_figures(out, node);
     group_advice_write(&node->key_stats->advice, clock_monotonic_ms(), out);
 }

@@ -402,6 +402,13 @@ void feed_account(struct search_index *index)
     store_account_derived(index->search->node->store, (int64_t)bytes - (int64_t)before);
 }
 
+void feed_count_led(struct search_index *index, const struct slot_set *led)
+{
+    const struct index_keys keys = index_count_keys(index->entries, led);
+    atomic_store(&index->led_keys, keys.indexed);
+    atomic_store(&index->led_failures, keys.failed);
+}
+
 uint64_t feed_step_end_us(const struct worker *thread)
 {
     return clock_monotonic_us() + (thread->is_helper ? HELPER_STEP_US : WORKER_STEP_US);
@@ -437,6 +444,10 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
         document_clear(&step.own->document);
         atomic_fetch_add_explicit(&index->search->indexed_keys, step.indexed_keys,
                                   memory_order_relaxed);
+    }
+    if (atomic_load(&index->wants_count) && atomic_exchange(&index->wants_count, false)) {
+        const struct slot_set led = served_slots_of_view(thread->node);
+        feed_count_led(index, &led);
     }
     if (feed_has_reached(index, goal)) {
         step.result.state = FEED_DONE;

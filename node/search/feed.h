@@ -42,5 +42,8 @@ bool feed_has_reached(struct search_index *index, const struct feed_goal *goal);
 
 /* Enters the index's size in the node's memory. For the thread that may change the entries. */
 void feed_account(struct search_index *index);
+/* Counts the keys of the slots that this node leads, so that the nodes' sum has each key once. The
+ * caller holds index->lock. */
+void feed_count_led(struct search_index *index, const struct slot_set *led);
 
 #endif

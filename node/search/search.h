@@ -35,7 +35,8 @@ bool search_has_work(const struct node *node);
 
 /* Appends this node's lines of INFO search. Any thread. */
 void search_write_info(struct buf *out, struct node *node);
-/* Appends a line for each of the largest indexes, for the dashboard. Any thread. */
+/* For the metrics and the dashboard: appends the indexed keys that this node leads, and a line for
+ * each of the largest indexes. Any thread. */
 void search_write_figures(struct buf *out, struct node *node);
 
 #endif

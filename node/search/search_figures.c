@@ -4,6 +4,7 @@
 #include "node/core/node.h"
 #include "node/resp/info_text.h"
 #include "node/search/catalog.h"
+#include "node/search/feed.h"
 #include "node/search/search_state.h"
 
 #include <inttypes.h>
@@ -63,21 +64,40 @@ static size_t rank(struct search_index **largest, size_t count, struct search_in
     return count < INDEXES_SHOWN ? count + 1 : count;
 }
 
+/* Never waits: while the feed has the index, the figures are those of the last call. */
+static void count_led(struct search_index *index, const struct slot_set *led)
+{
+    if (spin_take(&index->lock)) {
+        feed_count_led(index, led);
+        spin_unlock(&index->lock);
+    } else {
+        atomic_store(&index->wants_count, true);
+    }
+}
+
 void search_write_figures(struct buf *out, struct node *node)
 {
     struct catalog_state *catalog = &node->search->catalog;
     struct search_index *largest[INDEXES_SHOWN + 1];
-    size_t count = 0;
+    size_t count = 0, keys = 0, failures = 0;
+    const struct slot_set led = served_slots_of_view(node);
     pthread_mutex_lock(&catalog->lock);
     for (size_t i = 0; i < catalog->count; i++) {
-        count = rank(largest, count, catalog->indexes[i]);
+        struct search_index *index = catalog->indexes[i];
+        count_led(index, &led);
+        keys += atomic_load(&index->led_keys);
+        failures += atomic_load(&index->led_failures);
+        count = rank(largest, count, index);
     }
+    buf_append_format(out, "search_keys:%zu\r\nsearch_failed_keys:%zu\r\n", keys, failures);
     for (size_t i = 0; i < count; i++) {
         struct search_index *index = largest[i];
         const struct pending pending = pending_of(index);
-        buf_append_format(out, "index%zu:db=%u,bytes=%zu,entries=%zu,pending_slots=%zu", i,
-                          index->schema->database, atomic_load(&index->memory),
-                          atomic_load(&index->entry_count), pending.slots);
+        buf_append_format(
+            out, "index%zu:db=%u,bytes=%zu,entries=%zu,keys=%zu,failed_keys=%zu,pending_slots=%zu",
+            i, index->schema->database, atomic_load(&index->memory),
+            atomic_load(&index->entry_count), atomic_load(&index->led_keys),
+            atomic_load(&index->led_failures), pending.slots);
         info_text_end_with_name(out, index->schema->name);
     }
     pthread_mutex_unlock(&catalog->lock);

@@ -73,8 +73,10 @@ struct search_index {
     bool keys_go_first;         /* in this step of the feed */
     _Atomic bool is_compacting; /* worker 0 sets it, and the feed clears it */
     _Atomic unsigned readers;
-    _Atomic unsigned waiting;           /* queries that wait on helpers */
-    _Atomic size_t memory, entry_count; /* of `entries`; any thread may read them */
+    _Atomic unsigned waiting;              /* queries that wait on helpers */
+    _Atomic size_t memory, entry_count;    /* of `entries`; any thread may read them */
+    _Atomic size_t led_keys, led_failures; /* likewise, but only as of feed_count_led */
+    _Atomic bool wants_count;              /* the feed is to call that after its step */
 
     /* search.lock */
     struct marks marks;

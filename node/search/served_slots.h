@@ -36,6 +36,9 @@ struct unacknowledged_slots {
  * has not taken over all of the slots yet. */
 const struct slot_set *served_slots_get(struct worker *thread);
 
+/* The slots that the node's view gives it to lead, whether it has taken them over or not. */
+struct slot_set served_slots_of_view(struct node *node);
+
 /* Call it whenever a slot is read for indexing. Slot lock held. */
 void served_slots_note_indexed(struct node *node, const struct slot *slot);
 

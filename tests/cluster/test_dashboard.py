@@ -62,11 +62,15 @@ def test_a_healthy_cluster(cluster, browser):
 
 
 def test_search_indexes_are_shown_while_there_are_any(cluster, browser):
-    cluster[0].ask("FT.CREATE", MARKUP, "SCHEMA", "colour", "TAG")
+    cluster[0].ask("FT.CREATE", MARKUP, "SCHEMA", "colour", "TAG", "price", "NUMERIC")
     cluster[0].ask("HSET", "key", "colour", "red")
+    cluster[0].ask("HSET", "bad", "price", "dear")
     browser.show(cluster[1])
     browser.wait_for("#indexes code", MARKUP)
-    browser.wait_for("#indexes small", "2 keys")
+    browser.wait_for("#indexes small", "1 key · 1 failed")
+    browser.wait_for("#warnings", "1 key could not be indexed")
+    browser.wait_for("#memory li", "Search indexes")
+    assert browser.texts("#health") == ["Healthy"]
     cluster[0].ask("FT.DROPINDEX", MARKUP)
     wait_until(lambda: not browser.one("#search").is_displayed(), 20)
 
@@ -77,6 +81,22 @@ def test_a_key_of_a_group_is_found_in_the_slot_of_the_group(new_cluster, browser
     browser.show(cluster[0])
     browser.one("#key").send_keys("größe:{tag}")
     browser.wait_for("#owners p", f"leads slot {slot_of('jobs')}")
+    well(cluster, "group", "add", "kept", MARKUP, "b:", "--keep", "--yes")
+    cluster[0].client().mset({"b:1": 1, "b:2": 2})
+    browser.wait_for("#groups li", f"kept {MARKUP}* b:* · 2 keys · never evicted · {address(cluster[0])}")
+    browser.wait_for("#groups li", "jobs größe:* · 0 keys")
+
+
+def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, browser):
+    node = new_cluster(1)[0]
+    node.client().set("big", "x" * (40 << 20))
+    browser.show(node)
+    browser.wait_for("#persistence", "Persistence: off")
+    wait_until(lambda: browser.texts("#memory li")[0].startswith("Keys and values"), 20)
+    browser.wait_for("#memory li", "The process")
+    assert not browser.one("#key-groups").is_displayed()
+    assert node.ask("CONFIG", "SET", "persist", "everysec") == b"OK"
+    browser.wait_for("#persistence", "Persistence: everysec, on disk as of")
 
 
 def test_a_lone_node_is_healthy_and_says_that_it_has_no_replica(new_cluster, browser):

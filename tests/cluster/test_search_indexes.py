@@ -300,6 +300,8 @@ def test_an_operator_sees_the_indexes_and_their_memory(cluster):
     grown = int(figures(node, "memory")["used_memory"]) - before
     assert grown >= int(own["search_used_memory_indexes"]) * 0.9 > 0
     assert scrape(node).value("torc_search_entries") == int(own["search_entries"])
+    wait_until(lambda: sum(scrape(each).value("torc_search_keys") for each in cluster.nodes) == 1000)
+    assert scrape(node).value("torc_search_failed_keys") == 0
     assert scrape(node).value("redis_search_number_of_indexes") == 1
     assert sorted(node.ask("COMMAND", "LIST", "FILTERBY", "MODULE", "search")) == sorted(
         node.ask("ACL", "CAT", "search"))

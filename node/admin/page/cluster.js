@@ -8,7 +8,7 @@ const COLORS = 8;
 export const countSlots = (runs) => sum(runs, (run) => run.length);
 
 // Nodes keep their figures and their color from the `previous` cluster, which may be null.
-export function buildCluster({ view, runs: encodedRuns, prefixes = [] }, previous) {
+export function buildCluster({ view, runs: encodedRuns, prefixes = [], groups = [] }, previous) {
   const known = new Map(previous?.nodes.map((node) => [node.id, node]));
   const indexed = view.nodes.map((node) => ({
     ...node,
@@ -37,12 +37,15 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [] }, previou
     colorsUsed,
     runs,
     prefixes,
+    groups,
     moving: runs.filter((run) => run.targets.length > 0),
     unowned: countSlots(runs.filter((run) => run.owners.length === 0)),
     belowCopies: view.lone ? 0
       : countSlots(runs.filter((run) => run.owners.length > 0 && run.owners.length < view.copies)),
   };
 }
+
+export const ownersOfSlot = (cluster, slot) => cluster.runs.findLast((run) => run.first <= slot).owners;
 
 // The slot of the key's group; else CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
 export function slotOfKey(cluster, key) {

@@ -71,12 +71,16 @@ function showFigures() {
   const replicaPort = selected?.replica_port || selected?.tls_replica_port;
   update(byId('scope'), selected ? `Node ${selected.address}${replicaPort ? `, replica port ${replicaPort}` : ''}`
     : `Cluster of ${format.plural(nodes.length, 'node')}`);
+  update(byId('persistence'), panels.persistence(nodes));
   update(byId('tiles'), panels.tiles(state.histories.get(selected?.id ?? ALL_NODES)));
   update(byId('moves'), panels.moves(cluster));
   update(byId('nodes'), panels.nodeTable(cluster, selected));
   update(byId('hot-keys'), panels.hotKeys(nodes));
   update(byId('big-keys'), panels.bigKeys(nodes));
   update(byId('commands'), panels.commands(nodes));
+  update(byId('memory'), panels.memory(nodes));
+  byId('key-groups').hidden = cluster.groups.length === 0;
+  update(byId('groups'), panels.groups(cluster, nodes));
   byId('search').hidden = !nodes.some((node) => node.figures.value('search_number_of_indexes') > 0);
   update(byId('indexes'), panels.indexes(nodes));
   const server = findNode(state.servedBy)?.address ?? location.host;

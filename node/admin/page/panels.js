@@ -1,6 +1,6 @@
 // The tiles, the table of nodes, and the lists. Each function returns new elements.
 
-import { countSlots, slotOfKey } from './cluster.js';
+import { countSlots, ownersOfSlot, slotOfKey } from './cluster.js';
 import { html, svg } from './dom.js';
 import { commandRates, sum, summarize } from './figures.js';
 import * as format from './format.js';
@@ -92,7 +92,7 @@ export function nodeTable(cluster, selected) {
 
 export function ownersOfKey(cluster, key) {
   const slot = slotOfKey(cluster, key);
-  const [primary, ...replicas] = cluster.runs.findLast((run) => run.first <= slot).owners;
+  const [primary, ...replicas] = ownersOfSlot(cluster, slot);
   return [
     html('p', {}, nodeName(primary), ` leads slot ${slot}`),
     ...replicas.map((replica) => html('p', {}, nodeName(replica), ' has a copy')),
@@ -105,7 +105,7 @@ export function ownersOfKey(cluster, key) {
 function ranking(rows, show, ifEmpty) {
   const top = rows.toSorted((a, b) => b.value - a.value).slice(0, RANKED_MAX);
   const item = (row) => html('li', { class: row.color ?? '' },
-    html('span', {}, row.label), html('span', {}, show(row.value)), bar(row.value / top[0].value));
+    html('span', {}, row.label), html('span', {}, show(row.value)), bar(row.value / (top[0].value || 1)));
   return top.length > 0 ? html('ol', { class: 'ranking' }, top.map(item)) : note(ifEmpty);
 }
 
@@ -143,12 +143,57 @@ export function indexes(nodes) {
       label: [
         html('code', {}, format.keyName(name)),
         ' ',
-        small(format.plural(total('entries'), 'key'), db !== '0' && `db ${db}`, total('pending_slots') > 0 && 'being built'),
+        small(format.plural(total('keys'), 'key'), total('failed_keys') > 0 && `${format.whole(total('failed_keys'))} failed`,
+          db !== '0' && `db ${db}`, total('pending_slots') > 0 && 'being built'),
       ],
       value: total('bytes'),
     };
   });
   return ranking(rows, format.bytes, '');
+}
+
+export function groups(cluster, nodes) {
+  const rows = cluster.groups.flatMap(({ name, slot, keep, prefixes }) => {
+    const [primary] = ownersOfSlot(cluster, slot);
+    if (nodes !== cluster.nodes && !nodes.includes(primary)) return [];
+    const size = primary?.figures.list('group_slot').find((line) => Number(line.slot) === slot);
+    const patterns = prefixes.map((prefix) => (prefix ? `${format.keyName(prefix)}*` : 'all other keys'));
+    return {
+      label: [
+        html('code', {}, format.keyName(name)),
+        ' ',
+        small(patterns.join(' '), size && format.plural(Number(size.keys), 'key'), keep && 'never evicted', primary?.address),
+      ],
+      value: Number(size?.bytes ?? 0),
+      color: primary?.color ?? 'no-owner',
+    };
+  });
+  return ranking(rows, format.bytes, 'This node leads none.');
+}
+
+// The parts add up to the resident size. The first two include the copies that the nodes hold as replicas.
+export function memory(nodes) {
+  const fresh = nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
+  const total = (...names) => sum(fresh, (figures) => sum(names, (name) => figures.value(name) || 0));
+  const indexed = total('search_used_memory_indexes');
+  const freeing = total('lazyfree_pending_bytes');
+  const rows = [
+    ['Keys and values', total('used_memory') - indexed - freeing, 'with replicas'],
+    ['Search indexes', indexed, 'with replicas'],
+    ['Buffers', total('memory_reserved', 'disk_queued_bytes'), 'for clients, replicas and the disk'],
+    ['Being freed', freeing, 'deleted values'],
+    ['Unused', total('allocator_frag_bytes'), 'holes in pages'],
+  ];
+  rows.push(['The process', total('used_memory_rss') - sum(rows, ([, value]) => value), 'code, slots, threads, connections']);
+  const shown = rows.filter(([, value]) => value > 0).map(([name, value, detail]) => ({ label: [name, ' ', small(detail)], value }));
+  return ranking(shown, format.bytes, 'No node has reported.');
+}
+
+export function persistence(nodes) {
+  const figures = nodes.map((node) => node.figures).find(({ state, now }) => state === 'fresh' && now.persist_mode);
+  if (!figures) return '';
+  const age = figures.value('persist_age_ms');
+  return `Persistence: ${figures.now.persist_mode}${Number.isFinite(age) ? `, on disk as of ${format.seconds(age / 1000)} ago` : ''}`;
 }
 
 export function moves(cluster) {

@@ -69,8 +69,9 @@ function* nodeWarnings(nodes) {
 
 function* clusterWarnings({ nodes, unowned, belowCopies, copies, lone }) {
   if (unowned > 0) {
-    yield ['critical', `No node serves ${format.plural(unowned, 'slot')}.`,
-      'Requests for their keys fail. Bring back the nodes that are down.'];
+    const step = nodes.some((node) => node.status === 'down') ? 'Bring back the nodes that are down.'
+      : 'They wait for the nodes that are loading or syncing.';
+    yield ['critical', `No node serves ${format.plural(unowned, 'slot')}.`, `Requests for their keys fail. ${step}`];
   }
   if (belowCopies > 0) {
     yield ['warning', `Fewer than ${copies} copies of ${format.plural(belowCopies, 'slot')}.`,
@@ -128,6 +129,14 @@ function* groupAdvice(nodes) {
   }
 }
 
+function* searchWarnings(nodes) {
+  const failed = sum(nodes, ({ figures }) => (figures.state === 'fresh' && figures.value('search_failed_keys')) || 0);
+  if (failed > 0) {
+    yield ['notice', `${format.plural(failed, 'key')} could not be indexed.`,
+      'Searches leave such keys out. FT.INFO of their index names one, with the reason.'];
+  }
+}
+
 function* compressionAdvice(nodes) {
   const estimates = nodes.map(({ figures }) => figures.value('compress_estimated_keys_perc')).filter(Number.isFinite);
   const percent = sum(estimates, Number) / estimates.length;
@@ -140,6 +149,6 @@ function* compressionAdvice(nodes) {
 // Returns [severity, problem, advice, command] for each, the gravest first. Most have no command.
 export function warningsOf(cluster) {
   return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster), ...persistenceWarnings(cluster.nodes),
-    ...groupAdvice(cluster.nodes), ...compressionAdvice(cluster.nodes)]
+    ...searchWarnings(cluster.nodes), ...groupAdvice(cluster.nodes), ...compressionAdvice(cluster.nodes)]
     .sort(([a], [b]) => SEVERITIES.indexOf(a) - SEVERITIES.indexOf(b));
 }

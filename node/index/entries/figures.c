@@ -36,6 +36,12 @@ size_t index_count(const struct index *index)
     return index->names.count;
 }
 
+struct index_keys index_count_keys(const struct index *index, const struct slot_set *slots)
+{
+    const struct tally tally = tallies_sum(&index->tallies, slots);
+    return (struct index_keys){tally.documents, tally.entries - tally.documents};
+}
+
 /* The store soon removes expired keys, so few entries have to be subtracted. */
 int index_tally(const struct index *index, struct index_scope scope, struct meter *meter,
                 struct tally *out)

@@ -40,6 +40,12 @@ bool index_clear_some(struct index *index, size_t most);
 size_t index_memory(const struct index *index);
 /* Entries of all slots, also expired entries and those of keys that could not be indexed. */
 size_t index_count(const struct index *index);
+/* Keys of these slots that are indexed, and that could not be; expired ones too. It looks at no
+ * entry. */
+struct index_keys {
+    size_t indexed, failed;
+};
+struct index_keys index_count_keys(const struct index *index, const struct slot_set *slots);
 
 /* ---- changing ---- */
 
