@@ -11,6 +11,7 @@
 #include "node/store/freeing.h"
 #include "node/store/store.h"
 
+struct compaction;
 struct digest_part;
 struct note;
 struct rdb_format;
@@ -25,6 +26,9 @@ struct container_type {
     void *(*clone)(const void *outside);
     /* See freeing.h. */
     bool (*free_some)(void *outside, struct freeing *freeing);
+    /* Moves its blocks out of sparse pages, and returns where it is now. NULL: its blocks
+     * stay. Most of them are large, and share their pages with few others. */
+    void *(*compact)(void *outside, struct compaction *compaction);
 };
 
 /* For a type whose fields can expire one by one. A type without `scan` needs only next_ms. */

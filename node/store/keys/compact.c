@@ -1,70 +1,40 @@
 /*
- * Moving a keyspace's objects and tables out of pages that are nearly empty. What large containers
- * keep outside of their objects stays where it is.
+ * Moving a keyspace's objects and tables out of pages that are nearly empty, with what its hashes,
+ * sets and sorted sets keep outside of their objects: one block that stays keeps its whole page.
+ * The members of containers that are too large for one step stay where they are.
  */
-#include "node/store/allocate.h"
 #include "node/store/keys/keyspace.h"
-#include "node/store/table/sparse.h"
+#include "node/store/table/compaction.h"
+#include "node/store/value_type.h"
 
-struct compaction {
-    size_t moved;  /* objects */
-    int64_t delta; /* bytes: a block may be larger where it is now */
-};
+/* Limits for the containers of one step: about a millisecond. A container that is in full pages
+ * costs little, so the next round gets further. */
+#define MEMBERS_SEEN_MAX 16384
+#define MEMBERS_MOVED_MAX 4096
 
-/* Moves a block; NULL if it stays. */
-static void *move(struct compaction *compaction, void *block)
+/* Returns how many containers have moved, wholly or in part. */
+static size_t compact_containers(struct keyspace *keys, const struct segment *segment)
 {
-    size_t before = store_allocated_size(block);
-    void *moved = sparse_move(block);
-    if (moved != NULL) {
-        compaction->delta += (int64_t)store_allocated_size(moved) - (int64_t)before;
-    }
-    return moved;
-}
-
-/* Moves the sparse ones of some objects, whose entries are at those places. */
-static void move_objects(struct compaction *compaction, uint64_t *entries, const size_t *places,
-                         void *const *objects, unsigned count)
-{
-    for (uint32_t sparse = sparse_blocks(objects, count); sparse != 0; sparse &= sparse - 1) {
-        unsigned i = (unsigned)__builtin_ctz(sparse);
-        struct object *object = move(compaction, objects[i]);
-        if (object != NULL) {
-            uint64_t *entry = &entries[places[i]];
-            *entry = entry_make(entry_tag(*entry), object);
-            compaction->moved++;
-        }
-    }
-}
-
-static void move_table(struct compaction *compaction, struct segment *segment)
-{
-    void *table = segment_entries(segment);
-    void *moved = table != NULL && sparse_blocks(&table, 1) != 0 ? move(compaction, table) : NULL;
-    if (moved != NULL) {
-        /* A prefetch may look at it without the lock. */
-        atomic_store_explicit(&segment->entries, moved, memory_order_relaxed);
-    }
-}
-
-static void move_sparse_objects(struct compaction *compaction, struct segment *segment)
-{
-    uint64_t *entries = segment_entries(segment);
-    size_t places[SPARSE_BLOCKS_MAX];
-    void *objects[SPARSE_BLOCKS_MAX];
-    unsigned count = 0;
-    for (size_t at = 0; at < segment->capacity; at++) {
-        if (entries[at] == 0) {
+    const uint64_t *entries = segment_entries(segment);
+    size_t seen = 0, moved = 0, count = 0;
+    for (size_t at = 0;
+         at < segment->capacity && seen < MEMBERS_SEEN_MAX && moved < MEMBERS_MOVED_MAX; at++) {
+        struct object *object = entries[at] == 0 ? NULL : entry_object(entries[at]);
+        if (object == NULL || !object_is_outside(object)) {
             continue;
         }
-        places[count] = at;
-        objects[count++] = entry_object(entries[at]);
-        if (count == SPARSE_BLOCKS_MAX) {
-            move_objects(compaction, entries, places, objects, count);
-            count = 0;
+        const struct value_type *type = value_type_of(object);
+        if (type->container->compact == NULL || type->count(object) > SEGMENT_COUNT_MAX) {
+            continue;
         }
+        struct compaction inside = {0};
+        object_set_outside(object, type->container->compact(object_outside(object), &inside));
+        keyspace_account(keys, inside.delta);
+        seen += type->count(object);
+        moved += inside.moved;
+        count += inside.moved > 0;
     }
-    move_objects(compaction, entries, places, objects, count);
+    return count;
 }
 
 uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved)
@@ -72,10 +42,11 @@ uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved)
     uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
     struct segment *segment = table_segment(&keys->table, hash);
     struct compaction compaction = {0};
-    move_table(&compaction, segment);
+    compaction_move_entries(&compaction, segment);
     if (moved != NULL) {
-        move_sparse_objects(&compaction, segment);
-        *moved += compaction.moved;
+        compaction.moved = 0; /* only keys count */
+        compaction_move_objects(&compaction, segment);
+        *moved += compaction.moved + compact_containers(keys, segment);
     }
     keyspace_account(keys, compaction.delta);
     return table_cursor(segment_end_hash(segment, hash));

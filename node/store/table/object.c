@@ -359,6 +359,12 @@ void *object_outside(const struct object *object)
     return outside;
 }
 
+void object_set_outside(struct object *object, void *outside)
+{
+    assert(object_is_outside(object));
+    memcpy((char *)(uintptr_t)object_stored(object).data, (const void *)&outside, sizeof(outside));
+}
+
 enum object_type object_type(const struct object *object)
 {
     /* One hexadecimal digit for each form, from the right. */

@@ -180,9 +180,10 @@ static inline bool object_has_key(const struct object *object, struct bytes key)
 struct bytes object_value(const struct object *object);
 /* The bytes that lie in the object, compressed or not. */
 struct bytes object_stored(const struct object *object);
-char *object_value_data(struct object *object);             /* not for a compressed object */
-void *object_outside(const struct object *object);          /* ENCODING_OUTSIDE only */
-int64_t object_stored_integer(const struct object *object); /* ENCODING_INTEGER only */
+char *object_value_data(struct object *object);                /* not for a compressed object */
+void *object_outside(const struct object *object);             /* ENCODING_OUTSIDE only */
+void object_set_outside(struct object *object, void *outside); /* the structure has moved */
+int64_t object_stored_integer(const struct object *object);    /* ENCODING_INTEGER only */
 
 /* NULL if there is no memory. The object has no mark yet, and does not expire. */
 struct object *object_create(const struct object_draft *draft);

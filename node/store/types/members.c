@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/store/allocate.h"
 #include "node/store/keys/dump_value.h"
+#include "node/store/table/compaction.h"
 #include "node/store/value_type.h"
 
 static_assert(CONTAINER_SIZE_MAX / 4 <= UINT32_MAX, "the count of the shortest members");
@@ -281,9 +282,25 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return members_free_some(outside, freeing);
 }
 
+static void *outside_compact(void *outside, struct compaction *compaction)
+{
+    struct members *members = compaction_move_if_sparse(compaction, outside);
+    const int64_t before = compaction->delta;
+    uint64_t hash = 0;
+    do {
+        struct segment *segment = table_segment(&members->table, hash);
+        compaction_move_entries(compaction, segment);
+        compaction_move_objects(compaction, segment);
+        hash = segment_end_hash(segment, hash);
+    } while (hash != 0);
+    members->table.memory += (uint64_t)(compaction->delta - before);
+    return members;
+}
+
 const struct container_type members_container = {
     .memory = outside_memory,
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
+    .compact = outside_compact,
 };

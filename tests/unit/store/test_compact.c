@@ -1,4 +1,7 @@
 /* Moving keys together. */
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/small.h"
+#include "node/store/types/zset/zset.h"
 #include "tests/unit/store/all_sparse.h"
 #include "tests/unit/store/support.h"
 
@@ -56,6 +59,43 @@ START_TEST(everything_moves_and_nothing_is_lost)
 }
 END_TEST
 
+#define LONG_TEXT "a text that is too long for the small form of a hash, or of a sorted set"
+
+static struct bytes member_name(char text[100], unsigned number)
+{
+    return (struct bytes){text, (size_t)snprintf(text, 100, LONG_TEXT " %u", number)};
+}
+
+/* Every document of a search index is such a hash. */
+START_TEST(the_members_of_large_containers_move)
+{
+    const unsigned counts[] = {1, 33, 1000};
+    const struct bytes hash = bytes_of("hash"), zset = bytes_of("zset");
+    char text[100];
+    for (unsigned i = 0; i < counts[_i]; i++) {
+        bool added;
+        const struct zset_entry entry = {.member = member_name(text, i), .score = i};
+        require(keyspace_hash_set(keys, hash, key_hash(hash), entry.member, entry.member, &added,
+                                  NULL) == 0);
+        require(keyspace_zset_add(keys, zset, key_hash(zset),
+                                  &(struct zset_change){.entries = &entry, .count = 1}, NULL) == 0);
+    }
+    const uint64_t digests[] = {object_digest(find_text(keys, "hash"), 0),
+                                object_digest(find_text(keys, "zset"), 0)};
+    ck_assert_uint_eq(compact_all(), 2 + 2); /* the keys, and their containers */
+    ck_assert_uint_eq(object_digest(find_text(keys, "hash"), 0), digests[0]);
+    ck_assert_uint_eq(object_digest(find_text(keys, "zset"), 0), digests[1]);
+    for (unsigned i = 0; i < counts[_i]; i++) {
+        size_t rank;
+        double score;
+        require(members_find(large_members(find_text(keys, "hash")), member_name(text, i)) != NULL);
+        require(zset_rank(find_text(keys, "zset"), member_name(text, i), &rank, &score));
+        require(rank == i);
+    }
+    ck_assert(memory_adds_up(keys));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("compact");
@@ -63,6 +103,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 100);
     tcase_add_loop_test(tests, everything_moves_and_nothing_is_lost, 0, 6);
+    tcase_add_loop_test(tests, the_members_of_large_containers_move, 0, 3);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

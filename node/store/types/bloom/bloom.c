@@ -321,7 +321,9 @@ const struct value_type bloom_value_type = {
     .name = "MBbloom--",
     .encoding_name = encoding_name,
     .count = count_bytes,
-    .container = &(const struct container_type){memory, memory, clone_filter, free_some},
+    .container =
+        &(const struct container_type){
+            .memory = memory, .largest = memory, .clone = clone_filter, .free_some = free_some},
     .format = {bloom_dump, bloom_restore, bloom_piece, bloom_add_piece},
     .support = {3, "Bloom filters"},
     .piece_effects = &piece_effects,

@@ -3,6 +3,8 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/store/allocate.h"
+#include "node/store/table/compaction.h"
+#include "node/store/table/sparse.h"
 #include "node/store/types/packed.h"
 #include "node/store/types/zset/zset_form.h"
 
@@ -47,6 +49,23 @@ bool zset_large_free_some(struct zset_large *set, struct freeing *freeing)
 size_t zset_large_memory(const struct zset_large *set)
 {
     return store_allocated_size(set) + set->table.memory + set->order.memory;
+}
+
+void zset_large_compact(struct zset_large *set, struct compaction *compaction)
+{
+    const int64_t before = compaction->delta;
+    struct order_cursor cursor = order_seek(&set->order, 0);
+    void *member;
+    for (size_t rank = 0; (member = order_next(&cursor)) != NULL; rank++) {
+        if (sparse_blocks(&member, 1) != 0) {
+            const struct bytes name = object_key(member);
+            const struct place place = table_place(&set->table, name, key_hash(name));
+            struct object *moved = compaction_move(compaction, member);
+            place_relocate(place, moved);
+            order_relocate(&set->order, rank, moved);
+        }
+    }
+    set->table.memory += (uint64_t)(compaction->delta - before);
 }
 
 size_t zset_large_count(const struct zset_large *set)

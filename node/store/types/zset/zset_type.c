@@ -254,11 +254,18 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return zset_large_free_some(outside, freeing);
 }
 
+static void *outside_compact(void *outside, struct compaction *compaction)
+{
+    zset_large_compact(outside, compaction);
+    return outside;
+}
+
 static const struct container_type container = {
     .memory = outside_memory,
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
+    .compact = outside_compact,
 };
 
 const struct value_type zset_value_type = {
