@@ -66,12 +66,14 @@ struct memory_watch {
 
 /* State of memory/compaction.h. */
 struct compaction_watch {
-    uint64_t bytes_before;  /* size of the data when the statistics were last read */
-    uint64_t bytes_tidied;  /* size of the data when tables were last compacted */
-    uint64_t moved_before;  /* keys moved before the present round of compaction began */
-    uint64_t unused_paused; /* unused bytes in pages when compaction paused as useless */
-    bool indexes_compact;   /* set for a round; search/background.c clears it */
-    unsigned looks, pause, rounds;
+    uint64_t bytes_before; /* size of the data when the statistics were last read */
+    uint64_t bytes_tidied; /* size of the data when tables were last compacted */
+    /* When the last round began; or when it ended, if compaction has paused. */
+    uint64_t active, unused, moved, changes;
+    bool awaits_verdict;   /* on the last round */
+    bool indexes_compact;  /* set for a round; search/background.c clears it */
+    unsigned looks, pause; /* measurements: since the last verdict, and until a pause may end */
+    unsigned fruitless;    /* rounds in a row that have gained nothing */
 };
 
 /* When a node may forward its clients' requests: only while it has the cluster's current settings,

@@ -13,7 +13,9 @@
 #define COMPACT_URGENT_PERCENT 20 /* from there on compaction gets twice the time */
 #define COMPACT_BYTES_MIN (8u * 1024 * 1024)
 #define COMPACT_LOOKS 10  /* measurements between two reads of the allocator's statistics */
-#define COMPACT_PAUSE 300 /* measurements to pause after a round that did not help */
+#define COMPACT_PAUSE 300 /* measurements that a pause lasts at least, unless memory is short */
+#define FRUITLESS_MAX 2   /* rounds before a pause: a first one may only thin the pages out */
+#define GAIN_SHARE 256    /* of the allocator's pages: a round that frees less has not helped */
 #define NEAR_PERCENT 90   /* of --memory: from there on the statistics are read each time */
 
 bool compaction_step(struct worker *worker)
@@ -105,38 +107,78 @@ static void watch_tables(struct node *node)
     }
 }
 
-/* Starts a round of compaction if that may help and the last round did. */
+static uint64_t beyond(uint64_t value, uint64_t limit)
+{
+    return value > limit ? value - limit : 0;
+}
+
+static bool has_paused(const struct compaction_watch *watch)
+{
+    return watch->fruitless >= FRUITLESS_MAX;
+}
+
+/* Moves alone prove nothing: where blocks that cannot move keep all pages in use, the others only
+ * change places. But while many keys change, new holes hide what a round gains. */
+static bool has_helped(const struct compaction_watch *watch, const struct compaction_look *look)
+{
+    const uint64_t least = look->active / GAIN_SHARE;
+    return beyond(watch->active, look->active) > least ||
+           beyond(watch->unused, look->unused) > least ||
+           ((look->changes - watch->changes) * 100 > look->keys &&
+            (look->moved - watch->moved) * 100 > look->keys);
+}
+
+bool compaction_is_due(struct compaction_watch *watch, const struct compaction_look *look)
+{
+    if (watch->awaits_verdict) {
+        watch->awaits_verdict = false;
+        watch->fruitless = !look->is_wanted || has_helped(watch, look) ? 0 : watch->fruitless + 1;
+        watch->pause = COMPACT_PAUSE;
+        watch->unused = look->unused;
+    }
+    /* Only new holes end a pause. So a node without writes does not try again. */
+    const uint64_t new_holes = beyond(look->unused, watch->unused);
+    if (has_paused(watch) && ((watch->pause == 0 && new_holes > look->active / GAIN_SHARE) ||
+                              (look->is_pressed && new_holes > look->limit / 100))) {
+        watch->fruitless = FRUITLESS_MAX - 1;
+    }
+    if (has_paused(watch) || !look->is_wanted) {
+        watch->unused = look->unused < watch->unused ? look->unused : watch->unused;
+        return false;
+    }
+    watch->active = look->active;
+    watch->unused = look->unused;
+    watch->moved = look->moved;
+    watch->changes = look->changes;
+    watch->awaits_verdict = true;
+    return true;
+}
+
 static void watch_fragmentation(struct node *node, bool pressed,
                                 const struct allocator_stats *stats)
 {
     struct compaction_watch *watch = &node->compaction_watch;
-    watch->pause = watch->pause > watch->looks ? watch->pause - watch->looks : 0;
+    watch->pause = (unsigned)beyond(watch->pause, watch->looks);
     watch->looks = 0;
-    uint64_t unused = stats->active > stats->allocated ? stats->active - stats->allocated : 0;
-    if (pressed && unused > watch->unused_paused + ledger_mark(node, MARK_LIMIT) / 100) {
-        watch->pause = 0; /* new unused pages, on which compaction has not failed */
-    }
+    const uint64_t unused = beyond(stats->active, stats->allocated);
     bool urgent = unused * 100 > stats->allocated * COMPACT_URGENT_PERCENT;
     atomic_store_explicit(&node->compact_pressed, pressed, memory_order_relaxed);
     atomic_store_explicit(&node->compact_urgent, urgent && !pressed, memory_order_relaxed);
-    const bool wanted = (unused > COMPACT_BYTES_MIN || pressed) &&
-                        unused * 100 > stats->allocated * unused_percent_max(node);
-    if (!wanted || watch->pause > 0 || compaction_goes_on(node)) {
-        return;
+    const struct compaction_look look = {
+        .is_wanted = (unused > COMPACT_BYTES_MIN || pressed) &&
+                     unused * 100 > stats->allocated * unused_percent_max(node),
+        .is_pressed = pressed,
+        .limit = ledger_mark(node, MARK_LIMIT),
+        .active = stats->active,
+        .unused = unused,
+        .keys = node_key_count(node),
+        .moved = NODE_STAT(node, compacted),
+        .changes = NODE_STAT(node, changes) + NODE_STAT(node, effects_applied) +
+                   NODE_STAT(node, evicted) + NODE_STAT(node, expired) +
+                   NODE_STAT(node, compressed)};
+    if (!compaction_goes_on(node) && compaction_is_due(watch, &look)) {
+        start_compaction(node, false);
     }
-    /* Unused memory also grows for other reasons while keys are moved. So the number of keys that
-     * had to be moved shows whether compaction helps. */
-    uint64_t moved = NODE_STAT(node, compacted);
-    bool useful =
-        watch->rounds++ == 0 || (moved - watch->moved_before) * 100 > node_key_count(node);
-    watch->moved_before = moved;
-    if (!useful) {
-        watch->pause = COMPACT_PAUSE;
-        watch->unused_paused = unused;
-        watch->rounds = 0;
-        return;
-    }
-    start_compaction(node, false);
 }
 
 int64_t compaction_watch(struct node *node, int64_t needed)
@@ -158,5 +200,5 @@ int64_t compaction_watch(struct node *node, int64_t needed)
     }
     const int64_t unused = (int64_t)stats.active - (int64_t)stats.allocated;
     const int64_t stays = (int64_t)(stats.allocated / 100 * unused_percent_max(node));
-    return is_near && unused > stays && watch->pause == 0 ? unused - stays : 0;
+    return is_near && unused > stays && !has_paused(watch) ? unused - stays : 0;
 }
