@@ -5,6 +5,7 @@
 #include "node/compression/walks.h"
 #include "node/core/value_notes.h"
 #include "node/os/clock.h"
+#include "node/os/thread.h"
 
 #include <stdlib.h>
 
@@ -135,9 +136,9 @@ static void end_training(struct compression *shared, struct kind_training *train
 
 static void train(struct worker *helper, struct kind_training *training)
 {
-    const uint64_t began_ns = clock_monotonic_ns();
+    const uint64_t began_ns = thread_cpu_ns();
     kind_training_run(training);
-    stat_add(&helper->stats.compress_ns, clock_monotonic_ns() - began_ns);
+    stat_add(&helper->stats.compress_ns, thread_cpu_ns() - began_ns);
 }
 
 struct training_task {
@@ -251,8 +252,12 @@ static void follow_options(struct node *node, int fill)
     const bool is_on = compression_is_on(node);
     const uint64_t rules = digest_rules(node);
     if (rules != shared->rules) {
-        /* A new view may give the node slots that another walk has left plain. */
-        ask_to_compress(shared, (uint8_t)rules != (uint8_t)shared->rules ? NEED_URGENT : NEED_TIDY);
+        /* A new view may give one walk the slots that the other has left plain, or has yet to
+         * visit. A node that comes up then leads half of what it was refilled with. */
+        const bool finds_many = (uint8_t)rules != (uint8_t)shared->rules ||
+                                walk_need(node, WALK_COPIED, FILL_FULL) == NEED_URGENT ||
+                                walk_need(node, WALK_LED, FILL_FULL) == NEED_URGENT;
+        ask_to_compress(shared, finds_many ? NEED_URGENT : NEED_TIDY);
         walk_ask(&shared->walks[WALK_EXPAND], NEED_TIDY);
         shared->rules = rules;
     }
@@ -285,7 +290,11 @@ static void watch_growth(struct node *node, uint64_t now_ms)
         node_kept_memory(node) - (int64_t)compression_figures(node).values.stored_bytes;
     const bool has_grown = plain > shared->least_plain + compression_limit(node) / GROWTH_SHARE;
     if (has_grown) {
-        ask_to_compress(shared, NEED_TIDY);
+        /* No client has written what comes with a new view: slots, and then their indexes. So no
+         * key must be evicted for it while values are plain. */
+        const struct books books = ledger_books(node);
+        const bool is_urgent = books.is_lenient || books.stock.missing + books.stock.awaited > 0;
+        ask_to_compress(shared, is_urgent ? NEED_URGENT : NEED_TIDY);
     }
     if (has_grown || plain < shared->least_plain) {
         shared->least_plain = plain;

@@ -46,6 +46,7 @@ struct walk {
     struct walk_place place;
     bool takes_hot;
     int64_t hot_bytes;     /* that this round has spared */
+    int64_t freed_bytes;   /* by this round */
     int64_t skipped_bytes; /* of slots that were busy */
 };
 

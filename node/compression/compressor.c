@@ -1,7 +1,7 @@
 #include "node/compression/compressor.h"
 
 #include "node/core/value_notes.h"
-#include "node/os/clock.h"
+#include "node/os/thread.h"
 #include "node/store/keys/compress.h"
 
 #include <stdlib.h>
@@ -105,13 +105,13 @@ struct compressor *compressor_begin(struct worker *thread)
     compressor->is_on = compression_is_on(thread->node);
     compressor->is_forced = LOAD(shared->is_forced);
     compressor->fill = compression_fill(thread->node);
-    compressor->began_ns = clock_monotonic_ns();
+    compressor->began_ns = thread_cpu_ns();
     return compressor;
 }
 
 void compressor_end(struct compressor *compressor)
 {
-    stat_add(&compressor->thread->stats.compress_ns, clock_monotonic_ns() - compressor->began_ns);
+    stat_add(&compressor->thread->stats.compress_ns, thread_cpu_ns() - compressor->began_ns);
 }
 
 void compressor_destroy(struct compressor *compressor)

@@ -174,7 +174,10 @@ static void end_round(const struct node *node, struct walk *walk)
 {
     const int64_t limit = compression_limit(node);
     if (walk->skipped_bytes > limit / SKIPPED_SHARE) {
-        walk_ask(walk, NEED_TIDY);
+        /* Eviction goes on waiting only while rounds gain something: a slot may stay busy. */
+        const bool is_urgent =
+            LOAD(walk->present) == NEED_URGENT && walk->freed_bytes > limit / SKIPPED_SHARE;
+        walk_ask(walk, is_urgent ? NEED_URGENT : NEED_TIDY);
     }
     /* The values that are really hot are soon read again, and become plain. */
     walk->takes_hot = walk->hot_bytes > limit / HOT_SHARE;
@@ -182,7 +185,7 @@ static void end_round(const struct node *node, struct walk *walk)
         atomic_store(&walk->present, NEED_NONE);
     }
     walk->place = (struct walk_place){0};
-    walk->hot_bytes = walk->skipped_bytes = 0;
+    walk->hot_bytes = walk->skipped_bytes = walk->freed_bytes = 0;
 }
 
 int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned steps,
@@ -206,6 +209,7 @@ int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned s
             const int64_t yield = LOAD(walk->yield);
             atomic_store_explicit(&walk->yield, yield + (more - yield) / YIELD_STEPS,
                                   memory_order_relaxed);
+            walk->freed_bytes += more;
             freed += more;
         } else {
             end_round(node, walk);

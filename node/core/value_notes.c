@@ -2,7 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
+#include "node/os/thread.h"
 #include "node/store/compression/expansions.h"
 #include "node/store/keys/compress.h"
 
@@ -77,7 +77,7 @@ void value_notes_tidy(struct worker *thread)
 {
     struct expansions *expansions = expansions_of_thread();
     expansions_release(expansions, 0);
-    expansions->clock_ns = clock_monotonic_ns;
+    expansions->clock_ns = thread_cpu_ns;
     if (expansions->count != thread->expansions_counted) {
         stat_add(&thread->stats.expanded, expansions->count - thread->expansions_counted);
         stat_add(&thread->stats.expand_ns, expansions->time_ns);

@@ -150,7 +150,9 @@ void memory_take_stock(struct node *node)
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
     stock.keys_move = key_groups_step(groups) >= GROUPS_DRAIN;
-    end_lenience_if_grown(node, kept, tally.slots_arrive);
+    /* Indexes are built after their slots have arrived, and are no new data. */
+    end_lenience_if_grown(node, kept - (int64_t)store_derived_memory(node->store),
+                          tally.slots_arrive);
     spin_lock(&ledger->lock);
     stock.even_permille = ledger->stock.even_permille;
     ledger->stock = stock;

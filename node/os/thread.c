@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #define TIMER_SLACK_NS 1000UL
@@ -82,4 +83,11 @@ void thread_set_background(void)
     own.nice = own.nice + BACKGROUND_NICE < NICE_MAX ? own.nice + BACKGROUND_NICE : NICE_MAX;
     own.slice_ns = BACKGROUND_SLICE_NS;
     (void)syscall(SYS_sched_setattr, 0, &own, 0);
+}
+
+uint64_t thread_cpu_ns(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
 }

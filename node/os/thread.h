@@ -5,6 +5,7 @@
 #include "base/attributes.h"
 
 #include <stddef.h>
+#include <stdint.h>
 
 /* The stack of every thread and of a script's fiber. Only the part that was used takes memory. */
 #define THREAD_STACK_SIZE ((size_t)8 * 1024 * 1024)
@@ -21,5 +22,8 @@ void thread_set_name(const char *name);
 void thread_set_background(void);
 /* Short sleeps of the calling thread end on time. By default Linux may add 50 us to each. */
 void thread_set_punctual(void);
+
+/* The CPU time that the calling thread has used. It takes a system call. */
+uint64_t thread_cpu_ns(void);
 
 #endif

@@ -84,6 +84,24 @@ def test_a_full_node_holds_several_times_the_keys(new_cluster):
     assert figure(node, "compressed_keys") == figure(node, "compressed_bytes_after") == 0
 
 
+def test_the_cpu_time_leaves_out_what_a_node_has_stood_still(new_cluster):
+    cluster = new_cluster(1, AUTO)
+    node = cluster[0]
+    cluster.compress_all()
+    with node.raw(limit=60) as raw:
+        for _ in range(20):
+            raw.send(b"".join(encode("SET", number, record(number) * 8) for number in range(20)))
+            raw.reply()
+            node.pause()
+            time.sleep(0.1)
+            node.resume()
+            for _ in range(19):
+                raw.reply()
+    compressing = figure(node, "compress_cpu_usec") / 1e6
+    used = parse_info(node.ask("INFO"))
+    assert 0 < compressing <= float(used["used_cpu_user"]) + float(used["used_cpu_sys"])
+
+
 def test_dictionaries_follow_the_values(new_cluster):
     cluster = new_cluster(1, (*AUTO, "--eviction", "random"))
     node = cluster[0]
