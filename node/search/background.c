@@ -43,7 +43,7 @@ static enum feed_state feed_if_free(struct worker *thread, struct search_index *
     enum feed_state state = FEED_BLOCKED;
     if (atomic_load(&index->readers) == 0) {
         const struct feed_goal goal = {
-            .marks.before = UINT64_MAX, .now_ms = thread->now_wall_ms, .compacts = true};
+            .marks.before = UINT64_MAX, .now_ms = thread->now_wall_ms, .is_background = true};
         if (thread->is_helper) {
             spin_is_long(&index->lock);
         }

@@ -299,13 +299,27 @@ static bool scan_some(struct step *step)
     return true;
 }
 
+/* No client waits for a rebuild at admission, so nothing else keeps it within --memory. The limit
+ * for keys follows the average overhead, which is too low in a young process. So the process itself
+ * counts too, at a mark where it never stays. */
+static bool has_room_to_rebuild(const struct step *step)
+{
+    struct node *node = step->thread->node;
+    const size_t before = atomic_load(&step->index->memory);
+    feed_account(step->index);
+    const size_t now = atomic_load(&step->index->memory);
+    ledger_grow(node, now > before ? now - before : 0);
+    const int64_t most = (int64_t)ledger_mark(node, MARK_STREAMS);
+    return !ledger_is_full(node) &&
+           !(step->goal->is_background && ledger_is_under_pressure(&node->ledger) &&
+             atomic_load(&node->ledger.resident) > most);
+}
+
 static bool index_found_key(struct step *step)
 {
     struct rebuild *rebuild = &step->index->rebuild;
     struct reader found;
-    /* No client waits for a rebuild at admission, so nothing else keeps it within --memory. */
-    feed_account(step->index);
-    if (ledger_is_full(step->thread->node)) {
+    if (!has_room_to_rebuild(step)) {
         return note(step, FEED_NO_ROOM);
     }
     reader_init(&found, buf_bytes(&rebuild->found));
@@ -361,7 +375,7 @@ static void rebuild_slots(struct step *step)
 
 static bool must_compact(const struct search_index *index, const struct feed_goal *goal)
 {
-    return goal->compacts && atomic_load(&index->is_compacting);
+    return goal->is_background && atomic_load(&index->is_compacting);
 }
 
 static void compact(struct step *step)

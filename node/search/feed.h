@@ -14,8 +14,8 @@ struct worker;
 /* What is to be indexed. */
 struct feed_goal {
     struct marks_goal marks;
-    uint64_t now_ms; /* also the keys whose hash fields have expired by this time */
-    bool compacts;   /* also the rest of a compaction that has begun */
+    uint64_t now_ms;    /* also the keys whose hash fields have expired by this time */
+    bool is_background; /* no query waits: also the rest of a compaction that has begun */
 };
 
 /* What is left of the goal after a step. Of several reasons, the last in this list is given. */
