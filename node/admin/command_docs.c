@@ -4,11 +4,11 @@
 
 #include "node/commands/categories.h"
 #include "node/commands/command_info.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/key_access.h"
 #include "node/commands/modules.h"
 #include "node/core/node.h"
-#include "node/resp/glob.h"
 #include "node/resp/number.h"
 
 #include <stdio.h>
@@ -255,15 +255,37 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
     }
 }
 
+#define REPLY_MIB_MAX 4u /* many times the whole table */
+
+/* Counts the reply from `mark` on. False: the meter has stopped the call. */
+static bool spend_reply(struct call *call, size_t mark)
+{
+    return meter_spend(call_meter(call), (reply_mark(call) - mark) / METER_STEP_BYTES);
+}
+
+/* A short name asks for kilobytes, and may be repeated. False: the reply is an error instead. */
+static bool reply_size_ok(struct call *call, size_t start)
+{
+    if (reply_mark(call) - start <= REPLY_MIB_MAX << 20) {
+        return true;
+    }
+    reply_undo(call, start);
+    reply_error(call->reply, "ERR the reply would exceed %u MiB; name each command once",
+                REPLY_MIB_MAX);
+    return false;
+}
+
 void command_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
+    const size_t mark = reply_mark(call);
     reply_array(call->reply, count_shown(call));
     for (size_t i = 0; i < command_table_count(table); i++) {
         if (!is_hidden(call, command_table_at(table, i))) {
             reply_command(call->reply, command_table_at(table, i));
         }
     }
+    (void)spend_reply(call, mark);
 }
 
 void command_count_command(struct call *call)
@@ -277,13 +299,14 @@ void command_info_command(struct call *call)
         command_command(call);
         return;
     }
+    const size_t start = reply_mark(call);
     reply_array(call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *command = find_shown(call, call->argv[i]);
-        if (command == NULL) {
-            reply_null_array(call->reply);
-        } else {
-            reply_command(call->reply, command);
+        const size_t mark = reply_mark(call);
+        command == NULL ? reply_null_array(call->reply) : reply_command(call->reply, command);
+        if (!spend_reply(call, mark) || !reply_size_ok(call, start)) {
+            return;
         }
     }
 }
@@ -319,43 +342,50 @@ void command_docs_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
     if (call->argc == 2) {
+        const size_t mark = reply_mark(call);
         reply_map(call->reply, count_shown(call));
         for (size_t i = 0; i < command_table_count(table); i++) {
             if (!is_hidden(call, command_table_at(table, i))) {
                 reply_docs(call->reply, command_table_at(table, i));
             }
         }
+        (void)spend_reply(call, mark);
         return;
     }
     size_t known = 0;
     for (size_t i = 2; i < call->argc; i++) {
         known += find_shown(call, call->argv[i]) != NULL ? 1 : 0;
     }
+    const size_t start = reply_mark(call);
     reply_map(call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *command = find_shown(call, call->argv[i]);
+        const size_t mark = reply_mark(call);
         if (command != NULL) {
             reply_docs(call->reply, command);
+        }
+        if (!spend_reply(call, mark) || !reply_size_ok(call, start)) {
+            return;
         }
     }
 }
 
 enum list_filter { FILTER_NONE, FILTER_MODULE, FILTER_CATEGORY, FILTER_PATTERN };
 
-static bool passes(const struct command *command, enum list_filter filter, struct bytes value)
+static bool passes(struct call *call, const struct command *command, enum list_filter filter,
+                   struct bytes value)
 {
     switch (filter) {
     case FILTER_NONE: return true;
     case FILTER_MODULE: return module_has_command(value, command);
-    case FILTER_PATTERN: return glob_match(value, bytes_of(command->name), true);
+    case FILTER_PATTERN: return any_pattern_matches(call, call->argc - 1, command->name);
     case FILTER_CATEGORY: return (command->categories & category_find(value)) != 0;
     }
     return false;
 }
 
-/* Counts the names that pass the filter, or writes them if `reply` is not NULL. */
-static size_t list_names(const struct call *call, enum list_filter filter, struct bytes value,
-                         struct reply_writer *reply)
+/* Writes the names that pass the filter, and returns how many. */
+static size_t list_names(struct call *call, enum list_filter filter, struct bytes value)
 {
     const struct command_table *table = table_of(call);
     size_t count = 0;
@@ -367,11 +397,9 @@ static size_t list_names(const struct call *call, enum list_filter filter, struc
         size_t subcommands = command_subcommand_count(command);
         for (size_t j = 0; j <= subcommands; j++) {
             const struct command *one = j == 0 ? command : &command->subcommands[j - 1];
-            if (passes(one, filter, value)) {
+            if (passes(call, one, filter, value)) {
                 count++;
-                if (reply != NULL) {
-                    reply_bulk_text(reply, one->name);
-                }
+                reply_bulk_text(call->reply, one->name);
             }
         }
     }
@@ -393,8 +421,8 @@ void command_list_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    reply_array(call->reply, list_names(call, filter, value, NULL));
-    list_names(call, filter, value, call->reply);
+    const size_t mark = reply_mark(call);
+    reply_array_before(call, mark, list_names(call, filter, value));
 }
 
 /* False if the command has a numkeys argument whose value is impossible. */

@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "node/access/user_change.h"
 #include "node/commands/call.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/config/config.h"
 #include "node/config/config_options.h"
@@ -13,7 +14,6 @@
 #include "node/persistence/persistence.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/replies/async_reply.h"
-#include "node/resp/glob.h"
 #include "node/resp/number.h"
 #include "ring/settings.h"
 
@@ -21,47 +21,34 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Collects the parameters that match pattern `index` and none before it, so that each is returned
- * once. */
 struct collection {
-    const struct call *call;
-    size_t index;
+    struct call *call;
     size_t count;
-    struct reply_writer writer; /* writes to a buffer, as the number comes first */
 };
 
 static void collect(void *context, const char *name, const char *value)
 {
     struct collection *collection = context;
-    for (size_t i = 2; i < collection->index; i++) {
-        if (glob_match(collection->call->argv[i], bytes_of(name), true)) {
-            return;
-        }
+    struct call *call = collection->call;
+    if (!any_pattern_matches(call, 2, name)) {
+        return;
     }
-    if (strcmp(name, "cluster-enabled") == 0 && cluster_is_hidden(collection->call)) {
+    if (strcmp(name, "cluster-enabled") == 0 && cluster_is_hidden(call)) {
         value = "no";
     }
-    reply_bulk_text(&collection->writer, name);
-    reply_bulk_text(&collection->writer, value);
+    reply_bulk_text(call->reply, name);
+    reply_bulk_text(call->reply, value);
     collection->count++;
 }
 
 void config_get_command(struct call *call)
 {
-    struct buf pairs = {0};
-    struct collection collection = {.call = call,
-                                    .writer = {.out = &pairs, .protocol = call->reply->protocol}};
-    for (size_t i = 2; i < call->argc; i++) {
-        collection.index = i;
-        config_get(&worker_node(call->worker)->config, call->argv[i], collect, &collection);
-    }
-    if (pairs.failed) {
-        call_reply_no_memory(call);
-    } else {
-        reply_map(call->reply, collection.count);
-        buf_append(call->reply->out, buf_head(&pairs), buf_size(&pairs));
-    }
-    buf_deinit(&pairs);
+    struct collection collection = {.call = call};
+    const size_t mark = reply_mark(call);
+    config_get(&worker_node(call->worker)->config, BYTES_LITERAL("*"), collect, &collection);
+    const size_t end = reply_mark(call);
+    reply_map(call->reply, collection.count);
+    reply_header_before(call, mark, end);
 }
 
 static bool named_before(const struct call *call, size_t index)

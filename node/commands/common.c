@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/key_options.h"
+#include "node/resp/glob.h"
 #include "node/resp/number.h"
 #include "node/store/value_type.h"
 #include "replication/copy.h"
@@ -112,6 +113,11 @@ bool defer_members(struct call *call, const struct object *container, size_t cou
             call_defer(call, count));
 }
 
+bool defer_named(struct call *call, uint64_t bytes, uint64_t container_bytes)
+{
+    return bytes > container_bytes ? call_defer_memory(call, bytes) : call_defer_copy(call, bytes);
+}
+
 bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total)
 {
     const size_t memory = count > 0 && total > 0 ? object_memory(container) : 0;
@@ -199,6 +205,16 @@ bool type_known_everywhere(struct call *call, uint8_t dump_type)
 {
     const struct format_support support = value_format_support(dump_type);
     return level_reached(call, support.level, support.subject);
+}
+
+bool any_pattern_matches(struct call *call, size_t first, const char *name)
+{
+    for (size_t i = first; i < call->argc && !call_is_deferred(call); i++) {
+        if (glob_match_metered(call->argv[i], bytes_of(name), true, call_meter(call))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool store_key_ok(struct call *call, size_t index)

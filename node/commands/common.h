@@ -46,7 +46,10 @@ bool reply_string_or_defer(struct call *call, const struct object *object);
 /* As call_defer, for a handler that is about to copy `count` of the members of a container: these
  * may be few and large. */
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total);
-/* The same for members that it only frees. `container` may be NULL if `count` is 0. */
+/* The same for a write that replies with `bytes` of a container, and may name a member many times.
+ * A reply that is larger than the container is working memory. */
+bool defer_named(struct call *call, uint64_t bytes, uint64_t container_bytes);
+/* As defer_members, for members that it only frees. `container` may be NULL if `count` is 0. */
 bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total);
 
 /* Marks a point of the reply. reply_undo removes what was written after it, if the rest of the
@@ -90,6 +93,10 @@ bool allocation_ok(struct call *call, uint64_t size) TORC_MUST_USE;
 /* Returns `text` for writing `count` bytes at `from`. It is the first key's string, which must not
  * be stored as an integer. A compressed string moves, and `text` follows it. */
 char *string_edit_in_place(struct call *call, struct bytes *text, size_t from, size_t count);
+
+/* True if one of the arguments from `first` on is a glob pattern for the name, in any case. The
+ * meter may stop the call, whose handler must not change anything. */
+bool any_pattern_matches(struct call *call, size_t first, const char *name);
 
 /* True if argument `index` is this word, and at least `values` arguments follow. */
 static inline bool option_is(const struct call *call, size_t index, const char *word, size_t values)

@@ -27,36 +27,38 @@ bool member_change_ok(struct call *call, const char *name, int error)
 
 /* ---- scanning ---- */
 
-/* What comes before the members in a reply depends on them, so they wait in a buffer of their own.
- */
 struct member_scan {
+    struct call *call;
     const struct scan_options *options;
     bool values;
-    struct buf out;
-    struct reply_writer writer; /* to `out` */
     size_t elements;
 };
 
 static void scan_member(void *context, struct bytes member, struct bytes value)
 {
     struct member_scan *scan = context;
-    if (scan->options->has_pattern && !glob_match(scan->options->pattern, member, false)) {
+    struct call *call = scan->call;
+    if (scan->options->has_pattern &&
+        (call_is_deferred(call) ||
+         !glob_match_metered(scan->options->pattern, member, false, call_meter(call)))) {
         return;
     }
-    reply_bulk(&scan->writer, member);
+    reply_bulk(call->reply, member);
     if (scan->values) {
-        reply_bulk(&scan->writer, value);
+        reply_bulk(call->reply, value);
     }
     scan->elements += scan->values ? 2 : 1;
 }
 
-static void reply_scan(struct call *call, uint64_t cursor, const struct member_scan *scan)
+/* What comes before the members depends on them. They stand in the reply from `mark` on. */
+static void reply_cursor_before(struct call *call, size_t mark, uint64_t cursor, size_t elements)
 {
     char text[NUMBER_INT64_SIZE];
+    const size_t end = reply_mark(call);
     reply_array(call->reply, 2);
     reply_bulk(call->reply, (struct bytes){text, format_uint64(text, cursor)});
-    reply_array(call->reply, scan->elements);
-    buf_append(call->reply->out, buf_head(&scan->out), buf_size(&scan->out));
+    reply_array(call->reply, elements);
+    reply_header_before(call, mark, end);
 }
 
 void members_scan_command(struct call *call, enum object_type type,
@@ -72,10 +74,9 @@ void members_scan_command(struct call *call, enum object_type type,
     if (wrong) {
         return;
     }
-    struct member_scan scan = {.options = &options};
-    scan.writer = (struct reply_writer){.out = &scan.out, .protocol = call->reply->protocol};
+    const size_t mark = reply_mark(call);
     if (object == NULL) {
-        reply_scan(call, 0, &scan); /* whatever else it was told */
+        reply_cursor_before(call, mark, 0, 0); /* whatever else it was told */
         return;
     }
     if (!scan_options_parse(call, 3, &options)) {
@@ -89,14 +90,9 @@ void members_scan_command(struct call *call, enum object_type type,
     if (defer_members(call, object, options.count < total ? options.count : total, total)) {
         return;
     }
-    scan.values = values && !options.names_only;
-    uint64_t next = source_scan(object, source, cursor, options.count, scan_member, &scan);
-    if (scan.out.failed) {
-        call_reply_no_memory(call);
-    } else {
-        reply_scan(call, next, &scan);
-    }
-    buf_deinit(&scan.out);
+    struct member_scan scan = {call, &options, values && !options.names_only, 0};
+    const uint64_t next = source_scan(object, source, cursor, options.count, scan_member, &scan);
+    reply_cursor_before(call, mark, next, scan.elements);
 }
 
 /* ---- drawing ---- */

@@ -1,41 +1,32 @@
 /* PUBSUB: who listens. On the client port each node answers for its own clients, and the replies
  * are put together: see requests/fanout/gather.c. */
 #include "node/commands/call.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/commands/name_filter.h"
 #include "node/core/node.h"
 #include "node/pubsub/pubsub.h"
-#include "node/resp/glob.h"
 #include "node/resp/reply.h"
 
-struct listing {
-    struct bytes pattern; /* data NULL: all */
-    struct buf text;
-    struct reply_writer writer;
-    size_t count;
-};
-
-static void list_one(void *context, struct bytes name, size_t count)
+static void list_one(void *names, struct bytes name, size_t count)
 {
-    struct listing *listing = context;
     (void)count;
-    if (listing->pattern.data == NULL || glob_match(listing->pattern, name, false)) {
-        reply_bulk(&listing->writer, name);
-        listing->count++;
-    }
+    name_filter_add(names, name);
 }
 
 static void list(struct call *call, enum listen_kind kind)
 {
-    struct listing listing = {.writer = {.protocol = call->reply->protocol}};
-    listing.writer.out = &listing.text;
-    if (call->argc > 2) {
-        listing.pattern = call->argv[2];
+    struct channels *channels = worker_node(call->worker)->pubsub->channels;
+    struct name_filter names = {.pattern = call->argc > 2 ? &call->argv[2] : NULL,
+                                .writer = call->reply};
+    const size_t mark = reply_mark(call);
+    if (call_defer(call, channels_total(channels, kind))) {
+        return;
     }
-    channels_visit(worker_node(call->worker)->pubsub->channels, kind, list_one, &listing);
-    reply_array(call->reply, listing.count);
-    buf_append(call->reply->out, buf_head(&listing.text), buf_size(&listing.text));
-    call->reply->out->failed = call->reply->out->failed || listing.text.failed;
-    buf_deinit(&listing.text);
+    channels_visit(channels, kind, list_one, &names);
+    if (name_filter_settle(&names, call)) {
+        reply_array_before(call, mark, names.count);
+    }
 }
 
 static void count(struct call *call, enum listen_kind kind)

@@ -2,6 +2,8 @@
 
 #include <stddef.h>
 
+#define BYTES_PER_STEP 8 /* of the pattern, each time that they are read */
+
 static unsigned fold(unsigned char c, bool nocase)
 {
     return nocase && c >= 'A' && c <= 'Z' ? (unsigned)(c - 'A' + 'a') : c;
@@ -53,13 +55,13 @@ static bool match_one(const char **at, const char *end, unsigned char c, bool no
     }
 }
 
-bool glob_match(struct bytes pattern, struct bytes text, bool nocase)
+bool glob_match_metered(struct bytes pattern, struct bytes text, bool nocase, struct meter *meter)
 {
     if (text.size == 0) {
         text.data = "";
     }
     if (pattern.size == 0) {
-        return text.size == 0;
+        return meter_spend(meter, 1) && text.size == 0;
     }
     const char *p = pattern.data;
     const char *pattern_end = pattern.data + pattern.size;
@@ -69,13 +71,12 @@ bool glob_match(struct bytes pattern, struct bytes text, bool nocase)
      * what an earlier '*' could take by being longer, the last one can take as well. */
     const char *after_star = NULL;
     const char *star_text = NULL;
+    size_t unpaid = 0; /* bytes of the pattern that were read in vain */
     while (t < text_end) {
         if (p < pattern_end && *p == '*') {
             after_star = ++p;
             star_text = t;
-            if (p == pattern_end) {
-                return true;
-            }
+            t = p == pattern_end ? text_end : t;
             continue;
         }
         if (p < pattern_end && match_one(&p, pattern_end, (unsigned char)*t, nocase)) {
@@ -83,13 +84,24 @@ bool glob_match(struct bytes pattern, struct bytes text, bool nocase)
             continue;
         }
         if (after_star == NULL) {
+            break;
+        }
+        unpaid += 1 + (size_t)(p - after_star);
+        if (unpaid >= BYTES_PER_STEP && !meter_spend(meter, unpaid / BYTES_PER_STEP)) {
             return false;
         }
+        unpaid %= BYTES_PER_STEP;
         p = after_star;
         t = ++star_text;
     }
     while (p < pattern_end && *p == '*') {
         p++;
     }
-    return p == pattern_end;
+    return meter_spend(meter, 1 + (size_t)(p - pattern.data) / BYTES_PER_STEP) && t == text_end &&
+           p == pattern_end;
+}
+
+bool glob_match(struct bytes pattern, struct bytes text, bool nocase)
+{
+    return glob_match_metered(pattern, text, nocase, &METER_UNLIMITED);
 }

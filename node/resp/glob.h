@@ -15,10 +15,14 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
+#include "base/meter.h"
 
 #include <stdbool.h>
 
 /* `nocase` ignores the case of ASCII letters, except of those written \x within a class. */
 bool glob_match(struct bytes pattern, struct bytes text, bool nocase) TORC_MUST_USE;
+/* The same for a pattern that a client has chosen. Also false if the meter stops it. */
+bool glob_match_metered(struct bytes pattern, struct bytes text, bool nocase,
+                        struct meter *meter) TORC_MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 /* FUNCTION and its subcommands. */
 #include "node/commands/call.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
@@ -176,18 +177,19 @@ void function_list_command(struct call *call)
         }
     }
     const struct library_set *set = find_libraries(call);
+    if (set == NULL) {
+        return;
+    }
+    const size_t mark = reply_mark(call);
     size_t count = 0;
-    for (size_t i = 0; set != NULL && i < set->library_count; i++) {
-        count += pattern == NULL || glob_match(*pattern, set->libraries[i].name, true);
-    }
-    if (set != NULL) {
-        reply_array(call->reply, count);
-    }
-    for (size_t i = 0; set != NULL && i < set->library_count; i++) {
-        if (pattern == NULL || glob_match(*pattern, set->libraries[i].name, true)) {
+    for (size_t i = 0; i < set->library_count && !call_is_deferred(call); i++) {
+        if (pattern == NULL ||
+            glob_match_metered(*pattern, set->libraries[i].name, true, call_meter(call))) {
             write_library(call->reply, set, &set->libraries[i], with_code);
+            count++;
         }
     }
+    reply_array_before(call, mark, count);
 }
 
 void function_kill_command(struct call *call)

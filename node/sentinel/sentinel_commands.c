@@ -2,9 +2,9 @@
 #include "node/sentinel/sentinel_commands.h"
 
 #include "node/commands/command_errors.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/config/config_checks.h"
-#include "node/resp/glob.h"
 #include "node/sentinel/instances.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
@@ -321,16 +321,6 @@ void sentinel_ckquorum_command(struct call *call)
     reply_simple(call->reply, text);
 }
 
-static bool matches_any(const struct call *call, size_t first, const char *name)
-{
-    for (size_t i = first; i < call->argc; i++) {
-        if (glob_match(call->argv[i], bytes_of(name), true)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 #define LOG_LEVEL_SIZE 16
 
 static void copy_log_level(void *context, const char *name, const char *value)
@@ -364,11 +354,11 @@ void sentinel_config_command(struct call *call)
     const size_t total = sizeof(parameters) / sizeof(parameters[0]);
     size_t count = 0;
     for (size_t i = 0; i < total; i++) {
-        count += matches_any(call, 3, parameters[i][0]);
+        count += any_pattern_matches(call, 3, parameters[i][0]);
     }
     reply_map(call->reply, count);
     for (size_t i = 0; i < total; i++) {
-        if (matches_any(call, 3, parameters[i][0])) {
+        if (any_pattern_matches(call, 3, parameters[i][0])) {
             reply_field(call->reply, parameters[i][0], parameters[i][1]);
         }
     }
@@ -378,7 +368,8 @@ void sentinel_config_command(struct call *call)
 void sentinel_reset_command(struct call *call)
 {
     if (is_at_sentinel(call)) {
-        reply_integer(call->reply, matches_any(call, 2, call->worker->node->config.sentinel_name));
+        reply_integer(call->reply,
+                      any_pattern_matches(call, 2, call->worker->node->config.sentinel_name));
     }
 }
 

@@ -3,6 +3,7 @@
  * no client waits for the whole command. Each slot itself says whether this node serves it.
  */
 #include "node/commands/handlers.h"
+#include "node/commands/name_filter.h"
 #include "node/core/listener.h"
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
@@ -11,7 +12,6 @@
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/slot_visit.h"
-#include "node/resp/glob.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 #include "ring/slot.h"
@@ -53,20 +53,27 @@ void dbsize_command(struct call *call)
 }
 
 struct keys_search {
-    struct bytes pattern;
+    struct name_filter names;
     uint64_t now_ms; /* of the present slot */
-    size_t found;
-    bool all;
-    struct reply_writer writer;
+    struct buf found;
+    struct reply_writer writer; /* to `found` */
 };
+
+static void begin_search(struct keys_search *search, struct call *call, const struct bytes *pattern)
+{
+    *search = (struct keys_search){
+        .names = {.pattern = bytes_equal(*pattern, BYTES_LITERAL("*")) ? NULL : pattern,
+                  .writer = &search->writer},
+        .now_ms = call->now_ms,
+        .writer = {
+            .out = &search->found, .protocol = call->reply->protocol, .meter = call_meter(call)}};
+}
 
 static void keys_visit(void *context, const struct viewed_key *key)
 {
     struct keys_search *search = context;
-    if (!object_expired_at(key->expire_at_ms, search->now_ms) &&
-        (search->all || glob_match(search->pattern, key->name, false))) {
-        reply_bulk(&search->writer, key->name);
-        search->found++;
+    if (!object_expired_at(key->expire_at_ms, search->now_ms)) {
+        name_filter_add(&search->names, key->name);
     }
 }
 
@@ -83,6 +90,9 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
         place = key_view_scan(&visit->keys, place, KEYS_BATCH + visit->keys.capacity, keys_visit,
                               search);
         slot_visit_end(visit, slot);
+        if (!name_filter_settle(&search->names, visit->call)) {
+            return false;
+        }
     } while (place != 0);
     return true;
 }
@@ -90,11 +100,11 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
 /* Also frees the search's buffer. */
 static void reply_keys(struct call *call, struct keys_search *search)
 {
-    struct buf *found = search->writer.out;
+    struct buf *found = &search->found;
     if (found->failed) {
         call_reply_no_memory(call);
     } else {
-        reply_array(call->reply, search->found);
+        reply_array(call->reply, search->names.count);
         buf_append_consuming(call->reply->out, buf_head(found), buf_size(found));
     }
     buf_deinit(found);
@@ -107,18 +117,15 @@ void keys_command(struct call *call)
         return;
     }
     struct slot *slots = call_slots(call);
-    struct buf found = {0};
-    struct keys_search search = {.pattern = call->argv[1],
-                                 .all = bytes_equal(call->argv[1], BYTES_LITERAL("*")),
-                                 .writer = {.out = &found, .protocol = call->reply->protocol}};
-    search.writer.meter = call_meter(call);
+    struct keys_search search;
+    begin_search(&search, call, &call->argv[1]);
     struct slot_visit visit = {.call = call};
     bool complete = true;
     for (uint32_t i = 0; i < SLOT_COUNT && complete; i++) {
         complete = keys_of_slot(&visit, &search, &slots[i]);
     }
     if (!complete) {
-        buf_deinit(&found);
+        buf_deinit(&search.found);
         return;
     }
     reply_keys(call, &search);
@@ -131,19 +138,17 @@ void torc_keysslot_command(struct call *call)
         *call->must_wait = true;
         return;
     }
-    if (call_defer(call, keyspace_count(call->keys))) {
+    if (call_defer(call, keyspace_count(call->keys)) || call_defer_copy(call, 0)) {
         return;
     }
-    struct buf found = {0};
-    struct keys_search search = {.pattern = call->argv[2],
-                                 .now_ms = call->now_ms,
-                                 .writer = {.out = &found, .protocol = call->reply->protocol}};
+    struct keys_search search;
+    begin_search(&search, call, &call->argv[2]);
     struct key_view keys;
     key_view_init(&keys, call->keys);
     uint64_t place = 0;
     do {
         place = key_view_scan(&keys, place, KEYS_BATCH, keys_visit, &search);
-    } while (place != 0);
+    } while (name_filter_settle(&search.names, call) && place != 0);
     reply_keys(call, &search);
 }
 

@@ -13,11 +13,11 @@
  * further, it drops the keys of that slot and of all later ones.
  */
 #include "node/commands/handlers.h"
+#include "node/commands/name_filter.h"
 #include "node/commands/scan_options.h"
 #include "node/core/node.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/requests/fanout/scan_cursor.h"
-#include "node/resp/glob.h"
 #include "node/resp/number.h"
 
 #include <strings.h>
@@ -27,7 +27,7 @@ struct scan_walk {
     const struct scan_options *options;
     size_t visited;
     unsigned database;
-    size_t returned; /* keys returned from the present slot */
+    struct name_filter names; /* counts the keys returned from the present slot */
     struct reply_writer keys;
     struct slot_visit visit;
     bool failed; /* the call is deferred, or an error was replied */
@@ -44,19 +44,19 @@ static void scan_visit(void *context, const struct viewed_key *key)
     struct scan_walk *walk = context;
     const struct scan_options *options = walk->options;
     walk->visited++;
-    if (object_expired_at(key->expire_at_ms, walk->visit.now_ms) ||
-        (options->has_type && !names_type(options->type, key->type)) ||
-        (options->has_pattern && !glob_match(options->pattern, key->name, false))) {
-        return;
+    if (!object_expired_at(key->expire_at_ms, walk->visit.now_ms) &&
+        (!options->has_type || names_type(options->type, key->type))) {
+        name_filter_add(&walk->names, key->name);
     }
-    reply_bulk(&walk->keys, key->name);
-    walk->returned++;
 }
 
 /* Visits walk->visit.keys from a place on. Returns the next place, which a cursor can name. */
 static uint64_t scan_keys(struct scan_walk *walk, uint64_t place)
 {
     const struct key_view *keys = &walk->visit.keys;
+    walk->names =
+        (struct name_filter){.pattern = walk->options->has_pattern ? &walk->options->pattern : NULL,
+                             .writer = &walk->keys};
     uint64_t next =
         key_view_scan(keys, place, walk->options->count - walk->visited, scan_visit, walk);
     while (TORC_UNLIKELY(!scan_place_fits(next))) {
@@ -74,6 +74,7 @@ static bool scan_slot(struct scan_walk *walk, struct slot *slot, uint64_t *place
     }
     *place = scan_keys(walk, *place);
     slot_visit_end(&walk->visit, slot);
+    walk->failed = !name_filter_settle(&walk->names, walk->visit.call);
     return *place == 0;
 }
 
@@ -90,12 +91,11 @@ static struct scan_position scan_walk(struct call *call, struct scan_walk *walk,
     walk->failed = call->may_defer && node_key_count(worker_node(call->worker)) > CALL_STEPS_MAX &&
                    call_defer(call, walk->options->count);
     while (position.slot < SLOT_COUNT && walk->visited < walk->options->count && !walk->failed) {
-        walk->returned = 0;
         uint32_t slot = position.slot;
         if (scan_slot(walk, &slots[slot], &position.place)) {
             position.slot++;
         }
-        if (walk->returned > 0) {
+        if (walk->names.count > 0 && !walk->failed) {
             done(context, walk, slot);
         }
     }
@@ -112,7 +112,7 @@ static void scan_collect(void *context, struct scan_walk *walk, uint32_t slot)
 {
     (void)slot;
     struct scan_result *result = context;
-    result->elements += walk->returned;
+    result->elements += walk->names.count;
 }
 
 static const struct key_groups *groups_of(const struct call *call)
@@ -171,7 +171,9 @@ void torc_scanslot_command(struct call *call)
     const struct scan_position from = scan_cursor_resume(cursor, groups_of(call));
     const uint16_t slot = call->copy->index;
     const struct scan_position next = {scan_keys(&walk, from.slot == slot ? from.place : 0), slot};
-    reply_page(call, next.place == 0 ? SCAN_END : next, &keys, walk.returned);
+    if (name_filter_settle(&walk.names, call)) {
+        reply_page(call, next.place == 0 ? SCAN_END : next, &keys, walk.names.count);
+    }
     buf_deinit(&keys);
 }
 
@@ -180,7 +182,7 @@ static void scan_collect_slot(void *context, struct scan_walk *walk, uint32_t sl
     struct scan_result *result = context;
     struct reply_writer writer = {.out = &result->out, .protocol = walk->keys.protocol};
     reply_integer(&writer, slot);
-    reply_array(&writer, walk->returned);
+    reply_array(&writer, walk->names.count);
     buf_append(&result->out, buf_head(walk->keys.out), buf_size(walk->keys.out));
     if (walk->keys.out->failed) {
         result->out.failed = true;

@@ -118,6 +118,7 @@ bool long_command_begin(struct request *request,
     const struct session *asker = request_session(request);
     if (asker != &request->worker->peer_session) {
         command->session.access = asker->access;
+        command->session.is_sentinel = asker->is_sentinel;
         command->session.readonly = asker->readonly;
         command->session.no_touch = asker->no_touch;
         command->session.protocol = asker->protocol;

@@ -165,6 +165,28 @@ START_TEST(many_stars_stay_cheap)
 }
 END_TEST
 
+static int64_t steps_of(const char *pattern, const char *text, bool matches)
+{
+    struct meter meter = METER_UNLIMITED;
+    ck_assert(glob_match_metered(bytes_of(pattern), bytes_of(text), false, &meter) == matches);
+    const int64_t steps = INT64_MAX - meter.steps_left;
+    meter.steps_left = steps - 1;
+    ck_assert(!glob_match_metered(bytes_of(pattern), bytes_of(text), false, &meter));
+    return steps;
+}
+
+START_TEST(steps_grow_with_the_work)
+{
+    char run[8001] = {0};
+    memset(run, 'a', sizeof(run) - 1);
+    ck_assert_int_eq(steps_of("a*", run, true), 1);
+    ck_assert_int_eq(steps_of("b*", run, false), 1);
+    ck_assert_int_ge(steps_of(run, run, true), 1000);
+    ck_assert_int_ge(steps_of("*aaaaaaaaaaaaaaaab*", run, false), 16000);
+    ck_assert_int_ge(steps_of("*[bbbbbbbbbbbbbbbb]*", run, false), 16000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("glob");
@@ -177,6 +199,7 @@ int main(void)
     tcase_add_test(tcase, ignoring_case);
     tcase_add_test(tcase, zero_bytes);
     tcase_add_test(tcase, many_stars_stay_cheap);
+    tcase_add_test(tcase, steps_grow_with_the_work);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
