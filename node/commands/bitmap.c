@@ -158,6 +158,9 @@ static void reply_position(struct call *call, struct bytes map, struct bit_range
     const uint64_t quick_end = range.first + (uint64_t)CALL_STEPS_MAX * CALL_STEP_BYTES * 8;
     const struct bit_range part = {range.first, quick_end < range.end ? quick_end : range.end};
     uint64_t found = bitmap_find(map, part, bit);
+    if (call_defer_bytes(call, (found - part.first) / 8 / SCAN_SPEEDUP)) {
+        return;
+    }
     if (found == part.end) {
         if (call_defer_bytes(call, (range.end - found) / 8 / SCAN_SPEEDUP)) {
             return;
@@ -203,6 +206,7 @@ void bitpos_command(struct call *call)
 /* ---- BITOP operation destination source [source ...] ---- */
 
 #define FIRST_SOURCE 3
+#define PART_SIZE ((size_t)64 * 1024)
 
 /* Makes the destination `size` bytes long, without an expiry. If it is also a source, it keeps its
  * bytes, and `sources` follow it. NULL if there is no memory. */
@@ -240,6 +244,24 @@ static uint64_t expanded_size(struct call *call)
     return size;
 }
 
+/* In parts, to show the watchdog progress: a large source may be named any number of times. */
+static void combine_in_parts(struct call *call, enum bit_operation operation, struct bytes *sources,
+                             char *data, size_t size)
+{
+    const size_t count = call->argc - FIRST_SOURCE;
+    struct meter *meter = call_meter(call);
+    for (size_t done = 0; done < size; done += PART_SIZE) {
+        bitmap_combine(vector_best(), operation, sources, count, data + done,
+                       size - done < PART_SIZE ? size - done : PART_SIZE);
+        for (size_t i = 0; i < count; i++) {
+            sources[i] = sources[i].size > PART_SIZE ? (struct bytes){sources[i].data + PART_SIZE,
+                                                                      sources[i].size - PART_SIZE}
+                                                     : BYTES_LITERAL("");
+        }
+        (void)meter->check(meter, METER_PROGRESS, 0);
+    }
+}
+
 /* `sources` and `scratch` have room for each source. */
 static void store_combined(struct call *call, enum bit_operation operation, struct bytes *sources,
                            char *scratch)
@@ -273,7 +295,7 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
         call_reply_no_memory(call);
         return;
     }
-    bitmap_combine(vector_best(), operation, sources, count, data, size);
+    combine_in_parts(call, operation, sources, data, size);
     keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash), call->now_ms);
     call_effect_verbatim(call);
     reply_integer(call->reply, (int64_t)size);

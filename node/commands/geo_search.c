@@ -101,10 +101,10 @@ static void run_query(struct call *call, const struct geo_query *query)
 {
     /* The amount of work shows only during the search. */
     const struct geo_limits limits = {.matches = query->any ? (size_t)query->count : SIZE_MAX,
-                                      .steps = call->may_defer ? CALL_STEPS_MAX : SIZE_MAX};
+                                      .meter = call_meter(call)};
     struct buf matches = {0};
     if (query->zset != NULL && !geo_area_search(&query->area, query->zset, limits, &matches)) {
-        (void)call_defer(call, UINT64_MAX);
+        assert(call_is_deferred(call));
     } else if (matches.failed) {
         call_reply_no_memory(call);
     } else {

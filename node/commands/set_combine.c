@@ -17,7 +17,7 @@
 #define COMPARED_MAX 8
 
 /* The sets of the arguments first .. end-1, NULL where there is none; the caller frees them. NULL
- * after it has replied with an error, or after call_defer. */
+ * after it has replied with an error. */
 static const struct object **find_sets(struct call *call, size_t first, size_t end)
 {
     const struct object **sets = calloc(end - first, sizeof(*sets));
@@ -25,8 +25,6 @@ static const struct object **find_sets(struct call *call, size_t first, size_t e
         call_reply_no_memory(call);
         return NULL;
     }
-    uint64_t members = 0;
-    uint64_t bytes = 0;
     for (size_t i = first; i < end; i++) {
         bool wrong;
         uint64_t hash = key_argument_hash(call, i, (size_t)call->command->first_key);
@@ -36,12 +34,6 @@ static const struct object **find_sets(struct call *call, size_t first, size_t e
             free(sets);
             return NULL;
         }
-        members += sets[i - first] == NULL ? 0 : set_count(sets[i - first]);
-        bytes += sets[i - first] == NULL ? 0 : object_memory(sets[i - first]);
-    }
-    if (call_defer(call, members) || call_defer_bytes(call, bytes)) {
-        free(sets);
-        return NULL;
     }
     return sets;
 }
@@ -54,46 +46,39 @@ static void count_member(void *context, struct bytes member, struct bytes value)
 }
 
 /* Estimates the bytes of the result. Takes as long as computing the result. */
-static uint64_t result_memory(enum set_operation operation, const struct object **sets,
-                              size_t count)
+static uint64_t result_memory(enum set_operation operation, struct set_inputs all)
 {
     const bool unites = operation == SET_UNION;
     uint64_t bytes = 0;
-    for (size_t i = 0; i < (unites ? count : 1); i++) {
+    int error = TORC_OK;
+    for (size_t i = 0; i < (unites ? all.count : 1) && error == TORC_OK; i++) {
         /* In a union, each set adds the members that the following sets lack. */
-        const size_t compared = unites && count - i > COMPARED_MAX ? COMPARED_MAX : count - i;
+        const size_t left = all.count - i;
+        const struct set_inputs compared = {
+            all.sets + i, unites && left > COMPARED_MAX ? COMPARED_MAX : left, all.meter};
         size_t found = 0;
-        if (set_combine(unites ? SET_DIFFERENCE : operation, sets + i, compared, count_member,
-                        &found) == TORC_OK &&
-            found > 0) {
-            bytes += object_members_memory(sets[i], found, set_count(sets[i]));
-        }
+        error = set_combine(unites ? SET_DIFFERENCE : operation, compared, count_member, &found);
+        bytes += found == 0 ? 0 : object_members_memory(all.sets[i], found, set_count(all.sets[i]));
     }
     return bytes;
 }
 
-/* As find_sets, and waits until memory has room for `copies` copies of the result. */
-static const struct object **find_sets_with_room(struct call *call, enum set_operation operation,
-                                                 size_t first, unsigned copies)
+/* As call_defer_copy, for the result that is to be stored. */
+static bool defer_result(struct call *call, enum set_operation operation, struct set_inputs inputs)
 {
-    const struct object **sets = find_sets(call, first, call->argc);
-    const size_t count = call->argc - first;
     uint64_t bytes = 0;
-    for (size_t i = 0; sets != NULL && i < count; i++) {
-        bytes += sets[i] == NULL ? 0 : object_memory(sets[i]);
+    for (size_t i = 0; i < inputs.count; i++) {
+        bytes += inputs.sets[i] == NULL ? 0 : object_memory(inputs.sets[i]);
     }
-    if (bytes > keyspace_allocation_max(call->keys) / SMALL_SHARE &&
-        call_defer_copy(call, copies * result_memory(operation, sets, count))) {
-        free(sets);
-        return NULL;
+    if (bytes <= keyspace_allocation_max(call->keys) / SMALL_SHARE) {
+        return false;
     }
-    return sets;
+    bytes = result_memory(operation, inputs);
+    return call_is_deferred(call) || call_defer_copy(call, bytes);
 }
 
-/* How many members there are is known last, and has to be said first. */
 struct result {
-    struct buf out;
-    struct reply_writer writer; /* to `out` */
+    struct reply_writer *reply;
     size_t count;
 };
 
@@ -101,26 +86,28 @@ static void collect(void *context, struct bytes member, struct bytes value)
 {
     (void)value;
     struct result *result = context;
-    reply_bulk(&result->writer, member);
+    reply_bulk(result->reply, member);
     result->count++;
 }
 
 static void combine(struct call *call, enum set_operation operation)
 {
-    const struct object **sets = find_sets_with_room(call, operation, 1, 2);
+    const struct object **sets = find_sets(call, 1, call->argc);
     if (sets == NULL) {
         return;
     }
-    struct result result = {.writer = {.protocol = call->reply->protocol}};
-    result.writer.out = &result.out;
-    if (set_combine(operation, sets, call->argc - 1, collect, &result) != 0 || result.out.failed) {
-        call_reply_no_memory(call);
-    } else {
-        reply_set(call->reply, result.count);
-        buf_append(call->reply->out, buf_head(&result.out), buf_size(&result.out));
-    }
-    buf_deinit(&result.out);
+    const struct set_inputs inputs = {sets, call->argc - 1, call_meter(call)};
+    struct result result = {.reply = call->reply};
+    const size_t mark = reply_mark(call);
+    const int error = set_combine(operation, inputs, collect, &result);
     free(sets);
+    if (error == TORC_ENOMEM) {
+        call_reply_no_memory(call);
+        return;
+    }
+    const size_t end = reply_mark(call);
+    reply_set(call->reply, result.count);
+    reply_header_before(call, mark, end);
 }
 
 void sunion_command(struct call *call)
@@ -140,17 +127,20 @@ void sdiff_command(struct call *call)
 
 static void store(struct call *call, enum set_operation operation)
 {
-    const struct object **sets = find_sets_with_room(call, operation, 2, 1);
+    const struct object **sets = find_sets(call, 2, call->argc);
     if (sets == NULL) {
         return;
     }
-    size_t count;
+    const struct set_inputs inputs = {sets, call->argc - 2, call_meter(call)};
+    size_t count = 0;
     struct bytes target = call->argv[1];
     bool existed = call_find(call, target, call->hash) != NULL;
-    int error = keyspace_set_combine(call->keys, target, call->hash, operation, sets,
-                                     call->argc - 2, &count);
+    const int error =
+        defer_result(call, operation, inputs)
+            ? TORC_ETOOBIG
+            : keyspace_set_combine(call->keys, target, call->hash, operation, inputs, &count);
     free(sets);
-    if (!member_change_ok(call, "set", error)) {
+    if (call_is_deferred(call) || !member_change_ok(call, "set", error)) {
         return;
     }
     if (count > 0) {
@@ -214,8 +204,8 @@ void sintercard_command(struct call *call)
     }
     const struct object **sets = find_sets(call, 2, end);
     if (sets != NULL) {
-        size_t count = set_intersection_count(sets, (size_t)keys, limit);
-        reply_integer(call->reply, (int64_t)count);
+        const struct set_inputs inputs = {sets, (size_t)keys, call_meter(call)};
+        reply_integer(call->reply, (int64_t)set_intersection_count(inputs, limit));
         free(sets);
     }
 }

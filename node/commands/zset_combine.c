@@ -130,18 +130,12 @@ static double aggregated(enum aggregate aggregate, double a, double b)
     return isnan(sum) ? 0 : sum; /* of both infinities */
 }
 
-/* From the smallest to the largest, the order in which scores are added up. As few as they are. */
-static void sort_inputs(struct combination *combination)
+/* From the smallest to the largest, the order in which scores are added up. */
+static int by_count(const void *left, const void *right)
 {
-    struct zset_input *inputs = combination->inputs;
-    for (size_t i = 1; i < combination->count; i++) {
-        struct zset_input moved = inputs[i];
-        size_t to = i;
-        for (; to > 0 && moved.count < inputs[to - 1].count; to--) {
-            inputs[to] = inputs[to - 1];
-        }
-        inputs[to] = moved;
-    }
+    const struct zset_input *a = left, *b = right;
+    return a->count != b->count ? (a->count > b->count) - (a->count < b->count)
+                                : (a->position > b->position) - (a->position < b->position);
 }
 
 /* What is visited, and what becomes of it. */
@@ -154,6 +148,16 @@ struct gathering {
     int64_t count;     /* where that is all that is wanted */
     int error;         /* 0, TORC_ETOOBIG, TORC_ENOMEM */
 };
+
+/* Before a member is looked up in one input. False: the meter has stopped the call. */
+static bool spend(struct gathering *gathering, const struct zset_input *input, struct bytes member)
+{
+    const uint64_t steps = METER_MEMBER_STEPS + member.size / METER_STEP_BYTES;
+    if (!meter_spend(call_meter(gathering->call), input->count == 0 ? 1 : steps)) {
+        gathering->error = TORC_ETOOBIG;
+    }
+    return gathering->error == 0;
+}
 
 /* The size of the result is not known beforehand, so room is reserved while it grows. */
 static int put(struct gathering *gathering, struct zset_entry entry, bool is_new)
@@ -172,6 +176,9 @@ static bool unite_member(void *context, struct zset_entry entry)
 {
     struct gathering *gathering = context;
     double before;
+    if (!spend(gathering, gathering->input, entry.member)) {
+        return false;
+    }
     entry.score = weighed(counted(gathering->combination, entry.score), gathering->input->weight);
     const bool is_new = !zset_large_score(gathering->result, entry.member, &before);
     if (!is_new) {
@@ -191,13 +198,15 @@ static void unite(struct gathering *gathering)
 }
 
 /* True if every input but the first has the member; the scores are put together. */
-static bool is_everywhere(const struct combination *combination, struct zset_entry *entry)
+static bool is_everywhere(struct gathering *gathering, struct zset_entry *entry)
 {
+    const struct combination *combination = gathering->combination;
     entry->score = weighed(counted(combination, entry->score), combination->inputs[0].weight);
     for (size_t i = 1; i < combination->count; i++) {
         const struct zset_input *input = &combination->inputs[i];
         double score;
-        if (!zset_input_score(input, entry->member, &score)) {
+        if (!spend(gathering, input, entry->member) ||
+            !zset_input_score(input, entry->member, &score)) {
             return false;
         }
         /* Not `weighed`: what is no number counts as nothing only in the sum. */
@@ -207,15 +216,16 @@ static bool is_everywhere(const struct combination *combination, struct zset_ent
     return true;
 }
 
-static bool is_elsewhere(const struct combination *combination, struct bytes member)
+static bool is_nowhere_else(struct gathering *gathering, struct bytes member)
 {
-    for (size_t i = 1; i < combination->count; i++) {
+    for (size_t i = 1; i < gathering->combination->count; i++) {
+        const struct zset_input *input = &gathering->combination->inputs[i];
         double score;
-        if (zset_input_score(&combination->inputs[i], member, &score)) {
-            return true;
+        if (!spend(gathering, input, member) || zset_input_score(input, member, &score)) {
+            return false;
         }
     }
-    return false;
+    return true;
 }
 
 /* A member of the first input that is in all others, or in none. */
@@ -223,10 +233,12 @@ static bool pick_member(void *context, struct zset_entry entry)
 {
     struct gathering *gathering = context;
     const struct combination *combination = gathering->combination;
-    bool picked = combination->operation == OPERATION_INTERSECTION
-                      ? is_everywhere(combination, &entry)
-                      : !is_elsewhere(combination, entry.member);
-    gathering->error = picked ? put(gathering, entry, true) : 0;
+    if (spend(gathering, combination->inputs, entry.member) &&
+        (combination->operation == OPERATION_INTERSECTION
+             ? is_everywhere(gathering, &entry)
+             : is_nowhere_else(gathering, entry.member))) {
+        gathering->error = put(gathering, entry, true);
+    }
     return gathering->error == 0;
 }
 
@@ -234,13 +246,15 @@ static bool count_member(void *context, struct zset_entry entry)
 {
     struct gathering *gathering = context;
     const struct combination *combination = gathering->combination;
-    gathering->count += is_everywhere(combination, &entry) ? 1 : 0;
-    return combination->limit == 0 || gathering->count < combination->limit;
+    gathering->count +=
+        spend(gathering, combination->inputs, entry.member) && is_everywhere(gathering, &entry);
+    return gathering->error == 0 &&
+           (combination->limit == 0 || gathering->count < combination->limit);
 }
 
 static void reply_intersection_count(struct call *call, const struct combination *combination)
 {
-    struct gathering gathering = {.combination = combination};
+    struct gathering gathering = {.combination = combination, .call = call};
     zset_input_visit(&combination->inputs[0], count_member, &gathering);
     reply_integer(call->reply, gathering.count);
 }
@@ -267,7 +281,7 @@ static void reply_result(struct call *call, const struct combination *combinatio
         return;
     }
     error = error == TORC_OK ? zset_large_arrange(result) : error;
-    if (zset_change_ok(call, error)) {
+    if (!call_is_deferred(call) && zset_change_ok(call, error)) {
         zset_reply_large(call, result, zset_reply_scored(call, combination->with_scores));
     }
     zset_large_destroy(result);
@@ -282,7 +296,7 @@ static void combine_inputs(struct call *call, size_t index, struct combination *
         return;
     }
     if (combination->operation != OPERATION_DIFFERENCE) {
-        sort_inputs(combination);
+        qsort(combination->inputs, combination->count, sizeof(*combination->inputs), by_count);
     }
     if (combination->purpose == PURPOSE_COUNT) {
         reply_intersection_count(call, combination);

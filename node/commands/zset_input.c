@@ -9,7 +9,7 @@ static bool open_one(struct call *call, size_t index, struct zset_input *input)
 {
     struct bytes key = call->argv[index];
     const struct object *object = call_find_read(call, key, key_hash(key));
-    *input = (struct zset_input){.object = object, .weight = 1};
+    *input = (struct zset_input){.object = object, .position = index, .weight = 1};
     if (object == NULL) {
         return true;
     }
@@ -28,16 +28,12 @@ bool zset_inputs_open(struct call *call, size_t first, size_t count, struct zset
         struct bytes key = call->argv[first + i];
         call_find(call, key, key_hash(key));
     }
-    uint64_t members = 0;
-    uint64_t bytes = 0;
     for (size_t i = 0; i < count; i++) {
         if (!open_one(call, first + i, &inputs[i])) {
             return false;
         }
-        members += inputs[i].count;
-        bytes += inputs[i].object == NULL ? 0 : object_memory(inputs[i].object);
     }
-    return !call_defer(call, members) && !call_defer_bytes(call, bytes);
+    return true;
 }
 
 bool zset_input_score(const struct zset_input *input, struct bytes member, double *score)

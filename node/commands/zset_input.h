@@ -11,11 +11,12 @@
 struct zset_input {
     const struct object *object; /* NULL if the key is absent */
     size_t count;                /* number of members */
+    size_t position;             /* among the arguments */
     double weight;
 };
 
 /* Opens the keys at arguments first to first + count - 1, with a weight of 1. False after it has
- * replied that a key has another type, or after call_defer. Borrowed until the keyspace changes. */
+ * replied that a key has another type. Borrowed until the keyspace changes. */
 bool zset_inputs_open(struct call *call, size_t first, size_t count,
                       struct zset_input *inputs) TORC_MUST_USE;
 

@@ -240,7 +240,8 @@ START_TEST(a_search_finds_what_a_full_scan_finds)
         area.vertex_count = area.shape == GEO_POLYGON ? 3 + below(VERTICES_MAX - 2) : 0;
         struct buf found = {0};
         unsigned times[POINTS] = {0};
-        REQUIRE(geo_area_search(&area, zset, (struct geo_limits){SIZE_MAX, SIZE_MAX}, &found));
+        REQUIRE(
+            geo_area_search(&area, zset, (struct geo_limits){SIZE_MAX, &METER_UNLIMITED}, &found));
         const struct geo_match *matches = (const void *)buf_head(&found);
         const size_t count = buf_size(&found) / sizeof(*matches);
         for (size_t i = 0, index; i < count; i++) {
@@ -251,8 +252,9 @@ START_TEST(a_search_finds_what_a_full_scan_finds)
             double distance_m;
             REQUIRE(times[i] == geo_area_contains(&area, points[i], &distance_m));
         }
+        struct meter short_meter = {.steps_left = (int64_t)count * METER_MEMBER_STEPS - 1};
         REQUIRE(count == 0 ||
-                !geo_area_search(&area, zset, (struct geo_limits){SIZE_MAX, count - 1}, &found));
+                !geo_area_search(&area, zset, (struct geo_limits){SIZE_MAX, &short_meter}, &found));
         buf_deinit(&found);
     }
     store_destroy(store);

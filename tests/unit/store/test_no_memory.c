@@ -349,8 +349,8 @@ START_TEST(combinations_cut_short)
         int result = TORC_ENOMEM;
         for (size_t granted = 0; result != 0; granted += 1 + granted / 20) {
             allocations_left = granted;
-            result = keyspace_set_combine(keys, to, key_hash(to), (enum set_operation)which, sets,
-                                          2, &count);
+            result = keyspace_set_combine(keys, to, key_hash(to), (enum set_operation)which,
+                                          (struct set_inputs){sets, 2, &METER_UNLIMITED}, &count);
             allocations_left = SIZE_MAX;
             if (result != 0) {
                 ck_assert_int_eq(result, TORC_ENOMEM);

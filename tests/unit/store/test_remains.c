@@ -152,7 +152,8 @@ static void by_combining(void)
     const struct object *none = NULL;
     size_t count;
     ck_assert_int_eq(keyspace_set_combine(keys, bytes_of("big"), key_hash(bytes_of("big")),
-                                          SET_UNION, &none, 1, &count),
+                                          SET_UNION,
+                                          (struct set_inputs){&none, 1, &METER_UNLIMITED}, &count),
                      0);
     ck_assert_uint_eq(count, 0);
 }

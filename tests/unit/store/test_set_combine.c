@@ -97,7 +97,8 @@ static void check_stored(enum set_operation operation, size_t count, size_t expe
     if (prng_below(&prng, 2) == 0) {
         set_text(keys, "to", bytes_of("before"), 77);
     }
-    require(keyspace_set_combine(keys, key, key_hash(key), operation, sets, count, &stored) == 0);
+    require(keyspace_set_combine(keys, key, key_hash(key), operation,
+                                 (struct set_inputs){sets, count, &METER_UNLIMITED}, &stored) == 0);
     require(stored == expected);
     const struct object *set = keyspace_find(keys, key, key_hash(key));
     require((set == NULL) == (expected == 0));
@@ -113,12 +114,14 @@ static void check_stored(enum set_operation operation, size_t count, size_t expe
 static void check_combination(enum set_operation operation, size_t count)
 {
     memset(visits, 0, sizeof(visits));
-    require(set_combine(operation, sets, count, note, NULL) == 0);
+    require(set_combine(operation, (struct set_inputs){sets, count, &METER_UNLIMITED}, note,
+                        NULL) == 0);
     size_t expected = check_visits(operation, count);
     if (operation == SET_INTERSECTION) {
         size_t limit = (size_t)prng_below(&prng, expected + 2);
-        require(set_intersection_count(sets, count, SIZE_MAX) == expected);
-        require(set_intersection_count(sets, count, limit) ==
+        require(set_intersection_count((struct set_inputs){sets, count, &METER_UNLIMITED},
+                                       SIZE_MAX) == expected);
+        require(set_intersection_count((struct set_inputs){sets, count, &METER_UNLIMITED}, limit) ==
                 (limit < expected ? limit : expected));
     }
     check_stored(operation, count, expected);
@@ -155,11 +158,14 @@ START_TEST(into_one_of_them)
     }
     const struct object *both[] = {keyspace_find(keys, a, key_hash(a)), NULL};
     both[1] = both[0];
-    ck_assert_int_eq(keyspace_set_combine(keys, a, key_hash(a), SET_UNION, both, 2, &result), 0);
+    ck_assert_int_eq(keyspace_set_combine(keys, a, key_hash(a), SET_UNION,
+                                          (struct set_inputs){both, 2, &METER_UNLIMITED}, &result),
+                     0);
     ck_assert_uint_eq(result, 3);
     both[0] = both[1] = keyspace_find(keys, a, key_hash(a));
     ck_assert_uint_eq(set_count(both[0]), 3);
-    ck_assert_int_eq(keyspace_set_combine(keys, a, key_hash(a), SET_DIFFERENCE, both, 2, &result),
+    ck_assert_int_eq(keyspace_set_combine(keys, a, key_hash(a), SET_DIFFERENCE,
+                                          (struct set_inputs){both, 2, &METER_UNLIMITED}, &result),
                      0);
     ck_assert_uint_eq(result, 0);
     ck_assert_uint_eq(keyspace_count(keys), 0);

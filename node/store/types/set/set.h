@@ -15,6 +15,7 @@
 #ifndef TORC_NODE_STORE_TYPES_SET_SET_H
 #define TORC_NODE_STORE_TYPES_SET_SET_H
 
+#include "base/meter.h"
 #include "node/store/store.h"
 
 /* The object must be a set. */
@@ -38,19 +39,24 @@ bool keyspace_set_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
 
 enum set_operation { SET_UNION, SET_INTERSECTION, SET_DIFFERENCE };
 
-/*
- * Visits each member of the result once. SET_DIFFERENCE is the first set without the members of the
- * others. NULL among `sets` is an empty set; there must be at least one set. The visitor must not
- * change them. 0 or TORC_ENOMEM (a union: nothing visited).
- */
-int set_combine(enum set_operation operation, const struct object *const *sets, size_t count,
-                member_visitor *visit, void *context) TORC_MUST_USE;
+/* At least one set; NULL among them is an empty set. The work on them spends steps of the meter. If
+ * the meter stops it, the result is TORC_ETOOBIG, or a count that is too low. */
+struct set_inputs {
+    const struct object *const *sets;
+    size_t count;
+    struct meter *meter;
+};
+
+/* Visits each member of the result once. SET_DIFFERENCE is the first set without the members of the
+ * others. The visitor must not change them. 0, TORC_ETOOBIG or TORC_ENOMEM. */
+int set_combine(enum set_operation operation, struct set_inputs inputs, member_visitor *visit,
+                void *context) TORC_MUST_USE;
 /* The size of the intersection, counted up to `limit`. */
-size_t set_intersection_count(const struct object *const *sets, size_t count, size_t limit);
+size_t set_intersection_count(struct set_inputs inputs, size_t limit);
 /* Stores the result under a key, without expiry, whatever the key held; an empty result deletes the
  * key. *result is its size. 0, TORC_ETOOBIG, TORC_ENOMEM (nothing changed). */
 int keyspace_set_combine(struct keyspace *keys, struct bytes key, uint64_t hash,
-                         enum set_operation operation, const struct object *const *sets,
-                         size_t count, size_t *result) TORC_MUST_USE;
+                         enum set_operation operation, struct set_inputs inputs,
+                         size_t *result) TORC_MUST_USE;
 
 #endif

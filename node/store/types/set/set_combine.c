@@ -8,148 +8,114 @@
 
 /* One of the sets is walked; what of it is wanted the others tell. */
 struct comparison {
-    const struct object *const *sets;
-    size_t count;
+    struct set_inputs inputs;
     size_t walked;  /* index of the one that is */
     bool in_others; /* wanted: what is in all of them, else in none */
+    bool is_stopped;
     size_t found;
     size_t limit; /* of them to be visited */
     member_visitor *visit;
     void *context;
 };
 
-static bool is_wanted(const struct comparison *comparison, struct bytes member)
-{
-    for (size_t i = 0; i < comparison->count; i++) {
-        const struct object *set = comparison->sets[i];
-        if (i != comparison->walked && set != NULL &&
-            set_has(set, member) != comparison->in_others) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static void compare_member(void *context, struct bytes member, struct bytes value)
 {
     struct comparison *comparison = context;
-    if (comparison->found < comparison->limit && is_wanted(comparison, member)) {
-        comparison->found++;
-        if (comparison->visit != NULL) {
-            comparison->visit(comparison->context, member, value);
-        }
+    const struct set_inputs inputs = comparison->inputs;
+    const uint64_t steps = METER_MEMBER_STEPS + member.size / METER_STEP_BYTES;
+    bool is_wanted = comparison->found < comparison->limit && !comparison->is_stopped;
+    for (size_t i = 0; i < inputs.count && is_wanted; i++) {
+        const struct object *set = inputs.sets[i];
+        comparison->is_stopped = !meter_spend(inputs.meter, set == NULL ? 1 : steps);
+        is_wanted = !comparison->is_stopped && (i == comparison->walked || set == NULL ||
+                                                set_has(set, member) == comparison->in_others);
+    }
+    comparison->found += is_wanted;
+    if (is_wanted && comparison->visit != NULL) {
+        comparison->visit(comparison->context, member, value);
     }
 }
 
-static void compare(struct comparison *comparison)
+/* 0, or TORC_ETOOBIG if the meter has stopped it. */
+static int compare(struct comparison *comparison)
 {
+    const struct object *walked = comparison->inputs.sets[comparison->walked];
     uint64_t cursor = 0;
     do {
-        cursor = set_scan(comparison->sets[comparison->walked], cursor, SLICE, compare_member,
-                          comparison);
-    } while (cursor != 0 && comparison->found < comparison->limit);
+        cursor = walked == NULL ? 0 : set_scan(walked, cursor, SLICE, compare_member, comparison);
+    } while (cursor != 0 && comparison->found < comparison->limit && !comparison->is_stopped);
+    return comparison->is_stopped ? TORC_ETOOBIG : TORC_OK;
 }
 
 /* Walks the smallest. */
-static size_t intersect(const struct object *const *sets, size_t count, size_t limit,
-                        member_visitor *visit, void *context)
+static struct comparison intersection_of(struct set_inputs inputs, size_t limit)
 {
-    struct comparison comparison = {
-        .sets = sets,
-        .count = count,
-        .in_others = true,
-        .limit = limit,
-        .visit = visit,
-        .context = context,
-    };
-    for (size_t i = 0; i < count; i++) {
-        if (sets[i] == NULL) {
-            return 0;
-        }
-        if (set_count(sets[i]) < set_count(sets[comparison.walked])) {
+    struct comparison comparison = {.inputs = inputs, .in_others = true, .limit = limit};
+    const struct object *const *sets = inputs.sets;
+    for (size_t i = 1; i < inputs.count && sets[comparison.walked] != NULL; i++) {
+        if (sets[i] == NULL || set_count(sets[i]) < set_count(sets[comparison.walked])) {
             comparison.walked = i;
         }
     }
-    compare(&comparison);
+    return comparison;
+}
+
+size_t set_intersection_count(struct set_inputs inputs, size_t limit)
+{
+    struct comparison comparison = intersection_of(inputs, limit);
+    (void)compare(&comparison);
     return comparison.found;
 }
 
-size_t set_intersection_count(const struct object *const *sets, size_t count, size_t limit)
+/* An intersection or a difference. */
+static int pick(enum set_operation operation, struct set_inputs inputs, member_visitor *visit,
+                void *context)
 {
-    return intersect(sets, count, limit, NULL, NULL);
-}
-
-static void subtract(const struct object *const *sets, size_t count, member_visitor *visit,
-                     void *context)
-{
-    struct comparison comparison = {
-        .sets = sets,
-        .count = count,
-        .limit = SIZE_MAX,
-        .visit = visit,
-        .context = context,
-    };
-    if (sets[0] != NULL) {
-        compare(&comparison);
-    }
-}
-
-/* What is in several sets is to be visited once: the members are gathered before. */
-static int unite(const struct object *const *sets, size_t count, struct gathering *gathering)
-{
-    gathering->members = members_create();
-    gathering->result = gathering->members == NULL ? TORC_ENOMEM : 0;
-    for (size_t i = 0; i < count && gathering->result == 0; i++) {
-        if (sets[i] != NULL) {
-            set_scan(sets[i], 0, SIZE_MAX, members_gather, gathering);
-        }
-    }
-    return gathering->result;
-}
-
-int set_combine(enum set_operation operation, const struct object *const *sets, size_t count,
-                member_visitor *visit, void *context)
-{
-    struct gathering gathering;
-    int result = 0;
-    switch (operation) {
-    case SET_INTERSECTION: intersect(sets, count, SIZE_MAX, visit, context); break;
-    case SET_DIFFERENCE: subtract(sets, count, visit, context); break;
-    case SET_UNION:
-        result = unite(sets, count, &gathering);
-        if (result == 0) {
-            members_visit(gathering.members, 0, SIZE_MAX, visit, context);
-        }
-        members_destroy(gathering.members);
-        break;
-    }
-    return result;
+    struct comparison comparison = operation == SET_INTERSECTION
+                                       ? intersection_of(inputs, SIZE_MAX)
+                                       : (struct comparison){.inputs = inputs, .limit = SIZE_MAX};
+    comparison.visit = visit;
+    comparison.context = context;
+    return compare(&comparison);
 }
 
 /* The members of the combination, which are the caller's also on failure. */
-static int combine(enum set_operation operation, const struct object *const *sets, size_t count,
-                   struct members **out)
+static int combine(enum set_operation operation, struct set_inputs inputs, struct members **out)
 {
-    struct gathering gathering = {0};
-    if (operation == SET_UNION) {
-        unite(sets, count, &gathering);
-    } else {
-        gathering.members = members_create();
-        int result = gathering.members == NULL
-                         ? TORC_ENOMEM
-                         : set_combine(operation, sets, count, members_gather, &gathering);
-        gathering.result = result != 0 ? result : gathering.result;
+    struct gathering gathering = {.members = members_create()};
+    int result = gathering.members == NULL ? TORC_ENOMEM : TORC_OK;
+    if (operation != SET_UNION && result == TORC_OK) {
+        result = pick(operation, inputs, members_gather, &gathering);
+    }
+    for (size_t i = 0; operation == SET_UNION && i < inputs.count && result == TORC_OK; i++) {
+        const struct set_inputs one = {inputs.sets + i, 1, inputs.meter};
+        result = pick(SET_DIFFERENCE, one, members_gather, &gathering);
     }
     *out = gathering.members;
-    return gathering.result;
+    return result != TORC_OK ? result : gathering.result;
+}
+
+int set_combine(enum set_operation operation, struct set_inputs inputs, member_visitor *visit,
+                void *context)
+{
+    if (operation != SET_UNION) {
+        return pick(operation, inputs, visit, context);
+    }
+    /* What is in several sets is to be visited once: the members are gathered before. */
+    struct members *members;
+    const int result = combine(operation, inputs, &members);
+    if (result == TORC_OK) {
+        members_visit(members, 0, SIZE_MAX, visit, context);
+    }
+    members_destroy(members);
+    return result;
 }
 
 int keyspace_set_combine(struct keyspace *keys, struct bytes key, uint64_t hash,
-                         enum set_operation operation, const struct object *const *sets,
-                         size_t count, size_t *result)
+                         enum set_operation operation, struct set_inputs inputs, size_t *result)
 {
     struct members *members;
-    int error = combine(operation, sets, count, &members);
+    int error = combine(operation, inputs, &members);
     if (error != 0) {
         members_destroy(members);
         return error;

@@ -5,8 +5,8 @@
  */
 #include "node/store/types/zset/geo_area.h"
 
-#define SCAN_COUNT 32        /* members that are cheaper to read than to halve */
-#define VERTICES_PER_STEP 64 /* edges that take as long to test as a member takes to read */
+#define SCAN_COUNT 32       /* members that are cheaper to read than to halve */
+#define VERTICES_PER_STEP 8 /* edges of a polygon that are tested in one step */
 #define HALF_EQUATOR_M 20037726.37
 
 struct search {
@@ -177,8 +177,8 @@ static void scan(struct search *search, size_t rank, size_t end)
         while (count < SCAN_COUNT && rank + count < end && zset_next(&cursor, &entries[count])) {
             count++;
         }
-        search->gave_up = count > search->left.steps;
-        search->left.steps -= count;
+        const size_t steps = METER_MEMBER_STEPS + search->area->vertex_count / VERTICES_PER_STEP;
+        search->gave_up = !meter_spend(search->left.meter, count * steps);
         for (size_t i = 0; i < count && !is_over(search); i++) {
             consider(search, entries[i]);
         }
@@ -253,7 +253,6 @@ bool geo_area_search(const struct geo_area *area, const struct object *zset,
     static const struct geo_cell around[] = {{0, 0}, {0, 1},  {0, -1}, {1, 0},  {-1, 0},
                                              {1, 1}, {-1, 1}, {1, -1}, {-1, -1}};
     struct search search = {.area = area, .zset = zset, .left = limits, .matches = matches};
-    search.left.steps /= 1 + area->vertex_count / VERTICES_PER_STEP;
     const struct geo_cell centre = set_bounds(&search);
     const unsigned bits = start_side_bits(&search, centre);
     const int64_t side = INT64_C(1) << bits, mask = GEO_GRID_SIZE - side;

@@ -5,6 +5,7 @@
 #ifndef TORC_NODE_STORE_TYPES_ZSET_GEO_AREA_H
 #define TORC_NODE_STORE_TYPES_ZSET_GEO_AREA_H
 
+#include "base/meter.h"
 #include "node/store/algorithms/geohash.h"
 #include "node/store/types/zset/zset.h"
 
@@ -43,10 +44,10 @@ struct geo_match {
 
 struct geo_limits {
     size_t matches; /* stop after so many */
-    size_t steps;   /* give up after reading so many members; fewer for a large polygon */
+    struct meter *meter;
 };
 
-/* Appends a struct geo_match for each member in the area. False if it gave up. */
+/* Appends a struct geo_match for each member in the area. False if the meter has stopped it. */
 bool geo_area_search(const struct geo_area *area, const struct object *zset,
                      struct geo_limits limits, struct buf *matches) TORC_MUST_USE;
 
