@@ -99,6 +99,9 @@ void incrbyfloat_command(struct call *call)
     }
     char text[NUMBER_LONG_DOUBLE_SIZE];
     struct bytes sum = {text, format_long_double_human(text, value)};
+    if (call_defer(call, sum.size)) { /* each of up to 5000 digits takes a step */
+        return;
+    }
     uint64_t expire_at_ms = object == NULL ? 0 : keyspace_expire_at_ms(call->keys, object);
     if (keyspace_set_string(call->keys, key, call->hash, sum, expire_at_ms, &object) != TORC_OK) {
         call_reply_no_memory(call);

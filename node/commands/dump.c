@@ -189,13 +189,19 @@ void restore_command(struct call *call)
         }
         expire_at_ms += call_time_ms(call);
     }
+    /* What is compressed is there once in the portable form, and once more while that is made. */
+    const uint64_t expanded = call->applying ? 0 : rdb_expanded_size(call->argv[3]);
+    if (expanded > 0 && call_defer_copy(call, expanded * (call->effects != NULL ? 3 : 2))) {
+        return;
+    }
     /* Replicas get the portable form, which every release knows. */
     struct buf converted = {0};
     int result = call->applying ? TORC_ENOTFOUND : rdb_to_object(call->argv[3], &converted);
     if (result == TORC_OK || result == TORC_ENOTFOUND) {
         struct bytes value = result == TORC_OK ? buf_bytes(&converted) : call->argv[3];
         /* Once for the store, and once for the effect. */
-        if (!call_defer_copy(call, buf_size(&converted) * (call->effects != NULL ? 2 : 1))) {
+        const uint64_t more = buf_size(&converted) > expanded ? buf_size(&converted) - expanded : 0;
+        if (!call_defer_copy(call, more * (call->effects != NULL ? 2 : 1))) {
             restore_value(call, value, expire_at_ms, &options);
         }
     } else if (result == TORC_EUNSUPPORTED) {

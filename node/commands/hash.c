@@ -209,6 +209,9 @@ void hincrbyfloat_command(struct call *call)
     }
     char text[NUMBER_LONG_DOUBLE_SIZE];
     struct bytes sum = {text, format_long_double_human(text, value)};
+    if (call_defer(call, sum.size)) { /* each of up to 5000 digits takes a step */
+        return;
+    }
     if (set_field(call, call->argv[2], sum, FIELD_EXPIRY_KEEP, &added)) {
         effect_sum(call, sum, before.expire_at_ms != 0);
         reply_bulk(call->reply, sum);

@@ -122,6 +122,21 @@ static enum field_status decide(enum action action, const struct field_options *
     return action == ACTION_DELETE ? FIELD_DELETED : FIELD_CHANGED;
 }
 
+/* As call_defer, before the values are copied into the reply. A deleted one is there only once. */
+static bool defer_values(struct call *call, const struct object *object, enum action action,
+                         const struct field_options *options)
+{
+    const uint64_t all = object_plain_memory(object);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < options->fields.count; i++) {
+        struct hash_field field;
+        if (hash_find(object, *field_argument(call, options->fields, i), &field)) {
+            bytes += field.value.size;
+        }
+    }
+    return defer_named(call, action == ACTION_DELETE && bytes > all ? all : bytes, all);
+}
+
 /* Does the action to each field, and replies with their values or with their status. */
 static void change_fields(struct call *call, struct object *object, enum action action,
                           const struct field_options *options, bool values)
@@ -129,7 +144,8 @@ static void change_fields(struct call *call, struct object *object, enum action 
     const struct bytes key = call->argv[1];
     const size_t mark = reply_mark(call);
     struct effect effect;
-    if (!effect_begin(call, &effect)) {
+    if ((values && object != NULL && defer_values(call, object, action, options)) ||
+        !effect_begin(call, &effect)) {
         return;
     }
     object = expired_fields_remove_named(call, object, options->fields);

@@ -59,7 +59,7 @@ void hmget_command(struct call *call)
 {
     bool wrong;
     const struct object *object = find_hash_read(call, &wrong);
-    if (wrong) {
+    if (wrong || call_defer(call, call->argc)) {
         return;
     }
     reply_array(call->reply, call->argc - 2);

@@ -190,6 +190,20 @@ static bool reply_for_key(struct json_call *json, size_t index)
 }
 
 /* Keys in several slots: see transactions/combine_json.h. */
+#define NEVER_FITS ((uint64_t)1 << 40)
+
+/* True if a read that the meter has stopped must go on to announce its reply. A reply that is too
+ * large for a JSON command counts as one that never fits, so that no key is evicted for it. */
+static bool goes_on_sizing(struct json_call *json)
+{
+    struct call *call = json->call;
+    if (call->is_sizing && json->bytes_spent > keyspace_allocation_max(call->keys)) {
+        (void)call_defer_copy(call, NEVER_FITS);
+        return false;
+    }
+    return call->is_sizing;
+}
+
 void json_mget_command(struct call *call)
 {
     struct json_call json;
@@ -197,7 +211,7 @@ void json_mget_command(struct call *call)
     const size_t end = call->argc - 1;
     if (json_call_spend(&json, end) && json_call_parse_path(&json, end)) {
         reply_array(call->reply, end - 1);
-        for (size_t i = 1; i < end && (reply_for_key(&json, i) || call->is_sizing); i++) {
+        for (size_t i = 1; i < end && (reply_for_key(&json, i) || goes_on_sizing(&json)); i++) {
         }
     }
     json_call_deinit(&json);
@@ -335,7 +349,7 @@ void json_objlen_command(struct call *call)
 static bool reply_string(struct json_call *json, struct bytes string)
 {
     if (!json_call_spend(json, 1) || !json_call_spend_bytes(json, string.size + BULK_OVERHEAD)) {
-        return false;
+        return goes_on_sizing(json);
     }
     reply_bulk(json->call->reply, string);
     return true;
@@ -383,7 +397,8 @@ static bool answer_in_resp(struct json_call *json, struct json_value value, cons
 {
     (void)context;
     struct reply_writer *reply = json->call->reply;
-    if (!json_call_spend(json, 1) || !json_call_spend_bytes(json, BULK_OVERHEAD)) {
+    if (!json_call_spend(json, 1) ||
+        (!json_call_spend_bytes(json, BULK_OVERHEAD) && !goes_on_sizing(json))) {
         return false;
     }
     switch (json_kind(value)) {

@@ -145,6 +145,14 @@ void rpushx_command(struct call *call)
     push(call, LIST_TAIL, false);
 }
 
+bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted)
+{
+    const uint64_t compared = (uint64_t)list_count(list) * wanted.size;
+    const uint64_t all = object_memory(list);
+    return call_defer(call, list_count(list)) ||
+           call_defer_bytes(call, compared < all ? compared : all);
+}
+
 /* True if the value is in the list, first at *index. */
 static bool find_value(const struct object *list, struct bytes wanted, size_t *index)
 {
@@ -175,7 +183,7 @@ void linsert_command(struct call *call)
         return;
     }
     size_t index;
-    if (call_defer(call, list_count(list))) {
+    if (list_defer_search(call, list, call->argv[3])) {
         return;
     }
     if (!find_value(list, call->argv[3], &index)) {
@@ -270,7 +278,7 @@ void lrem_command(struct call *call)
         return;
     }
     size_t removed = 0;
-    if (list != NULL && call_defer(call, list_count(list))) {
+    if (list != NULL && list_defer_search(call, list, call->argv[3])) {
         return;
     }
     if (list != NULL) {

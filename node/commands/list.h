@@ -25,4 +25,7 @@ void list_pop_value(struct call *call, struct bytes key, uint64_t hash, struct o
 /* The value at an end of a list. Borrowed from the list. */
 struct bytes list_value_at_end(const struct object *list, enum list_end end);
 
+/* As call_defer, before the whole list is searched for a value. */
+bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted);
+
 #endif

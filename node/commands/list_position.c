@@ -105,7 +105,7 @@ void lpos_command(struct call *call)
     if (wrong) {
         return;
     }
-    if (list != NULL && call_defer(call, list_count(list))) {
+    if (list != NULL && list_defer_search(call, list, call->argv[2])) {
         return;
     }
     /* How many there are is known only behind them. */

@@ -40,7 +40,7 @@ void smismember_command(struct call *call)
 {
     bool wrong;
     const struct object *object = find_set_read(call, &wrong);
-    if (wrong) {
+    if (wrong || call_defer(call, call->argc)) {
         return;
     }
     reply_array(call->reply, call->argc - 2);

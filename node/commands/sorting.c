@@ -82,30 +82,47 @@ void sorting_add(struct sorting *sorting, struct bytes element)
     sorting->count++;
 }
 
-static struct bytes look_up(struct sorting *sorting, const struct key_pattern *pattern,
-                            struct bytes element, sort_lookup *lookup, void *context)
+/* Replaces *value, an element, by what the pattern names with it. False: the meter has stopped the
+ * call. */
+static bool look_up(struct sorting *sorting, struct call *call, const struct key_pattern *pattern,
+                    sort_lookup *lookup, void *context, struct bytes *value)
 {
     struct buf *key = &sorting->key;
+    const size_t size = pattern->prefix.size + value->size + pattern->suffix.size;
+    if (!meter_spend(call_meter(call),
+                     METER_MEMBER_STEPS + (size + pattern->field.size) / METER_STEP_BYTES)) {
+        return false;
+    }
     buf_consume(key, buf_size(key));
     buf_append(key, pattern->prefix.data, pattern->prefix.size);
-    buf_append(key, element.data, element.size);
+    buf_append(key, value->data, value->size);
     buf_append(key, pattern->suffix.data, pattern->suffix.size);
-    if (key->failed) {
-        return (struct bytes){NULL, 0};
-    }
-    return lookup(context, buf_size(key) == 0 ? BYTES_LITERAL("") : buf_bytes(key), pattern->field);
+    *value = key->failed
+                 ? (struct bytes){NULL, 0}
+                 : lookup(context, size == 0 ? BYTES_LITERAL("") : buf_bytes(key), pattern->field);
+    return true;
 }
 
 bool sorting_weigh(struct sorting *sorting, struct call *call, sort_lookup *lookup, void *context)
 {
     struct key_pattern pattern;
-    if (key_pattern_parse(sorting->by, &pattern)) {
-        for (size_t i = 0; i < sorting->count; i++) {
-            struct sort_item *item = &sorting->items[i];
-            item->weight = look_up(sorting, &pattern, item->element, lookup, context);
+    uint64_t size = 0;
+    const bool has_weights = key_pattern_parse(sorting->by, &pattern);
+    for (size_t i = 0; has_weights && i < sorting->count; i++) {
+        struct sort_item *item = &sorting->items[i];
+        item->weight = item->element;
+        if (!look_up(sorting, call, &pattern, lookup, context, &item->weight)) {
+            return false;
         }
+        size += item->weight.size;
     }
-    return memory_ok(call, !sorting->key.failed);
+    /* All elements may name one large value, and nothing can stop the sort once it has begun. */
+    if (size > SORT_RESULT_SIZE_MAX) {
+        reply_error(call->reply, "ERR the weights of SORT would exceed %u MiB",
+                    SORT_RESULT_SIZE_MAX >> 20);
+        return false;
+    }
+    return !call_defer_bytes(call, size) && memory_ok(call, !sorting->key.failed);
 }
 
 /* ---- the order ---- */
@@ -212,9 +229,10 @@ bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lo
         const bool names_keys = key_pattern_parse(gets[column], &pattern);
         for (size_t i = 0; i < sorting->count; i++) {
             struct bytes value = sorting->items[i].element;
-            if (names_keys) {
-                value = look_up(sorting, &pattern, value, lookup, context);
-            } else if (!bytes_equal(gets[column], itself)) {
+            if (names_keys && !look_up(sorting, call, &pattern, lookup, context, &value)) {
+                return false;
+            }
+            if (!names_keys && !bytes_equal(gets[column], itself)) {
                 value = (struct bytes){NULL, 0};
             }
             sorting->values[i * columns + column] = value;

@@ -184,12 +184,36 @@ static bool drop_repeated(struct id_list *ids)
     return done;
 }
 
+/* As call_defer, before the entries are copied into the reply. */
+static bool defer_entries(struct call *call, const struct stream *stream, const struct id_list *ids)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < ids->count; i++) {
+        struct stream_entry entry;
+        struct bytes field, value;
+        if (!stream_find(stream, ids->items[i], &entry)) {
+            continue;
+        }
+        if (!meter_spend(call_meter(call), entry.count)) {
+            return true;
+        }
+        while (entry.count > 0) {
+            stream_entry_next(&entry, &field, &value);
+            bytes += field.size + value.size;
+        }
+    }
+    return defer_named(call, bytes, stream->size);
+}
+
 static void claim_these(struct call *call, struct claim *claim, struct id_list *ids)
 {
     const size_t mark = reply_mark(call);
     if (ids->count > 1 && call_time_ms(call) < claim->delivery.delivered_ms + claim->idle_ms &&
         !drop_repeated(ids)) {
         call_reply_no_memory(call);
+        return;
+    }
+    if (!claim->only_ids && defer_entries(call, claim->place.stream, ids)) {
         return;
     }
     for (size_t i = 0; i < ids->count; i++) {
@@ -292,7 +316,10 @@ void xautoclaim_command(struct call *call)
         const size_t pending = claim.place.group->pending.count;
         const size_t looks =
             (uint64_t)count > pending / LOOKS_PER_ENTRY ? pending : (size_t)count * LOOKS_PER_ENTRY;
-        if (!call_defer(call, looks + stream_entry_steps(claim.place.stream, (uint64_t)count))) {
+        const uint64_t taken = (uint64_t)count < pending ? (uint64_t)count : pending;
+        const uint64_t steps = stream_entry_steps(claim.place.stream, taken);
+        if (!call_defer(call, looks) &&
+            (claim.only_ids || !call_defer_copy(call, steps * CALL_STEP_BYTES))) {
             claim_from(call, &claim, first, count);
         }
     }

@@ -314,7 +314,8 @@ static uint64_t steps_of(const struct group_read *read, const struct source *sou
     const struct stream *stream = source->place.stream;
     const uint64_t limit = read->options.limit;
     uint64_t all = source->is_new ? stream->count : source->place.group->pending.count;
-    if (source->is_new && all > CALL_STEPS_MAX && limit > CALL_STEPS_MAX) {
+    /* Keys may be evicted for these entries, so count the new ones unless all are few. */
+    if (source->is_new && stream_entry_steps(stream, limit) > METER_BYTES_SMALL / CALL_STEP_BYTES) {
         all -= stream_count_before(stream, source->place.group->last_id);
     }
     const uint64_t count = all < limit ? all : limit;
@@ -339,6 +340,35 @@ static uint64_t claim_steps_of(const struct call *call, const struct group_read 
     return CLAIM_STEPS * count + stream_entry_steps(source->place.stream, count);
 }
 
+static int by_stream(const void *left, const void *right)
+{
+    const uintptr_t a = (uintptr_t)((const struct source *)left)->place.stream;
+    const uintptr_t b = (uintptr_t)((const struct source *)right)->place.stream;
+    return (a > b) - (a < b);
+}
+
+/* A stream that is named again may give its entries again, which are then working memory.
+ * False after an error reply or call_defer. */
+static bool repetitions_ok(struct call *call, const struct group_read *read)
+{
+    const size_t count = read->options.count;
+    struct source *sorted = malloc(count * sizeof(*sorted));
+    if (sorted == NULL) {
+        call_reply_no_memory(call);
+        return false;
+    }
+    qsort(memcpy(sorted, read->sources, count * sizeof(*sorted)), count, sizeof(*sorted),
+          by_stream);
+    uint64_t steps = 0;
+    for (size_t i = 1; i < count; i++) {
+        if (by_stream(&sorted[i - 1], &sorted[i]) == 0) {
+            steps += stream_entry_steps(sorted[i].place.stream, read->options.limit);
+        }
+    }
+    free(sorted);
+    return steps == 0 || !call_defer_memory(call, steps * CALL_STEP_BYTES);
+}
+
 static void read_group(struct call *call, const struct group_read *read)
 {
     uint64_t steps = 0;
@@ -350,7 +380,8 @@ static void read_group(struct call *call, const struct group_read *read)
         steps += has_something(source) ? steps_of(read, source) : 0;
         steps += claims(read, source) ? claim_steps_of(call, read, source) : 0;
     }
-    if (call_defer(call, steps) || serve_all(call, read)) {
+    if ((read->options.count > 1 && !repetitions_ok(call, read)) ||
+        call_defer_copy(call, steps * CALL_STEP_BYTES) || serve_all(call, read)) {
         return;
     }
     if (read->options.blocks && call->wait != NULL) {

@@ -39,7 +39,7 @@ void zmscore_command(struct call *call)
 {
     bool wrong;
     const struct object *zset = zset_find_read(call, &wrong);
-    if (wrong) {
+    if (wrong || call_defer(call, call->argc)) {
         return;
     }
     reply_array(call->reply, call->argc - 2);

@@ -7,6 +7,7 @@
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_module.h"
 #include "rdb/rdb_string.h"
+#include "rdb/rdb_value.h"
 
 #define SMALL_DUMP_SIZE ((size_t)512) /* most dumps are smaller, and then take one allocation */
 
@@ -57,4 +58,18 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     }
     dump_seal(out, begin);
     return out->failed ? TORC_ENOMEM : result;
+}
+
+uint64_t rdb_expanded_size(struct bytes dump)
+{
+    struct rdb_walk walk = {0};
+    if (dump.size < RDB_END_SIZE) {
+        return 0;
+    }
+    reader_init(&walk.in, dump);
+    const unsigned type = rdb_type_of(read_u8(&walk.in), rdb_version(dump));
+    if (rdb_kind_of(type) != RDB_KIND_UNKNOWN) {
+        (void)rdb_walk_value(&walk, type);
+    }
+    return walk.expanded > dump.size && rdb_open(dump, &walk.in) == TORC_OK ? walk.expanded : 0;
 }

@@ -20,4 +20,8 @@
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
 
+/* The size of the payload's strings once they are decompressed, which may be a hundred times its
+ * own. 0 if that is no more than its own size, or if it is no RDB payload. */
+uint64_t rdb_expanded_size(struct bytes dump);
+
 #endif
