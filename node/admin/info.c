@@ -14,6 +14,7 @@
 #include "node/config/version.h"
 #include "node/control/commands/cluster_commands.h"
 #include "node/control/control.h"
+#include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/script_cache.h"
@@ -442,6 +443,8 @@ static void write_torc_view(struct buf *out, struct node *node)
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     buf_append_format(out, "worker_overrun_steps:%llu\r\n",
                       (unsigned long long)atomic_load(&node->overrun_max));
+    buf_append_format(out, "helper_tasks:%llu\r\n",
+                      (unsigned long long)helpers_task_count(node->helpers));
     const struct wait_log *waits = &node->control->wait_log;
     const uint64_t lacking = atomic_load(&waits->lacking_bytes);
     buf_append_format(out, "memory_lacking_bytes:%llu\r\n", (unsigned long long)lacking);

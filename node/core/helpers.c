@@ -17,6 +17,7 @@ struct helpers {
     struct worker **workers; /* constant */
     unsigned started;
     const struct task *running[HELPERS]; /* each helper its own; NULL between tasks */
+    _Atomic uint64_t task_count;
     pthread_mutex_t lock;
     pthread_cond_t posted;
     pthread_cond_t returned;    /* a shared task has run */
@@ -268,7 +269,13 @@ static void post(struct helpers *helpers, struct task *task)
 void helpers_post(struct worker *worker, struct task *task)
 {
     task->worker = worker;
+    atomic_fetch_add_explicit(&worker->node->helpers->task_count, 1, memory_order_relaxed);
     post(worker->node->helpers, task);
+}
+
+uint64_t helpers_task_count(const struct helpers *helpers)
+{
+    return helpers == NULL ? 0 : atomic_load_explicit(&helpers->task_count, memory_order_relaxed);
 }
 
 void helpers_share(const struct worker *helper, struct task *task)

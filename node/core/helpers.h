@@ -82,6 +82,8 @@ void helpers_collect(struct worker *worker);
 /* Cancels the worker's refusable tasks that were posted before that time, and that other tasks
  * still keep from starting. Their `done` is called with `refused` set. */
 void helpers_refuse(struct worker *worker, uint64_t posted_before_ms);
+/* How many tasks the workers have posted. Any thread. `helpers` may be NULL. */
+uint64_t helpers_task_count(const struct helpers *helpers);
 /* True if no helper is running a task. Any thread. */
 bool helpers_are_idle(struct helpers *helpers);
 
