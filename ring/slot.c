@@ -188,7 +188,7 @@ struct bytes slot_hash_tag(struct bytes key)
     return tag_or_key(key);
 }
 
-uint16_t slot_of_key(struct bytes key)
+__attribute__((flatten)) uint16_t slot_of_key(struct bytes key)
 {
     return crc16(tag_or_key(key)) & (SLOT_COUNT - 1);
 }

@@ -116,7 +116,7 @@ struct call {
     bool paused;            /* CLIENT PAUSE: a read changes nothing, as at a replica */
     bool no_touch;          /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;         /* see call_defer */
-    bool under_pressure;    /* the node is short of memory: see call_defer_copy */
+    bool under_pressure;    /* memory is short, or this is a helper: each copy is checked */
     bool copies_values;     /* on a helper: the reply only copies what call_defer_copy announced */
     bool is_sizing;         /* see call_defer_copy */
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
@@ -332,6 +332,12 @@ static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 /* As call_defer, for working memory: a result that the handler computes, or a table to compute it
  * in. Past its allowance the request fails. */
 bool call_defer_memory(struct call *call, uint64_t bytes);
+/* The usual case of call_defer_copy: true if the copy needs no check. */
+static inline bool call_copies_freely(struct call *call, uint64_t bytes)
+{
+    call->meter.steps_left -= (int64_t)(bytes / METER_STEP_BYTES);
+    return TORC_LIKELY(call->meter.steps_left >= 0 && !call->under_pressure);
+}
 /*
  * As call_defer, for stored data that the handler is about to copy into the reply or into another
  * key. Keys are evicted to make room for it. Only a helper can wait for that, so when memory is
@@ -342,9 +348,7 @@ bool call_defer_memory(struct call *call, uint64_t bytes);
  */
 static inline bool call_defer_copy(struct call *call, uint64_t bytes)
 {
-    call->meter.steps_left -= (int64_t)(bytes / METER_STEP_BYTES);
-    return TORC_UNLIKELY(call->meter.steps_left < 0 || call->large != NULL ||
-                         call->under_pressure) &&
+    return !call_copies_freely(call, bytes) &&
            call_must_stop(call, METER_COPY, bytes, bytes / CALL_STEP_BYTES > CALL_STEPS_MAX);
 }
 

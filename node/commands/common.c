@@ -79,22 +79,17 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
     call_effect(call, 3, argv);
 }
 
-static inline bool reply_text_or_defer(struct call *call, struct bytes text)
-{
-    if (TORC_UNLIKELY(call_defer_copy(call, text.size))) {
-        return false;
-    }
-    reply_bulk(call->reply, text);
-    return true;
-}
-
 /* Not inlined, so that the usual string needs no stack frame. */
 static __attribute__((noinline)) bool reply_any_string(struct call *call,
                                                        const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
     const size_t mark = object_begin_read(object);
-    const bool has_replied = reply_text_or_defer(call, object_string(object, scratch));
+    const struct bytes text = object_string(object, scratch);
+    const bool has_replied = !call_defer_copy(call, text.size);
+    if (has_replied) {
+        reply_bulk(call->reply, text);
+    }
     object_end_read(mark);
     return has_replied;
 }
@@ -102,8 +97,11 @@ static __attribute__((noinline)) bool reply_any_string(struct call *call,
 bool reply_string_or_defer(struct call *call, const struct object *object)
 {
     const struct bytes text = object_stored_text(object);
-    return TORC_LIKELY(text.data != NULL) ? reply_text_or_defer(call, text)
-                                          : reply_any_string(call, object);
+    if (TORC_UNLIKELY(text.data == NULL || !call_copies_freely(call, text.size))) {
+        return reply_any_string(call, object);
+    }
+    reply_bulk(call->reply, text);
+    return true;
 }
 
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)

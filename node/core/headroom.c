@@ -485,6 +485,7 @@ static void call_with_room(struct call *call)
     work->pieces = 0;
     call->meter = (struct meter){HELPER_STEPS, headroom_check};
     call->copies_values = call->is_sizing = false;
+    call->under_pressure = true;
     /* While an EXEC is sized, a small command still runs, to announce what else it needs. */
     if (copies == 0 || !call_defer_copy(call, copies) ||
         (call->is_sizing && copies < METER_BYTES_SMALL)) {

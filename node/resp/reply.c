@@ -72,14 +72,25 @@ static inline char *put_number_line(char *at, char type, uint64_t number)
     return put_line_end(at);
 }
 
+/* Not inlined, so that the usual case needs no stack frame. */
+static __attribute__((noinline)) void grow_and_append(struct reply_writer *writer, const char *text,
+                                                      size_t size)
+{
+    if (grow(writer, size)) {
+        buf_append(writer->out, text, size);
+    }
+}
+
 /* A line known when the program is written, its end included. */
 static inline void append_literal(struct reply_writer *writer, const char *text, size_t size)
 {
-    char *at = make_room(writer, size);
-    if (at != NULL) {
-        memcpy(at, text, size);
-        buf_commit(writer->out, size);
+    struct buf *out = writer->out;
+    if (TORC_UNLIKELY(out->failed || buf_room(out) < size)) {
+        grow_and_append(writer, text, size);
+        return;
     }
+    memcpy(buf_tail(out), text, size);
+    buf_commit(out, size);
 }
 #define APPEND_LITERAL(writer, text) append_literal((writer), (text), sizeof(text) - 1)
 
@@ -178,8 +189,9 @@ void reply_bulk(struct reply_writer *writer, struct bytes bytes)
         return;
     }
     char *at = put_number_line(start, '$', bytes.size);
-    at = put_line_end(put_bytes(at, bytes.data, bytes.size));
-    buf_commit(writer->out, (size_t)(at - start));
+    put_line_end(at + bytes.size);
+    buf_commit(writer->out, (size_t)(at - start) + bytes.size + 2);
+    put_bytes(at, bytes.data, bytes.size); /* last, so that nothing is kept across memcpy */
 }
 
 void reply_bulk_joined(struct reply_writer *writer, struct bytes first, struct bytes second)

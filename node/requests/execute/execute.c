@@ -258,30 +258,44 @@ static inline void update_clocks(struct worker *worker, struct slot *slot,
     slot->clock_us = worker->now_wall_us;
 }
 
-/* Slot lock held. */
-static inline __attribute__((always_inline)) struct call
-call_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
-             struct reply_writer *writer)
+/* Clears the fields that are usually zero. An initializer would call memset, which costs GET 4 % of
+ * its instructions. */
+static inline __attribute__((always_inline)) void clear_call(struct call *call)
 {
-    return (struct call){
-        .command = execution->command,
-        .argv = execution->argv,
-        .argc = execution->argc,
-        .now_ms = worker->now_wall_ms,
-        .now_us = worker->now_wall_us,
-        .keys = slot_keys(slot),
-        .hash = execution->hash,
-        .reply = writer,
-        .session = execution->session,
-        .worker = worker,
-        .meter = {CALL_METER_STEPS, headroom_check},
-        .prng = &worker->prng,
-        .effects = slot_effects_buffer(worker, slot),
-        .events = worker->events,
-        .log.buffer = log_buffer(worker, slot, execution),
-        .no_touch = execution->no_touch ||
-                    atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
-        .copy = &slot->copy};
+    static const char zeros[16];
+    static_assert(offsetof(struct call, overrun) == 16 * sizeof(void *), "init_call sets the rest");
+#pragma GCC unroll 32
+    for (size_t at = offsetof(struct call, overrun); at < sizeof(*call); at += sizeof(zeros)) {
+        memcpy((char *)call + at, zeros,
+               sizeof(*call) - at < sizeof(zeros) ? sizeof(*call) - at : sizeof(zeros));
+    }
+}
+
+/* Slot lock held. */
+static inline __attribute__((always_inline)) void
+init_call(struct call *call, struct worker *worker, struct slot *slot,
+          const struct execution *execution, struct reply_writer *writer)
+{
+    clear_call(call);
+    call->command = execution->command;
+    call->argv = execution->argv;
+    call->argc = execution->argc;
+    call->now_ms = worker->now_wall_ms;
+    call->now_us = worker->now_wall_us;
+    call->keys = slot_keys(slot);
+    call->hash = execution->hash;
+    call->reply = writer;
+    call->session = execution->session;
+    call->worker = worker;
+    call->prng = &worker->prng;
+    call->effects = slot_effects_buffer(worker, slot);
+    call->events = worker->events;
+    call->copy = &slot->copy;
+    call->meter = (struct meter){CALL_METER_STEPS, headroom_check};
+    call->log.buffer = log_buffer(worker, slot, execution);
+    call->no_touch = execution->no_touch ||
+                     atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed);
+    writer->meter = &call->meter;
 }
 
 /* Switches to a database other than 0. False after it has replied that there is no memory. */
@@ -471,8 +485,8 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         answer_guard(answer, worker->term);
         update_clocks(worker, slot, execution->command);
     }
-    struct call call = call_in_slot(worker, slot, execution, &writer);
-    writer.meter = &call.meter;
+    struct call call;
+    init_call(&call, worker, slot, execution, &writer);
     struct call_wait wait = {0};
     struct large_value large = {0};
     const bool may_block =
