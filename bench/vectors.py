@@ -60,7 +60,7 @@ class Index:
 
     def remove(self, entries: Array) -> None:
         for entry in entries:
-            self.library.vector_index_remove(self.index, int(entry))
+            self.library.vector_index_remove_one(self.index, int(entry))
 
     def search(self, queries: Array, ef: int = 0) -> Array:
         found = numpy.zeros((len(queries), K), numpy.uint32)

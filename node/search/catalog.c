@@ -7,12 +7,16 @@
 #include "node/index/entries/index.h"
 #include "node/requests/machine/pause.h"
 #include "node/search/definitions.h"
-#include "node/search/feed.h"
+#include "node/search/index_room.h"
+#include "node/search/marks.h"
 #include "node/search/search_state.h"
 
 #include <stdlib.h>
 
 #define FREED_ENTRIES 64 /* at a time */
+#define FIRST_PAGES_SIZE                                                                           \
+    (16u * 1024) /* that the tables of an index allocate for their first key                       \
+                  */
 
 /* ---- the life of an index ---- */
 
@@ -31,7 +35,9 @@ static void destroy_index(struct search_index *index)
 {
     marks_deinit(index);
     index_destroy(index->entries);
-    store_account_derived(index->search->node->store, -(int64_t)atomic_load(&index->memory));
+    index->entries = NULL;
+    index_room_account(index);
+    free(index->prefixes.items);
     schema_release(index->schema);
     buf_deinit(&index->rebuild.found);
     buf_deinit(&index->setting);
@@ -43,7 +49,7 @@ static int create_index(struct search *search, const struct setting *setting,
                         struct search_index **out)
 {
     struct schema *schema = NULL;
-    const int result = schema_decode(setting->value, &schema);
+    int result = schema_decode(setting->value, &schema);
     struct search_index *index = result == TORC_OK ? calloc(1, sizeof(*index)) : NULL;
     if (index == NULL) {
         schema_release(schema);
@@ -56,14 +62,21 @@ static int create_index(struct search *search, const struct setting *setting,
     index->entries = index_create(schema, index->version);
     index->references = 1;
     buf_append(&index->setting, setting->name.data, setting->name.size);
-    if (index->entries == NULL || index->setting.failed) {
-        destroy_index(index);
-        return TORC_ENOMEM;
+    result = index->entries == NULL || index->setting.failed
+                 ? TORC_ENOMEM
+                 : index_prefixes_init(&index->prefixes, index);
+    if (result == TORC_OK) {
+        index->bare_size = sizeof(*index) + index_memory(index->entries) + schema_memory(schema) +
+                           schema->prefix_count * sizeof(struct index_prefix) + FIRST_PAGES_SIZE;
+        index_room_account(index);
+        spin_lock(&search->lock);
+        result = marks_begin_locked(index);
+        spin_unlock(&search->lock);
     }
-    feed_account(index);
-    spin_lock(&search->lock);
-    marks_begin_locked(index);
-    spin_unlock(&search->lock);
+    if (result != TORC_OK) {
+        destroy_index(index);
+        return result;
+    }
     *out = index;
     return TORC_OK;
 }
@@ -106,8 +119,9 @@ bool catalog_free_some(struct search *search)
     if (index == NULL) {
         return false;
     }
-    if (index_clear_some(index->entries, FREED_ENTRIES)) {
-        feed_account(index);
+    if (index_clear_some(index->entries,
+                         index_has_large_entries(index->entries) ? 1 : FREED_ENTRIES)) {
+        index_room_account(index);
         return true;
     }
     spin_lock(&search->lock);

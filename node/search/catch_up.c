@@ -58,12 +58,13 @@ static int enter_on_helper(struct worker *helper, struct search_index *index,
     uint16_t held_slot = SLOT_COUNT;
     int result = TORC_OK;
     atomic_fetch_add(&index->waiting, 1);
+    atomic_store(&index->is_refused, false);
     for (;;) {
         const enum feed_state state = try_to_enter(helper, index, goal, &held_slot);
         if (state == FEED_DONE) {
             break;
         }
-        if (state == FEED_NO_ROOM && !node_may_evict(node)) {
+        if (state == FEED_REFUSED || (state == FEED_NO_ROOM && !node_may_evict(node))) {
             result = TORC_ENOMEM;
             break;
         }

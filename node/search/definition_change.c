@@ -10,10 +10,12 @@
 #include "node/search/catalog.h"
 #include "node/search/definitions.h"
 #include "node/search/index_access.h"
+#include "node/search/index_room.h"
 
 #include <stdlib.h>
 
 struct plan {
+    const struct node *node;
     enum definition_change kind;
     unsigned database;
     const struct bytes *argv;
@@ -66,12 +68,14 @@ static size_t count_indexes(const struct settings *settings)
     return count;
 }
 
-/* A new or altered index is built beside the keys, and nothing could be evicted for it. */
+/* Even an empty index takes memory. A new or altered index is also built beside the keys, and
+ * perhaps nothing could be evicted for it. */
 static bool lacks_memory(const struct plan *plan)
 {
-    const struct node *node = plan->call == NULL ? NULL : plan->call->worker->node;
-    return node != NULL && ledger_mark(node, MARK_LIMIT) != 0 && !node_may_evict(node) &&
-           node_led_memory(node) >= atomic_load(&node->ledger.crowded_max);
+    const struct node *node = plan->node;
+    return !index_room_for_definitions(node) ||
+           (ledger_mark(node, MARK_LIMIT) != 0 && !node_may_evict(node) &&
+            node_led_memory(node) >= atomic_load(&node->ledger.crowded_max));
 }
 
 static bool plan_create(const struct plan *plan)
@@ -212,6 +216,7 @@ static bool plan_edits(const struct plan *plan)
 static bool make(struct node *node, struct plan plan, struct shared_change *change)
 {
     buf_reset(&change->edits, 0);
+    plan.node = node;
     plan.edits = &change->edits;
     plan.settings = node_settings(node);
     change->after = plan.settings->number;
@@ -297,6 +302,7 @@ struct shared_change *definition_change_begin(struct call *call, enum definition
                               .call = call,
                               .request = &request,
                               .reply = call->reply};
+    catalog_follow(call->worker->node->search); /* so that the last new index counts */
     struct shared_change *change = calloc(1, sizeof(*change));
     if (change == NULL) {
         call_reply_no_memory(call);

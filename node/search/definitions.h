@@ -10,7 +10,7 @@
 #include "node/index/schema/schema.h"
 #include "ring/settings.h"
 
-/* Of the whole cluster. A write to an indexed key compares the key with each index's prefixes. */
+/* Of the whole cluster. All of them may cover one key. */
 #define INDEXES_MAX 1024
 
 enum definition_kind { DEFINITION_INDEX, DEFINITION_ALIAS };

@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/backlog.h"
 #include "node/search/catalog.h"
+#include "node/search/index_room.h"
 #include "node/search/search_state.h"
 #include "node/search/served_slots.h"
 #include "node/store/keys/databases.h"
@@ -20,8 +21,9 @@
 #define STEP_TURNS_MAX 2048
 #define KEY_WORK_STEPS 20000 /* to read or analyze one key on a worker: see base/meter.h */
 #define SCAN_KEYS 64         /* looked at under one lock of a slot */
-#define CLEAR_ENTRIES 16     /* removed at a time; one from a graph */
+#define CLEAR_ENTRIES 16     /* removed at a time; one if that takes long */
 #define KEYS_BYTES_KEPT 4096
+#define UNACCOUNTED_MAX (256u * 1024) /* bytes that a step may add before it accounts for them */
 
 struct step {
     struct worker *thread;
@@ -33,8 +35,22 @@ struct step {
     unsigned turns;
     uint64_t indexed_keys;
     bool has_progressed;
+    size_t unaccounted;     /* bytes, at most */
+    struct index_need need; /* of the present key */
+    enum index_room room;   /* for that need */
     struct feed_result result;
 };
+
+struct step_meter {
+    struct meter meter; /* must be first */
+    struct step *step;
+};
+
+/* Even a removal may take too long for a worker. */
+static bool needs_helper(const struct search_index *index)
+{
+    return index->has_graph || index_has_large_entries(index->entries);
+}
 
 /* Returns false, for a caller that gives up. */
 static bool note(struct step *step, enum feed_state state)
@@ -79,6 +95,34 @@ static struct slot *lock_slot(struct step *step, uint16_t number, const struct b
 
 /* ---- one key ---- */
 
+static bool has_room(struct step *step, size_t growth)
+{
+    const size_t working = document_memory(&step->own->document);
+    if (working > step->need.working + UNACCOUNTED_MAX) {
+        ledger_grow(step->thread->node, working - step->need.working); /* returns freed pages */
+    }
+    step->need.growth = growth;
+    step->need.working = working;
+    step->room = index_room_judge(step->index, step->need);
+    return step->room == INDEX_ROOM_FREE;
+}
+
+static bool show_progress(struct meter *meter, enum meter_need need, uint64_t bytes)
+{
+    (void)need;
+    (void)bytes;
+    activity_advance(&((struct step_meter *)meter)->step->thread->activity);
+    meter->steps_left = KEY_WORK_STEPS;
+    return true;
+}
+
+/* A helper goes on with a document as long as that has room. */
+static bool check_document(struct meter *meter, enum meter_need need, uint64_t bytes)
+{
+    struct step *step = ((struct step_meter *)meter)->step;
+    return step->room == INDEX_ROOM_FREE && has_room(step, 0) && show_progress(meter, need, bytes);
+}
+
 /* Copies the key's fields into the thread's document, and unlocks the slot. The results are those
  * of document_read. */
 static int read_and_unlock(struct step *step, struct slot *slot, struct index_key *key,
@@ -90,6 +134,9 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
     struct keyspace *keys = keyspace_find_in(slot_keys(slot), schema->database);
     const struct object *object =
         keys == NULL ? NULL : keyspace_find_with_expiry(keys, key->name, hash, &key->expire_at_ms);
+    key->credit =
+        object == NULL ? 0 : index_room_credit(step->index, key->name, object_weight(object));
+    step->need.credit = key->credit;
     struct meter meter = {.steps_left = KEY_WORK_STEPS};
     int result = object == NULL ? TORC_ENOTFOUND
                                 : document_read(document, schema, object, step->now_ms, &meter);
@@ -99,7 +146,8 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
     }
     slot_is_long(slot);
     node_count_task(node, slot, 1);
-    result = document_read(document, schema, object, step->now_ms, &METER_UNLIMITED);
+    struct step_meter long_read = {{KEY_WORK_STEPS, check_document}, step};
+    result = document_read(document, schema, object, step->now_ms, &long_read.meter);
     node_count_task(node, slot, -1);
     slot_unlock_long(slot);
     workers_look_again(node);
@@ -109,13 +157,55 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
 static int analyze(struct step *step)
 {
     struct analyzer *analyzer = search_analyzer(step->thread);
-    struct meter meter = {.steps_left = step->thread->is_helper ? INT64_MAX : KEY_WORK_STEPS};
+    struct step_meter analysis = {{KEY_WORK_STEPS, step->thread->is_helper ? check_document : NULL},
+                                  step};
     return analyzer == NULL ? TORC_ENOMEM
-                            : document_analyze(&step->own->document, analyzer, &meter);
+                            : document_analyze(&step->own->document, analyzer, &analysis.meter);
 }
 
-/* Gives the index the key's present value. `mark` may be NULL. False: the key is left for later. */
-static bool index_key(struct step *step, uint16_t number, struct bytes name, struct mark *mark)
+static void account(struct step *step)
+{
+    index_room_account(step->index);
+    step->unaccounted = 0;
+}
+
+/* As index_put. TORC_ETOOBIG, and nothing has changed, if the entry has no room. */
+static int put(struct step *step, const struct index_key *key)
+{
+    struct index *entries = step->index->entries;
+    const struct document *document = &step->own->document;
+    if (step->unaccounted > UNACCOUNTED_MAX) {
+        account(step);
+    }
+    if (!has_room(step, index_growth_bound(key, document)) &&
+        !has_room(step, index_growth(entries, key, document))) {
+        return TORC_ETOOBIG;
+    }
+    step->unaccounted += step->need.growth;
+    return index_put(entries, key, document);
+}
+
+/* Only a rebuild waits for room. A mark that waited would be in the way of the marks of deleted
+ * keys, whose entries make the room. So the key's slot is marked in its place. */
+static bool put_off_for_room(struct step *step, const struct index_key *key, bool is_found)
+{
+    struct search_index *index = step->index;
+    if (!is_found) {
+        marks_put_slot(index, (uint16_t)key->slot, true);
+        (void)index_remove(index->entries, key->slot, key->name);
+        step->has_progressed = true;
+        return true;
+    }
+    const bool is_refused = step->room == INDEX_ROOM_NONE;
+    index->rebuild.awaited = is_refused ? 0 : index_room_bytes(index, step->need);
+    atomic_store(&index->is_refused, is_refused);
+    return note(step, is_refused ? FEED_REFUSED : FEED_NO_ROOM);
+}
+
+/* Gives the index the key's present value. `mark` may be NULL. `is_found`: the rebuild has found
+ * the key. False: the key is left for later. */
+static bool index_key(struct step *step, uint16_t number, struct bytes name, struct mark *mark,
+                      bool is_found)
 {
     struct index *entries = step->index->entries;
     const struct document *document = &step->own->document;
@@ -127,6 +217,7 @@ static bool index_key(struct step *step, uint16_t number, struct bytes name, str
         mark->is_read = true;
     }
     struct index_key key = {.slot = number, .name = name};
+    step->room = INDEX_ROOM_FREE;
     int result =
         read_and_unlock(step, slot, &key, mark != NULL ? mark->by_key.hash : key_hash(name));
     result = result == TORC_OK ? analyze(step) : result;
@@ -135,10 +226,13 @@ static bool index_key(struct step *step, uint16_t number, struct bytes name, str
         result = TORC_OK;
     } else if (result == TORC_OK || result == TORC_EINVAL) { /* FT.INFO counts the failures */
         key.stale_at_ms = document->stale_at_ms;
-        result = index_put(entries, &key, document);
-        if (result != TORC_OK && mark == NULL) { /* the entry is gone, and no mark says so */
+        result = put(step, &key);
+        if (result == TORC_ENOMEM && mark == NULL) { /* the entry is gone, and no mark says so */
             marks_put_slot(step->index, number, true);
         }
+    }
+    if (step->room != INDEX_ROOM_FREE) {
+        return put_off_for_room(step, &key, is_found);
     }
     if (result != TORC_OK) {
         return note(step, result == TORC_ETOOBIG ? FEED_HEAVY : FEED_BLOCKED);
@@ -181,7 +275,7 @@ static void index_marked_keys(struct step *step, struct mark_batch *batch)
             if (!take_turn(step)) {
                 return;
             }
-            batch->is_done[i] = index_key(step, mark->slot, mark_key(mark), mark);
+            batch->is_done[i] = index_key(step, mark->slot, mark_key(mark), mark, false);
         }
     }
 }
@@ -209,7 +303,7 @@ static void index_stale_keys(struct step *step)
     while (index_scan_stale(step->index->entries, step->goal->now_ms, 1, copy_stale_key, &key) >
                0 &&
            take_turn(step)) {
-        if (key.name->failed || !index_key(step, key.slot, buf_bytes(key.name), NULL)) {
+        if (key.name->failed || !index_key(step, key.slot, buf_bytes(key.name), NULL, false)) {
             (void)note(step, FEED_BLOCKED);
             return;
         }
@@ -227,6 +321,7 @@ static bool is_rebuilding_for(const struct search_index *index, const struct fee
 static void end_rebuild(struct rebuild *rebuild)
 {
     rebuild->stage = REBUILD_NONE;
+    rebuild->awaited = 0;
     buf_reset(&rebuild->found, KEYS_BYTES_KEPT);
 }
 
@@ -302,11 +397,11 @@ static bool scan_some(struct step *step)
 /* No client waits for a rebuild at admission, so nothing else keeps it within --memory. The limit
  * for keys follows the average overhead, which is too low in a young process. So the process itself
  * counts too, at a mark where it never stays. */
-static bool has_room_to_rebuild(const struct step *step)
+static bool has_room_to_rebuild(struct step *step)
 {
     struct node *node = step->thread->node;
     const size_t before = atomic_load(&step->index->memory);
-    feed_account(step->index);
+    account(step);
     const size_t now = atomic_load(&step->index->memory);
     ledger_grow(node, now > before ? now - before : 0);
     const int64_t most = (int64_t)ledger_mark(node, MARK_STREAMS);
@@ -319,13 +414,17 @@ static bool index_found_key(struct step *step)
 {
     struct rebuild *rebuild = &step->index->rebuild;
     struct reader found;
+    if (atomic_load(&step->index->is_refused)) {
+        return note(step, FEED_REFUSED);
+    }
     if (!has_room_to_rebuild(step)) {
         return note(step, FEED_NO_ROOM);
     }
     reader_init(&found, buf_bytes(&rebuild->found));
-    if (!index_key(step, rebuild->slot, read_bytes32(&found, SIZE_MAX), NULL)) {
+    if (!index_key(step, rebuild->slot, read_bytes32(&found, SIZE_MAX), NULL, true)) {
         return false;
     }
+    rebuild->awaited = 0;
     buf_consume(&rebuild->found, buf_size(&rebuild->found) - reader_left(&found));
     return true;
 }
@@ -341,7 +440,7 @@ static bool go_on_rebuilding(struct step *step)
     switch (rebuild->stage) {
     case REBUILD_CLEARING:
         if (!index_clear_slot_some(index->entries, rebuild->slot,
-                                   index->has_graph ? 1 : CLEAR_ENTRIES)) {
+                                   needs_helper(index) ? 1 : CLEAR_ENTRIES)) {
             rebuild->stage = REBUILD_SCANNING;
         }
         return true;
@@ -407,15 +506,6 @@ static void take_turns(struct step *step, struct mark_batch *batch)
     }
 }
 
-void feed_account(struct search_index *index)
-{
-    const size_t bytes = sizeof(*index) + index_memory(index->entries);
-    const size_t before = atomic_load_explicit(&index->memory, memory_order_relaxed);
-    atomic_store_explicit(&index->memory, bytes, memory_order_relaxed);
-    atomic_store_explicit(&index->entry_count, index_count(index->entries), memory_order_relaxed);
-    store_account_derived(index->search->node->store, (int64_t)bytes - (int64_t)before);
-}
-
 void feed_count_led(struct search_index *index, const struct slot_set *led)
 {
     const struct index_keys keys = index_count_keys(index->entries, led);
@@ -449,11 +539,14 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
                         .end_us = end_us,
                         .result.held_slot = SLOT_COUNT};
     struct mark_batch batch = {0};
-    if (index->has_graph && !thread->is_helper) {
+    if (needs_helper(index) && !thread->is_helper) {
         (void)note(&step, FEED_HEAVY);
     } else {
+        struct step_meter progress = {{KEY_WORK_STEPS, show_progress}, &step};
+        index_show_progress(index->entries, &progress.meter);
         take_turns(&step, &batch);
-        feed_account(index);
+        index_show_progress(index->entries, NULL);
+        account(&step);
         marks_end_batch(index, &batch);
         document_clear(&step.own->document);
         atomic_fetch_add_explicit(&index->search->indexed_keys, step.indexed_keys,

@@ -23,6 +23,7 @@ enum feed_state {
     FEED_DONE,
     FEED_BLOCKED, /* a slot is locked, or an allocation has failed: try again later */
     FEED_NO_ROOM, /* a rebuild waits until the node is no longer full */
+    FEED_REFUSED, /* a rebuild has met a key for which no room can be made: see index_room.h */
     FEED_MORE,    /* the step's time is over */
     FEED_HEAVY,   /* a key takes too long for a worker */
 };
@@ -40,8 +41,6 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
 /* True if nothing of the goal is left. The caller holds index->lock. */
 bool feed_has_reached(struct search_index *index, const struct feed_goal *goal);
 
-/* Enters the index's size in the node's memory. For the thread that may change the entries. */
-void feed_account(struct search_index *index);
 /* Counts the keys of the slots that this node leads, so that the nodes' sum has each key once. The
  * caller holds index->lock. */
 void feed_count_led(struct search_index *index, const struct slot_set *led);

@@ -18,7 +18,7 @@
 #define MEMORY_SHARE 100 /* of --memory: for all marks, and for the entries that they will add */
 
 #define MARKS_BYTES_MAX (64u * 1024 * 1024) /* of all indexes */
-#define MARKS_BYTES_ALWAYS (256u * 1024)    /* of one index, whatever the other indexes have */
+#define MARKS_BYTES_FEW (256u * 1024)       /* an index with fewer may use a second such share */
 #define BUCKETS_KEPT 1024                   /* in an empty table */
 /* So many of each queue of led slots come first in a batch, since a step may end before the batch
  * does. So a backlog at a replica slows the node's own writes, but does not stop them. */
@@ -89,13 +89,11 @@ static size_t crowd_max(const struct search_index *index)
 
 static bool has_room_locked(const struct search_index *index, size_t bytes)
 {
-    if (index->marks.bytes + bytes <= MARKS_BYTES_ALWAYS) {
-        return true;
-    }
     const struct node *node = index->search->node;
     const uint64_t share = ledger_mark(node, MARK_LIMIT) / MEMORY_SHARE;
+    const uint64_t most = share != 0 && share < MARKS_BYTES_MAX ? share : MARKS_BYTES_MAX;
     return ledger_balance(&node->ledger, ACCOUNT_INDEXING) + bytes <=
-           (share != 0 && share < MARKS_BYTES_MAX ? share : MARKS_BYTES_MAX);
+           (index->marks.bytes + bytes <= MARKS_BYTES_FEW ? 2 * most + MARKS_BYTES_FEW : most);
 }
 
 static bool may_write_document(const struct command *command)
@@ -118,13 +116,13 @@ bool marks_hold_write(struct node *node, const struct call *call)
         return false;
     }
     struct search *search = node->search;
-    const struct bytes key = call->argv[call->command->first_key];
-    const unsigned database = keyspace_number(call->keys);
+    struct prefix_walk walk = {.database = keyspace_number(call->keys),
+                               .key = call->argv[call->command->first_key]};
     bool holds = false;
     spin_lock(&search->lock);
-    for (struct search_index *at = search->observed; at != NULL && !holds; at = at->next) {
-        holds = at->marks.is_crowded[MARKS_LED] && at->schema->database == database &&
-                schema_covers(at->schema, key);
+    for (struct search_index *at;
+         !holds && (at = prefix_table_next(&search->prefixes, &walk)) != NULL;) {
+        holds = at->marks.is_crowded[MARKS_LED];
     }
     spin_unlock(&search->lock);
     return holds;
@@ -226,11 +224,10 @@ static void key_will_change(struct key_observer *observer, struct keyspace *keys
     if (!is_in_use(search, keys, slot)) {
         return;
     }
-    const unsigned database = keyspace_number(keys);
+    struct prefix_walk walk = {.database = keyspace_number(keys), .key = key};
     spin_lock(&search->lock);
-    for (struct search_index *at = search->observed; at != NULL; at = at->next) {
-        if (at->schema->database != database || !schema_covers(at->schema, key) ||
-            (!deletes && slot_set_has(&at->marks.slots, slot)) ||
+    for (struct search_index *at; (at = prefix_table_next(&search->prefixes, &walk)) != NULL;) {
+        if ((!deletes && slot_set_has(&at->marks.slots, slot)) ||
             has_mark_locked(&at->marks, slot, key, hash, true)) {
             continue;
         }
@@ -270,37 +267,36 @@ void marks_start(struct search *search)
     search->node->index_holds_write = marks_hold_write;
 }
 
-static void set_prefixes_locked(struct search *search)
+int marks_begin_locked(struct search_index *index)
 {
-    struct prefix_filter filter = {0};
-    for (const struct search_index *at = search->observed; at != NULL; at = at->next) {
-        for (size_t i = 0; i < at->schema->prefix_count; i++) {
-            prefix_filter_add(&filter, at->schema->prefixes[i]);
-        }
-    }
-    observer_set_prefixes(&search->observer, &filter);
-}
-
-void marks_begin_locked(struct search_index *index)
-{
+    struct search *search = index->search;
     struct marks *marks = &index->marks;
+    if (prefix_table_add(&search->prefixes, index->prefixes) != TORC_OK) {
+        return TORC_ENOMEM;
+    }
+    observer_set_prefixes(&search->observer, &search->prefixes.filter);
     memset(&marks->slots, 0xff, sizeof(marks->slots));
     marks->slot_count = SLOT_COUNT;
     marks->count_max = crowd_max(index);
-    LIST_APPEND(index->search->observed, index, next, previous);
-    set_prefixes_locked(index->search);
+    LIST_APPEND(search->observed, index, next, previous);
+    search->observed_count++;
+    search->bare_bytes += index->bare_size;
     call_feed_locked(index);
+    return TORC_OK;
 }
 
 bool marks_end_locked(struct search_index *index)
 {
     struct search *search = index->search;
     LIST_REMOVE(search->observed, index, next, previous);
+    search->observed_count--;
+    search->bare_bytes -= index->bare_size;
     if (index->is_due) {
         index->is_due = false;
         LIST_REMOVE(search->due, index, next_due, previous_due);
     }
-    set_prefixes_locked(search);
+    prefix_table_remove(&search->prefixes, index->prefixes);
+    observer_set_prefixes(&search->observer, &search->prefixes.filter);
     return end_crowds_locked(index, SIZE_MAX);
 }
 

@@ -42,8 +42,8 @@ struct marks_goal {
 
 /* Makes the node's stores report to the marks. Before other threads run. */
 void marks_start(struct search *search);
-/* Marks all slots of a new index, and from then on the keys that change. */
-void marks_begin_locked(struct search_index *index);
+/* Marks all slots of a new index, and from then on the keys that change. 0 or TORC_ENOMEM. */
+int marks_begin_locked(struct search_index *index) TORC_MUST_USE;
 /* Marks no more keys. True if writes may have been waiting: call workers_look_again. */
 bool marks_end_locked(struct search_index *index) TORC_MUST_USE;
 /* Frees the marks of an index that no other thread can reach. */

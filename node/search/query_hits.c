@@ -74,6 +74,7 @@ static int index_alone(struct walk *walk, const struct hit *hit, const struct ob
     if (analyzer == NULL || walk->scratch == NULL) {
         return TORC_ENOMEM;
     }
+    index_abandon_graphs(walk->scratch); /* the slot is locked, and a graph takes long to build */
     int result =
         meter_spend(part->meter, STEPS_PER_CHANGED)
             ? document_read(&walk->document, part->schema, object, part->scope.now_ms, part->meter)

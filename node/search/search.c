@@ -35,6 +35,7 @@ void search_destroy(struct node *node)
         document_deinit(&search->threads[i].document);
         buf_deinit(&search->threads[i].key);
     }
+    prefix_table_deinit(&search->prefixes);
     pthread_mutex_destroy(&search->catalog.lock);
     free(search);
     node->search = NULL;

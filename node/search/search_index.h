@@ -13,6 +13,7 @@
 #include "node/index/entries/index.h"
 #include "node/index/schema/schema.h"
 #include "node/os/spinlock.h"
+#include "node/search/prefix_table.h"
 #include "ring/slot_set.h"
 
 struct mark;
@@ -54,6 +55,7 @@ struct rebuild {
     uint16_t slot;
     uint64_t cursor;  /* of keyspace_scan */
     struct buf found; /* keys that the scan has collected; bytes32 each */
+    size_t awaited;   /* bytes for the first of them, for which keys are being evicted */
 };
 
 struct search_index {
@@ -64,6 +66,8 @@ struct search_index {
     struct buf setting;    /* the name of the definition's setting */
     bool has_graph;        /* a field has HNSW, so only helpers change the entries */
     struct index *entries; /* read them only after search_index_enter */
+    struct index_prefixes prefixes;
+    size_t bare_size; /* bytes that the definition costs, whatever keys there are */
 
     /* The feed changes `entries` and what follows while it holds the lock and there are no readers.
      * A query holds the lock only to check the marks, and to count itself among the readers. */
@@ -71,6 +75,8 @@ struct search_index {
     struct rebuild rebuild;
     struct index_compaction compaction;
     bool keys_go_first;         /* in this step of the feed */
+    size_t accounted, excess;   /* bytes: see index_room.h */
+    _Atomic bool is_refused;    /* a key has found no room; the next query clears this */
     _Atomic bool is_compacting; /* worker 0 sets it, and the feed clears it */
     _Atomic unsigned readers;
     _Atomic unsigned waiting;              /* queries that wait on helpers */

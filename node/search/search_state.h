@@ -7,6 +7,7 @@
 #include "node/core/helpers.h"
 #include "node/index/schema/document.h"
 #include "node/os/spinlock.h"
+#include "node/search/prefix_table.h"
 #include "node/search/served_slots.h"
 #include "node/store/keys/observer.h"
 
@@ -44,6 +45,8 @@ struct search {
     struct search_index *observed; /* all indexes that have a reference */
     struct search_index *due;      /* those with work for the feed, the longest waiting first */
     struct search_index *unused;   /* without a reference; a helper frees them */
+    struct prefix_table prefixes;  /* of `observed` */
+    _Atomic size_t observed_count, bare_bytes; /* of `observed`; any thread may read them */
 
     bool is_compacting; /* worker 0 */
 
@@ -53,6 +56,7 @@ struct search {
     _Atomic bool wants_helper; /* a worker has left work while a helper was feeding */
     struct unacknowledged_slots unacknowledged;
     _Atomic uint64_t indexed_keys; /* how often a key was indexed or removed */
+    _Atomic size_t excess;         /* of all indexes: see index_room.h */
 
     struct search_thread threads[WORKERS_MAX + HELPERS]; /* by worker->index */
 };

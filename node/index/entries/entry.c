@@ -92,7 +92,7 @@ static bool write_terms(struct lexicon *lexicon, const struct schema_field *fiel
     return true;
 }
 
-static uint64_t digest_of_vectors(const struct document_field *values, uint64_t digest)
+uint64_t entry_digest_vectors(const struct document_field *values, uint64_t digest)
 {
     for (uint32_t i = 0; i < values->count; i++) {
         digest = XXH3_64bits_withSeed(values->vectors[i].data, values->vectors[i].size, digest);
@@ -124,7 +124,7 @@ static bool write_codes(struct index *index, const struct schema_field *field,
         break;
     case FIELD_VECTOR:
         section->count = 0;
-        section->vector_digest = digest_of_vectors(values, index->seed);
+        section->vector_digest = entry_digest_vectors(values, index->seed);
     }
     return true;
 }
@@ -168,29 +168,46 @@ static bool write_sections(struct index *index, const struct document *document,
     return true;
 }
 
+static size_t name_offset_in(const struct schema *schema)
+{
+    return offsetof(struct entry, sections) + schema->field_count * sizeof(uint32_t);
+}
+
+size_t entry_size_for(const struct schema *schema, const struct index_key *key,
+                      const struct document *document)
+{
+    const size_t name_end = name_offset_in(schema) + key->name.size;
+    if (document->error[0] != '\0') {
+        return name_end + strlen(document->error) + 1;
+    }
+    size_t size = aligned(name_end);
+    for (uint32_t i = 0; i < schema->field_count; i++) {
+        if (document->fields[i].is_present) {
+            size += section_size(&schema->fields[i], &document->fields[i]);
+        }
+    }
+    return size;
+}
+
 struct entry *entry_create(struct index *index, const struct index_key *key,
                            const struct document *document)
 {
     const struct schema *schema = index->schema;
     const bool has_failed = document->error[0] != '\0';
-    const size_t name_offset =
-        offsetof(struct entry, sections) + schema->field_count * sizeof(uint32_t);
+    const size_t name_offset = name_offset_in(schema);
     const size_t name_end = name_offset + key->name.size;
-    size_t size = has_failed ? name_end + strlen(document->error) + 1 : aligned(name_end);
-    for (uint32_t i = 0; !has_failed && i < schema->field_count; i++) {
-        if (document->fields[i].is_present) {
-            size += section_size(&schema->fields[i], &document->fields[i]);
-        }
-    }
+    const size_t size = entry_size_for(schema, key, document);
     assert(size <= UINT32_MAX);
     struct entry *entry = store_allocate(size);
     if (entry == NULL) {
         return NULL;
     }
     index->entry_memory += store_allocated_size(entry);
+    index->credit += key->credit;
     *entry = (struct entry){
         .expire_at_ms = key->expire_at_ms,
         .stale_at_ms = key->stale_at_ms,
+        .credit = key->credit,
         .name_size = (uint32_t)key->name.size,
         .name_offset = (uint16_t)name_offset,
         .slot = (uint16_t)key->slot,
@@ -221,6 +238,7 @@ void entry_destroy(struct index *index, struct entry *entry)
         }
     }
     index->entry_memory -= store_allocated_size(entry);
+    index->credit -= entry->credit;
     store_release(entry);
 }
 

@@ -25,6 +25,8 @@
 #include "node/index/entries/tallies.h"
 #include "node/index/schema/schema.h"
 
+struct document_field;
+
 #define CODE_TERM_SHIFT 32
 #define NO_PLACE UINT32_MAX
 #define SECTION_NO_SORT_VALUE UINT32_MAX
@@ -43,6 +45,7 @@ struct entry {
     uint64_t expire_at_ms, stale_at_ms; /* see struct index_key */
     uint32_t records;                   /* see struct index_counts */
     uint32_t length;                    /* words */
+    uint32_t credit;                    /* see struct index_key */
     uint32_t name_size;
     uint16_t name_offset;
     uint16_t slot;
@@ -54,6 +57,12 @@ struct entry {
 struct entry *entry_create(struct index *index, const struct index_key *key,
                            const struct document *document);
 void entry_destroy(struct index *index, struct entry *entry);
+
+/* The vector_digest of a section. `digest` is the index's seed. */
+uint64_t entry_digest_vectors(const struct document_field *values, uint64_t digest);
+/* Of the entry's allocation. */
+size_t entry_size_for(const struct schema *schema, const struct index_key *key,
+                      const struct document *document);
 
 static inline struct bytes entry_name(const struct entry *entry)
 {

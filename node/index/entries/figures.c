@@ -42,6 +42,16 @@ struct index_keys index_count_keys(const struct index *index, const struct slot_
     return (struct index_keys){tally.documents, tally.entries - tally.documents};
 }
 
+size_t index_credit(const struct index *index)
+{
+    return index->credit;
+}
+
+bool index_has_large_entries(const struct index *index)
+{
+    return index->large_count > 0;
+}
+
 /* The store soon removes expired keys, so few entries have to be subtracted. */
 int index_tally(const struct index *index, struct index_scope scope, struct meter *meter,
                 struct tally *out)

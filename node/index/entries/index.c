@@ -9,6 +9,9 @@
 
 #include <xxhash.h>
 
+#define LARGE_ENTRY_VALUES 4096
+#define FIELD_STEPS 16 /* to change one value of a field */
+
 struct index *index_create(const struct schema *schema, uint64_t seed)
 {
     const size_t size = sizeof(struct index) + schema->field_count * sizeof(struct field_index);
@@ -166,21 +169,36 @@ static int change_terms(struct index *index, size_t field, uint32_t number, stru
     return 0;
 }
 
+void index_show_progress(struct index *index, struct meter *meter)
+{
+    index->progress = meter;
+}
+
+static void show_progress(const struct index *index, uint64_t steps)
+{
+    if (index->progress != NULL) {
+        (void)meter_spend(index->progress, steps);
+    }
+}
+
 /* A cache renews the expiry of a key at each hit, and a graph would take long to follow that. */
-static int change_vectors(struct vector_index *vectors, uint32_t number,
+static int change_vectors(struct index *index, size_t field, uint32_t number,
                           const struct section *before, const struct section *after,
                           const struct document_field *values)
 {
     if (before != NULL && after != NULL && before->vector_digest == after->vector_digest) {
         return 0;
     }
-    if (before != NULL) {
-        vector_index_remove(vectors, number);
+    struct vector_index *vectors = index->fields[field].vectors;
+    const uint64_t steps = FIELD_STEPS + vector_graph_steps(&index->schema->fields[field].vector);
+    while (before != NULL && vector_index_remove_one(vectors, number)) {
+        show_progress(index, steps);
     }
     int result = 0;
     for (uint32_t i = 0; after != NULL && i < values->count && result == 0; i++) {
         result = vector_index_add(vectors, number, values->vectors[i]);
         assert(result != TORC_EINVAL);
+        show_progress(index, steps);
     }
     return result;
 }
@@ -200,8 +218,8 @@ static int change_field(struct index *index, size_t field, const struct change *
         return change_codes(&index->fields[field].values, change->number, before, after);
     case FIELD_VECTOR: break;
     }
-    return change_vectors(index->fields[field].vectors, change->number, before.section,
-                          after.section, after.section == NULL ? NULL : &document->fields[field]);
+    return change_vectors(index, field, change->number, before.section, after.section,
+                          after.section == NULL ? NULL : &document->fields[field]);
 }
 
 /* `document` is that of change->after. A failure leaves some ways of either entry. Removing both
@@ -222,6 +240,7 @@ static int change_ways(struct index *index, const struct change *change,
     for (uint32_t i = 0; i < index->schema->field_count && result == 0; i++) {
         result = change_field(index, i, change, document);
     }
+    show_progress(index, FIELD_STEPS * ((uint64_t)before->records + after->records));
     return result;
 }
 
@@ -257,16 +276,30 @@ static struct entry *find(const struct index *index, unsigned slot, struct bytes
     return NULL;
 }
 
+const struct entry *index_find_entry(const struct index *index, const struct index_key *key)
+{
+    struct pair place;
+    return find(index, key->slot, key->name, &place);
+}
+
+static bool is_large(const struct entry *entry)
+{
+    return entry->records + entry->length > LARGE_ENTRY_VALUES;
+}
+
 static int count_in(struct index *index, const struct entry *entry)
 {
     const struct tally tally = entry_tally(entry);
-    return tallies_add(&index->tallies, entry->slot, &tally);
+    const int result = tallies_add(&index->tallies, entry->slot, &tally);
+    index->large_count += result == 0 && is_large(entry);
+    return result;
 }
 
 static void count_out(struct index *index, const struct entry *entry)
 {
     const struct tally tally = entry_tally(entry);
     tallies_subtract(&index->tallies, entry->slot, &tally);
+    index->large_count -= is_large(entry);
 }
 
 static void remove_entry(struct index *index, struct pair place)
@@ -368,13 +401,18 @@ static bool clear_some(struct index *index, struct key_range names, size_t most)
     }
 }
 
-bool index_clear_some(struct index *index, size_t most)
+void index_abandon_graphs(struct index *index)
 {
     for (uint32_t i = 0; i < index->schema->field_count; i++) {
         if (index->fields[i].vectors != NULL) {
             vector_index_abandon_graph(index->fields[i].vectors);
         }
     }
+}
+
+bool index_clear_some(struct index *index, size_t most)
+{
+    index_abandon_graphs(index);
     return clear_some(index, names_of_slots(0, SLOT_COUNT - 1), most);
 }
 

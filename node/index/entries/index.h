@@ -47,14 +47,32 @@ struct index_keys {
 };
 struct index_keys index_count_keys(const struct index *index, const struct slot_set *slots);
 
+/* The sum of the entries' credits: see struct index_key. */
+size_t index_credit(const struct index *index);
+/* True if an entry has so many values that removing it may take milliseconds. */
+bool index_has_large_entries(const struct index *index);
+
 /* ---- changing ---- */
+
+/* Changes spend their steps from `meter` from now on, to show their progress. A refusal does not
+ * stop them. Borrowed until the next call; may be NULL. */
+void index_show_progress(struct index *index, struct meter *meter);
+/* Makes all vector fields FLAT, in constant time. */
+void index_abandon_graphs(struct index *index);
 
 struct index_key {
     unsigned slot;
     struct bytes name;
     uint64_t expire_at_ms; /* when the key expires; 0 = never */
     uint64_t stale_at_ms;  /* when the first of its indexed hash fields expires; 0 = never */
+    uint32_t credit;       /* the index only adds these up */
 };
+
+/* About the most bytes by which index_put would let the index grow. It looks up every word. */
+size_t index_growth(const struct index *index, const struct index_key *key,
+                    const struct document *document);
+/* At least as many, in constant time. */
+size_t index_growth_bound(const struct index_key *key, const struct document *document);
 
 /* Adds the key's entry, or replaces it. The document has been analyzed, and is borrowed until
  * return. If the analysis has failed, the entry only records the reason and is never a hit. Values

@@ -30,7 +30,10 @@ struct index {
     const struct schema *schema;
     uint64_t seed;
     struct numbering entries;
-    size_t entry_memory; /* bytes of all struct entry */
+    size_t entry_memory;   /* bytes of all struct entry */
+    size_t credit;         /* of all entries */
+    size_t large_count;    /* entries with many values */
+    struct meter *progress; /* may be NULL */
     struct pair_tree names;
     struct pair_tree expiries; /* of the entries that have an expire_at_ms */
     struct pair_tree stale;    /* the same for stale_at_ms */
@@ -46,6 +49,9 @@ static inline const struct entry *index_entry(const struct index *index, uint32_
 
 /* The key in `names`. Several names may have the same key. */
 uint64_t index_name_key(const struct index *index, unsigned slot, struct bytes name);
+
+/* NULL if the key has none. */
+const struct entry *index_find_entry(const struct index *index, const struct index_key *key);
 
 /* The keys in `names` of the slots from `first` to `last`. */
 static inline struct key_range names_of_slots(unsigned first, unsigned last)

@@ -72,6 +72,8 @@ void document_clear(struct document *document)
     document->error[0] = '\0';
     document->size = 0;
     document->item_count = 0;
+    document->vector_count = 0;
+    document->graph_steps = 0;
 }
 
 void document_deinit(struct document *document)

@@ -24,6 +24,9 @@
 #define DOCUMENT_ITEMS_MAX (256u * 1024)           /* tags, numbers, points and words together */
 #define DOCUMENT_VECTORS_MAX 1024                  /* in one field */
 #define DOCUMENT_PATH_STEPS_MAX (4u * 1024 * 1024) /* of all JSON paths: see json_path.h */
+#define DOCUMENT_ALL_VECTORS_MAX 4096              /* in all fields */
+/* To add its vectors to graphs, all but the first: some seconds. See vector_graph_steps. */
+#define DOCUMENT_GRAPH_STEPS_MAX (UINT64_C(1) << 28)
 
 /* Positions that are left out between the strings of a JSON array, so that no phrase spans two. */
 #define DOCUMENT_POSITION_GAP 100
@@ -68,7 +71,8 @@ struct document {
     struct buf field_array, values, items, scratch;
     struct document_block *blocks;
     size_t size;
-    uint32_t item_count;
+    uint32_t item_count, vector_count;
+    uint64_t graph_steps;
 };
 
 void document_deinit(struct document *document);

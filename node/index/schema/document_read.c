@@ -55,6 +55,22 @@ static int copy_value(struct reading *reading, struct bytes value)
     return status;
 }
 
+static int count_vector(struct reading *reading)
+{
+    struct document *document = reading->document;
+    document->graph_steps +=
+        document->vector_count++ == 0 ? 0 : vector_graph_steps(&reading->field->vector);
+    if (document->vector_count > DOCUMENT_ALL_VECTORS_MAX) {
+        return document_reject(document, reading->field, "the key has more than %d vectors",
+                               DOCUMENT_ALL_VECTORS_MAX);
+    }
+    return document->graph_steps <= DOCUMENT_GRAPH_STEPS_MAX
+               ? 0
+               : document_reject(
+                     document, reading->field,
+                     "the key has too many vectors for this M, EF_CONSTRUCTION and DIM");
+}
+
 /* ---- hashes ---- */
 
 /* False if the field has expired. Otherwise notes when the field will expire. */
@@ -79,7 +95,11 @@ static int read_hash_field(struct reading *reading)
     struct hash_field found;
     reading->out->is_present = hash_find(reading->object, reading->field->identifier, &found) &&
                                note_if_live(reading, &found);
-    return reading->out->is_present ? copy_value(reading, found.value) : 0;
+    if (!reading->out->is_present) {
+        return 0;
+    }
+    const int status = reading->field->type == FIELD_VECTOR ? count_vector(reading) : 0;
+    return status != 0 ? status : copy_value(reading, found.value);
 }
 
 static void note_first_live(void *context, const struct hash_field *field)
@@ -199,7 +219,8 @@ static int read_vector(struct reading *reading, struct json_value array)
         return TORC_ETOOBIG;
     }
     char *data = NULL;
-    const int status = make_value(reading, vector_size(options), &data);
+    int status = count_vector(reading);
+    status = status != 0 ? status : make_value(reading, vector_size(options), &data);
     return status != 0 ? status : write_components(reading, array, data);
 }
 

@@ -76,6 +76,17 @@ void schema_release(const struct schema *schema)
     free(shared);
 }
 
+size_t schema_memory(const struct schema *schema)
+{
+    size_t size = sizeof(*schema) + schema->encoded.size + schema->folded_stop_words.capacity +
+                  schema->field_count * sizeof(struct schema_field) +
+                  (schema->prefix_count + schema->stop_word_count) * sizeof(struct bytes);
+    for (uint32_t i = 0; schema->source == OBJECT_JSON && i < schema->field_count; i++) {
+        size += schema->fields[i].identifier.size / 2 * sizeof(struct path_term); /* at most */
+    }
+    return size;
+}
+
 /* ---- from the encoded form ---- */
 
 /* Parses the next group as the schema's head, or else as a field. `arguments` is scratch memory. */

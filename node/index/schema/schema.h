@@ -22,7 +22,7 @@
 
 #define SCHEMA_FIELDS_MAX 1024        /* as in Redis */
 #define SCHEMA_TEXT_FIELDS_MAX 64     /* so that a set of TEXT fields is one uint64_t */
-#define SCHEMA_PREFIXES_MAX 128       /* a write compares its key with each prefix */
+#define SCHEMA_PREFIXES_MAX 128       /* a scan compares each key with each prefix */
 #define SCHEMA_STOP_WORDS_MAX 1024    /* as in Redis */
 #define SCHEMA_ARGUMENT_SIZE_MAX 1024 /* bytes of a name, prefix, path or stop word */
 #define SCHEMA_SIZE_MAX (256u * 1024) /* bytes when encoded; each node has all definitions */
@@ -95,7 +95,8 @@ int schema_alter(const struct schema *before, const struct bytes *argv, size_t a
 int schema_decode(struct bytes encoded, struct schema **out) TORC_MUST_USE;
 
 struct schema *schema_retain(const struct schema *schema);
-void schema_release(const struct schema *schema); /* NULL is allowed */
+void schema_release(const struct schema *schema);  /* NULL is allowed */
+size_t schema_memory(const struct schema *schema); /* bytes, roughly */
 
 /* True if the key has one of the prefixes. The caller checks the database. */
 static inline bool schema_covers(const struct schema *schema, struct bytes key)

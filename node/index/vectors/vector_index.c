@@ -78,18 +78,20 @@ err_after_create:
     return TORC_ENOMEM;
 }
 
-void vector_index_remove(struct vector_index *index, uint32_t entry)
+bool vector_index_remove_one(struct vector_index *index, uint32_t entry)
 {
-    struct stored_vector *vector;
-    while ((vector = entry_table_pop(&index->table, entry, &index->memory)) != NULL) {
-        if (has_graph(index)) {
-            graph_remove(&index->graph, vector);
-        } else {
-            graph_forget(&index->graph, vector);
-        }
-        stored_vector_destroy(vector, &index->memory);
-        index->vector_count--;
+    struct stored_vector *vector = entry_table_pop(&index->table, entry, &index->memory);
+    if (vector == NULL) {
+        return false;
     }
+    if (has_graph(index)) {
+        graph_remove(&index->graph, vector);
+    } else {
+        graph_forget(&index->graph, vector);
+    }
+    stored_vector_destroy(vector, &index->memory);
+    index->vector_count--;
+    return true;
 }
 
 /* The move frees the old block, so the graph has a stand-in meanwhile. */

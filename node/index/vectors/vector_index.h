@@ -37,8 +37,9 @@ size_t vector_index_count(const struct vector_index *index);
  * TORC_EINVAL unless vector_is_valid(); TORC_ENOMEM. After an error the index has the same vectors
  * as before. */
 TORC_MUST_USE int vector_index_add(struct vector_index *index, uint32_t entry, struct bytes vector);
-/* Removes and frees all vectors of the entry, which may have none. */
-void vector_index_remove(struct vector_index *index, uint32_t entry);
+/* Removes and frees one vector of the entry, which may take as long as adding. False if it has
+ * none. */
+bool vector_index_remove_one(struct vector_index *index, uint32_t entry);
 /* Moves the entry's vectors out of nearly empty pages, and adds the number of blocks to *moved. */
 void vector_index_compact(struct vector_index *index, uint32_t entry, size_t *moved);
 /* Turns an HNSW index into a FLAT index, in constant time. Removals then mend no graph, which makes

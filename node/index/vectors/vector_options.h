@@ -53,6 +53,15 @@ static inline size_t vector_size(const struct vector_options *options)
     return options->dimensions * (options->type == VECTOR_FLOAT32 ? sizeof(float) : sizeof(double));
 }
 
+/* About the most steps that adding one vector to the field's graph takes: each candidate leads to
+ * M more, and each of those costs a cache miss and a distance. 0 for FLAT. */
+static inline uint64_t vector_graph_steps(const struct vector_options *options)
+{
+    const uint64_t width =
+        options->ef_construction > options->m ? options->ef_construction : options->m;
+    return width * options->m * (4 + vector_size(options) / 256);
+}
+
 /* `index` counts components, and lies within `vector`. */
 static inline double vector_component(enum vector_type type, const void *vector, size_t index)
 {

@@ -4,17 +4,27 @@
 
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
+static void count_prefix(struct prefix_filter *filter, struct bytes prefix, uint32_t change)
+{
+    /* The group depends only on the prefix, so a prefix that stays keeps its bits. */
+    const unsigned group = key_hash(prefix) % 8;
+    for (size_t i = 0; i < PREFIX_FILTER_DEPTH; i++) {
+        const unsigned byte = i < prefix.size ? (uint8_t)prefix.data[i] : 256;
+        uint8_t *groups = i < prefix.size ? &filter->bytes[i][byte] : &filter->ended[i];
+        const uint32_t count = filter->counts[i][byte][group] += change;
+        assert(count != UINT32_MAX);
+        *groups = (uint8_t)(count > 0 ? *groups | 1u << group : *groups & ~(1u << group));
+    }
+}
+
 void prefix_filter_add(struct prefix_filter *filter, struct bytes prefix)
 {
-    /* The group depends only on the prefix, so a new filter has the same bits for the prefix. */
-    const uint8_t group = (uint8_t)(1u << key_hash(prefix) % 8);
-    for (size_t i = 0; i < PREFIX_FILTER_DEPTH; i++) {
-        if (i < prefix.size) {
-            filter->bytes[i][(uint8_t)prefix.data[i]] |= group;
-        } else {
-            filter->ended[i] |= group;
-        }
-    }
+    count_prefix(filter, prefix, 1);
+}
+
+void prefix_filter_remove(struct prefix_filter *filter, struct bytes prefix)
+{
+    count_prefix(filter, prefix, UINT32_MAX);
 }
 
 void store_set_observer(struct store *store, struct key_observer *observer)

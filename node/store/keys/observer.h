@@ -21,9 +21,12 @@
 struct prefix_filter {
     uint8_t bytes[PREFIX_FILTER_DEPTH][256];
     uint8_t ended[PREFIX_FILTER_DEPTH]; /* groups with a prefix that ends before this position */
+    uint32_t counts[PREFIX_FILTER_DEPTH][256 + 1]
+                   [8]; /* of the prefixes behind each of those bits */
 };
 
 void prefix_filter_add(struct prefix_filter *filter, struct bytes prefix);
+void prefix_filter_remove(struct prefix_filter *filter, struct bytes prefix); /* which it has */
 
 /* The callbacks run under the slot's lock, on any thread. They must not wait, nor change keys. */
 struct key_observer {

@@ -71,6 +71,22 @@ START_TEST(a_deletion_is_told_from_a_write)
 }
 END_TEST
 
+START_TEST(a_prefix_is_observed_until_it_is_removed_as_often_as_added)
+{
+    static struct prefix_filter filter;
+    prefix_filter_add(&filter, BYTES_LITERAL("other:"));
+    prefix_filter_add(&filter, BYTES_LITERAL("doc:"));
+    prefix_filter_add(&filter, BYTES_LITERAL("doc:"));
+    for (unsigned left = 2; left-- > 0;) {
+        prefix_filter_remove(&filter, BYTES_LITERAL("doc:"));
+        observer_set_prefixes(&observer, &filter);
+        keyspace_observe(keys);
+        ck_assert(write_is_reported("doc:1") == (left > 0));
+        ck_assert(write_is_reported("other:1"));
+    }
+}
+END_TEST
+
 START_TEST(the_filter_passes_all_keys_of_its_prefixes)
 {
     observe((const char *[]){"doc:", "application:tenant:user:", "\xff", NULL});
@@ -135,6 +151,7 @@ int main(void)
     Suite *suite = suite_create("observer");
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, a_prefix_is_observed_until_it_is_removed_as_often_as_added);
     tcase_add_test(tests, a_deletion_is_told_from_a_write);
     tcase_add_test(tests, the_filter_passes_all_keys_of_its_prefixes);
     tcase_add_test(tests, observation_ends_with_the_last_prefix);

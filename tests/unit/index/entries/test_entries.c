@@ -425,6 +425,41 @@ START_TEST(a_compaction_moves_each_entry_term_and_vector)
 }
 END_TEST
 
+START_TEST(the_growth_of_an_index_is_known_before_a_key_is_put)
+{
+    static char tags[2000][24];
+    size_t estimated = 0;
+    begin(0, 4000);
+    for (size_t i = 0; i < model.key_count / 2; i++) {
+        struct key *key = &model.keys[2 * i];
+        snprintf(tags[i], sizeof(tags[i]), "%zu", i);
+        put_tagged(key, tags[i]);
+        require(index_growth(tested, &key->key, &key->document) == 0);
+        require(index_remove(tested, 0, key->key.name));
+        estimated += index_growth(tested, &key->key, &key->document);
+        put(key);
+    }
+    ck_assert_uint_le(index_memory(tested) - empty_memory, estimated);
+    ck_assert_uint_ge(index_memory(tested) - empty_memory, estimated / 2);
+    end();
+}
+END_TEST
+
+START_TEST(a_change_shows_its_progress_and_is_never_stopped)
+{
+    struct meter meter = {.steps_left = 1};
+    begin(0, 1);
+    index_show_progress(tested, &meter);
+    put_tagged(model.keys, "tag");
+    ck_assert(model.keys->exists);
+    ck_assert_int_lt(meter.steps_left, 0);
+    meter = METER_UNLIMITED;
+    require(index_remove(tested, 0, model.keys->key.name));
+    ck_assert_int_lt(meter.steps_left, INT64_MAX);
+    end();
+}
+END_TEST
+
 START_TEST(a_key_that_is_put_again_allocates_only_its_entry)
 {
     begin(0, 1);
@@ -498,6 +533,8 @@ int main(void)
                         rounds == NULL ? SEEDS(12) : atoi(rounds));
     tcase_add_test(tests, a_search_costs_what_its_rarest_clause_costs);
     tcase_add_test(tests, a_compaction_moves_each_entry_term_and_vector);
+    tcase_add_test(tests, the_growth_of_an_index_is_known_before_a_key_is_put);
+    tcase_add_test(tests, a_change_shows_its_progress_and_is_never_stopped);
     tcase_add_test(tests, a_key_that_is_put_again_allocates_only_its_entry);
     tcase_add_test(tests, a_graph_heeds_a_broad_filter);
     tcase_add_loop_test(tests, missing_values_come_last_and_ties_go_by_key, 0, 2);

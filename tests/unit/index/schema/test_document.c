@@ -281,6 +281,26 @@ START_TEST(the_vectors_of_a_field_are_limited)
 }
 END_TEST
 
+START_TEST(the_vectors_of_a_key_are_limited)
+{
+#define FOUR_FIELDS                                                                                \
+    JSON "$[*] AS a" VECTOR " $[*] AS b" VECTOR " $[*] AS c" VECTOR " $[*] AS d" VECTOR
+#define GRAPH " VECTOR HNSW 10 DIM 2 DISTANCE_METRIC L2 TYPE FLOAT32 EF_CONSTRUCTION 4096 M "
+    buf_append_text(&text, "[");
+    append_repeated(&text, "[1,2],", DOCUMENT_VECTORS_MAX - 1);
+    buf_append_text(&text, "[1,2]]");
+    put_key(keys, OBJECT_JSON, text_of(&text));
+    define(FOUR_FIELDS);
+    ck_assert_int_eq(index_at(NOW_MS), 0);
+    define(FOUR_FIELDS " $[0] AS e" VECTOR);
+    assert_rejected("field 'e': the key has more than 4096 vectors");
+    define(JSON "$[*]" GRAPH "16");
+    ck_assert_int_eq(index_at(NOW_MS), 0);
+    define(JSON "$[*]" GRAPH "17");
+    assert_rejected("too many vectors for this M, EF_CONSTRUCTION and DIM");
+}
+END_TEST
+
 START_TEST(the_steps_of_paths_are_limited)
 {
     define(JSON "$..*..*..*..*..*..x TAG");
@@ -321,6 +341,7 @@ int main(void)
     tcase_add_test(tests, the_size_of_a_key_is_limited);
     tcase_add_test(tests, the_items_of_a_key_are_limited);
     tcase_add_test(tests, the_vectors_of_a_field_are_limited);
+    tcase_add_test(tests, the_vectors_of_a_key_are_limited);
     tcase_add_test(tests, the_steps_of_paths_are_limited);
     tcase_add_test(tests, refused_work_can_be_repeated);
     suite_add_tcase(suite, tests);

@@ -157,7 +157,8 @@ static void fill(uint32_t count)
 
 static void take_out(uint32_t entry)
 {
-    vector_index_remove(vectors, entry);
+    while (vector_index_remove_one(vectors, entry)) {
+    }
     point_counts[entry] = 0;
 }
 

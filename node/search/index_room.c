@@ -1,0 +1,87 @@
+#include "node/search/index_room.h"
+
+#include "node/core/node.h"
+#include "node/search/search_state.h"
+
+/* An entry of short, new words takes some 25 times their bytes. Even a tiny key gives enough for a
+ * vector in a graph. */
+#define CREDIT_FACTOR 32
+#define CREDIT_SIZE_MIN 128
+#define EXCESS_SHARE 16  /* of --memory */
+#define WORKING_SHARE 32 /* of --memory: what a document may take of the margin above MARK_FULL */
+#define DEFINITIONS_SHARE 4 /* of --memory */
+
+uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t size)
+{
+    struct search *search = index->search;
+    size_t sharers = 0;
+    if (atomic_load_explicit(&search->observed_count, memory_order_relaxed) > 1) {
+        struct prefix_walk walk = {.database = index->schema->database, .key = key};
+        spin_lock(&search->lock);
+        while (prefix_table_next(&search->prefixes, &walk) != NULL) {
+            sharers++;
+        }
+        spin_unlock(&search->lock);
+    }
+    const uint64_t credit = CREDIT_FACTOR * (CREDIT_SIZE_MIN + size) / (sharers > 0 ? sharers : 1);
+    return credit < UINT32_MAX ? (uint32_t)credit : UINT32_MAX;
+}
+
+bool index_room_for_definitions(const struct node *node)
+{
+    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    return limit == 0 || atomic_load(&node->search->bare_bytes) < limit / DEFINITIONS_SHARE;
+}
+
+size_t index_room_bytes(const struct search_index *index, struct index_need need)
+{
+    const size_t margin = ledger_mark(index->search->node, MARK_LIMIT) / WORKING_SHARE;
+    return need.growth + (need.working > margin ? need.working - margin : 0);
+}
+
+static size_t excess_with(const struct search_index *index, size_t more, size_t more_credit)
+{
+    const size_t bytes = atomic_load_explicit(&index->memory, memory_order_relaxed) + more;
+    const size_t credit = index->bare_size + index_credit(index->entries) + more_credit;
+    return bytes > credit ? bytes - credit : 0;
+}
+
+enum index_room index_room_judge(const struct search_index *index, struct index_need need)
+{
+    const struct node *node = index->search->node;
+    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const size_t needed = index_room_bytes(index, need);
+    if (limit == 0 || needed <= need.credit / CREDIT_FACTOR / 2) {
+        return INDEX_ROOM_FREE; /* whatever has admitted the key covers so little too */
+    }
+    const int64_t bytes = (int64_t)needed - (int64_t)index->rebuild.awaited;
+    const size_t excess = excess_with(index, needed, need.credit);
+    /* Eviction leaves a little memory free, which must not count. */
+    if (excess > index->excess && bytes + limit / EXCESS_SHARE > ledger_free(node) &&
+        (int64_t)(atomic_load(&index->search->excess) - index->excess + excess) >
+            limit / EXCESS_SHARE) {
+        return INDEX_ROOM_NONE;
+    }
+    const int64_t full = atomic_load_explicit(&node->ledger.full_max, memory_order_relaxed);
+    return node_kept_memory(node) + bytes <= full               ? INDEX_ROOM_FREE
+           : node_may_evict(node) && (int64_t)needed < full / 2 ? INDEX_ROOM_LATER
+                                                                : INDEX_ROOM_NONE;
+}
+
+void index_room_account(struct search_index *index)
+{
+    const bool exists = index->entries != NULL;
+    const size_t bytes = exists ? sizeof(*index) + index_memory(index->entries) : 0;
+    const size_t accounted = exists ? bytes + index->rebuild.awaited : 0;
+    atomic_store_explicit(&index->memory, bytes, memory_order_relaxed);
+    atomic_store_explicit(&index->entry_count, exists ? index_count(index->entries) : 0,
+                          memory_order_relaxed);
+    store_account_derived(index->search->node->store,
+                          (int64_t)accounted - (int64_t)index->accounted);
+    index->accounted = accounted;
+    const size_t excess = exists ? excess_with(index, 0, 0) : 0;
+    if (excess != index->excess) {
+        atomic_fetch_add(&index->search->excess, excess - index->excess);
+        index->excess = excess;
+    }
+}

@@ -1,0 +1,44 @@
+/*
+ * Keeps the indexes within --memory, and says for which of them keys may be evicted.
+ *
+ * A small key can have large entries: many fields may name one value, and many indexes may cover
+ * one key. So each key gives a *credit*, some times its own size, which its indexes share. Keys are
+ * evicted for an index as far as its credit goes. What it takes beyond that is its *excess*. The
+ * excess of all indexes must fit into a sixteenth of --memory, or else into the free memory.
+ *
+ * An index without room is incomplete, and answers no query. It never leaves out a key.
+ */
+#ifndef TORC_NODE_SEARCH_INDEX_ROOM_H
+#define TORC_NODE_SEARCH_INDEX_ROOM_H
+
+#include "node/search/search_index.h"
+
+struct node;
+
+enum index_room {
+    INDEX_ROOM_FREE,
+    INDEX_ROOM_LATER, /* after keys have been evicted */
+    INDEX_ROOM_NONE,
+};
+
+/* What an index is about to allocate for one key. */
+struct index_need {
+    size_t growth;  /* bytes of the entry */
+    size_t working; /* bytes of the document, for a moment */
+    size_t credit;  /* that the key brings */
+};
+
+/* The credit that a key of this size gives to one of its indexes. Any thread. */
+uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t size);
+/* False if the definitions take so much memory that no more should be made. Any thread. */
+bool index_room_for_definitions(const struct node *node);
+
+/* These are for the thread that may change the entries. */
+enum index_room index_room_judge(const struct search_index *index, struct index_need need);
+/* The bytes of the need that must fit below MARK_FULL. */
+size_t index_room_bytes(const struct search_index *index, struct index_need need);
+/* Enters the index's size in the node's memory, and with it `rebuild.awaited`. Without `entries`,
+ * takes them out. */
+void index_room_account(struct search_index *index);
+
+#endif

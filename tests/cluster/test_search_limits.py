@@ -1,0 +1,123 @@
+"""No definition, document or query harms the other clients of a node."""
+
+import json
+
+import pytest
+from persisted import ok, start_all, stop_all
+from test_search_indexes import MEGABYTE, figures, found, pipeline
+from torc_cluster import pairs, wait_until
+
+MEMORY = 64 * MEGABYTE
+CACHED = 2000
+VECTOR = ("VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
+
+
+def ask(node, *words):
+    return pipeline(node, [words])[0]
+
+
+def filled(new_cluster, count=1):
+    cluster = new_cluster(count, ["--memory", MEMORY])
+    assert set(pipeline(cluster[0], (("SET", f"cached:{i}", "x" * 10_000) for i in range(CACHED)))) == {b"OK"}
+    return cluster
+
+
+def assert_unharmed(cluster, share=0.9):
+    assert ask(cluster[0], "EXISTS", *(f"cached:{i}" for i in range(CACHED))) >= CACHED * share
+    assert max(node.resident_bytes(peak=True) for node in cluster.nodes) <= MEMORY * 1.1
+
+
+def until_refused(node, command, most):
+    """Sends command(0), command(1) ..., and returns the first error."""
+    with node.raw(limit=60) as raw:
+        for number in range(most):
+            if isinstance(reply := raw.command(*command(number)), Exception):
+                return str(reply)
+    return "none was refused"
+
+
+# ---- definitions ----
+
+@pytest.mark.failover  # which keeps the watchdog
+def test_a_node_starts_with_the_most_indexes_and_prefixes(new_cluster):
+    cluster = new_cluster(1)
+    node = cluster[0]
+    replies = pipeline(node, (("FT.CREATE", i, "PREFIX", 128, *(f"{i}:{j}:" for j in range(128)),
+                               "SCHEMA", "t", "TAG") for i in range(1024)))
+    assert set(replies) == {b"OK"}
+    stop_all(cluster)
+    start_all(cluster)
+    ok(node, "HSET", "1023:127:key", "t", "a")
+    assert found(node, index=1023) == ["1023:127:key"] and found(node, index=102) == []
+
+
+def test_a_key_is_in_each_index_that_has_one_of_its_prefixes(new_cluster):
+    node = new_cluster(1)[0]
+    indexes = {"all": [""], "a": ["a"], "nested": ["abc", "ab", "ab", "b:"], "same": ["ab"],
+               "long": ["a" * 1024]}
+    keys = ["", "a", "ab", "abc", "abcd", "b", "b:", "a" * 1023, "a" * 1025]
+    for name, prefixes in indexes.items():
+        ok(node, "FT.CREATE", name, "PREFIX", len(prefixes), *prefixes, "SCHEMA", "t", "TAG")
+        assert found(node, index=name) == []
+    for dropped in ("same", "long", "all", "a"):
+        ok(node, "FT.DROPINDEX", dropped)
+        del indexes[dropped]
+        pipeline(node, (("HSET", key, "t", dropped) for key in keys))
+        for name, prefixes in indexes.items():
+            covered = sorted(key for key in keys if key.startswith(tuple(prefixes)))
+            assert found(node, f"@t:{{{dropped}}}", name) == covered
+
+
+def test_empty_indexes_do_not_empty_the_cache(new_cluster):
+    cluster = filled(new_cluster)
+    fields = [word for i in range(1024) for word in (f"{i:x}", "TAG")]
+    assert until_refused(cluster[0], lambda i: ("FT.CREATE", i, "PREFIX", 1, "doc:", "SCHEMA", *fields),
+                         150).startswith("OOM")
+    assert_unharmed(cluster, 0.7)
+
+
+# ---- documents ----
+
+def test_a_key_with_too_many_vectors_is_a_failure_with_a_reason(new_cluster):
+    cluster = filled(new_cluster)
+    node = cluster[0]
+    schema = [word for i in range(250) for word in ("$.v[*]", "AS", i, *VECTOR)]
+    ok(node, "FT.CREATE", "shop", "ON", "JSON", "SCHEMA", *schema)
+    for i in range(15):
+        ok(node, "JSON.SET", f"doc:{i}", "$", json.dumps({"v": [[i, j] for j in range(1024)]}))
+    ok(node, "JSON.SET", "doc:small", "$", '{"v": [[1, 2]]}')
+    assert found(node) == ["doc:small"]
+    errors = pairs(pairs(ok(node, "FT.INFO", "shop"))[b"Index Errors"])
+    assert errors[b"indexing failures"] == 15
+    assert errors[b"last indexing error"] == b"field '4': the key has more than 4096 vectors"
+    assert_unharmed(cluster)
+
+
+@pytest.mark.parametrize("indexes, fields", [(1, 250), (100, 1)])
+def test_no_key_is_evicted_for_entries_far_larger_than_their_keys(new_cluster, indexes, fields):
+    cluster = filled(new_cluster)
+    node = cluster[0]
+    schema = [word for i in range(fields) for word in ("t", "AS", i, "TAG")]
+    for i in range(indexes):
+        ok(node, "FT.CREATE", i, "PREFIX", 1, "doc:", "SCHEMA", *schema)
+    keys = [f"doc:{i}" for i in range(15)]
+    for key in keys:
+        ok(node, "HSET", key, "t", ",".join(f"{key}-{i}" for i in range(1000)))
+    counts = [("FT.SEARCH", i, "*", "LIMIT", 0, 0) for i in range(indexes)]
+    errors = {str(reply) for reply in pipeline(node, counts) if reply != [15]}
+    assert errors == {"OOM there is no room to build the index within 'maxmemory'"}
+    assert_unharmed(cluster)
+    ok(node, "DEL", *keys)
+    ok(node, "HSET", "doc:small", "t", "a")
+    wait_until(lambda: pipeline(node, counts) == [[1]] * indexes)
+    assert int(figures(node)["search_entries"]) == indexes
+
+
+def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster):
+    node = new_cluster(1, ["--memory", MEMORY])[0]
+    ok(node, "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SCHEMA", "t", "TAG")
+    pipeline(node, (("SET", f"cached:{i}", "x" * 10_000) for i in range(6000)))
+    ok(node, "HSET", "doc:1", "t", ",".join(f"{i:012}" for i in range(55_000)))
+    wait_until(lambda: ok(node, "EXISTS", "doc:1") == ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0])
+    assert node.resident_bytes(peak=True) <= MEMORY * 1.1
+    assert node.ask("DBSIZE") > 1000
