@@ -4,11 +4,13 @@ import json
 
 import pytest
 from persisted import ok, start_all, stop_all
+from released import NEW, of_levels, released
 from test_search_indexes import MEGABYTE, figures, found, pipeline
 from torc_cluster import pairs, wait_until
 
 MEMORY = 64 * MEGABYTE
 CACHED = 2000
+NO_SHARE = "ERR the indexes and aliases of the cluster would exceed their limits"
 VECTOR = ("VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 2, "DISTANCE_METRIC", "L2")
 
 
@@ -37,6 +39,42 @@ def until_refused(node, command, most):
 
 
 # ---- definitions ----
+
+def stop_words(count):
+    return ("STOPWORDS", count, *(f"{i:01000}" for i in range(count)), "SCHEMA", "t", "TEXT")
+
+
+def test_indexes_and_libraries_leave_room_for_the_administrator(new_cluster):
+    node = new_cluster(1)[0]
+    for count in (240, 60, 15, 3):
+        assert until_refused(node, lambda i: ("FT.CREATE", f"{count}-{i}", *stop_words(count)),
+                             20) == NO_SHARE
+    assert until_refused(node, lambda i: ("FT.ALIASADD", f"{i:01000}", "240-0"), 5) == NO_SHARE
+    assert str(ask(node, "FT.ALTER", "240-0", "SCHEMA", "ADD", "f" * 1024, "TAG")) == NO_SHARE
+    library = "#!lua name=l{0}\nredis.register_function('f{0}', function() end) --" + "x" * 3_000_000
+    assert "the libraries" in until_refused(node, lambda i: ("FUNCTION", "LOAD", library.format(i)), 4)
+    ok(node, "ACL", "SETUSER", "late", "on", *(f"~{i:0100}" for i in range(500)))
+    ok(node, "CONFIG", "SET", "slowlog-max-len", 77)
+    ok(node, "FT.DROPINDEX", "240-0")
+    ok(node, "FT.CREATE", "again", *stop_words(240))
+
+
+@pytest.mark.failover
+def test_definitions_above_their_share_load_and_can_be_dropped(new_cluster):
+    cluster = new_cluster(1, program=released(of_levels(3)[0]).node)
+    node = cluster[0]
+    for i in range(20):
+        ok(node, "FT.CREATE", i, *stop_words(240))
+    stop_all(cluster)
+    node.program = NEW.node
+    start_all(cluster)
+    ok(node, "HSET", "doc:1", "t", "word")
+    assert found(node, "word", 19) == ["doc:1"]
+    ok(node, "FT.DROPINDEX", 0)
+    ok(node, "CONFIG", "SET", "slowlog-max-len", 77)
+    assert str(ask(node, "FT.CREATE", "small", *stop_words(0))) == NO_SHARE
+    assert len(ok(node, "FT._LIST")) == 19
+
 
 @pytest.mark.failover  # which keeps the watchdog
 def test_a_node_starts_with_the_most_indexes_and_prefixes(new_cluster):

@@ -127,9 +127,12 @@ static void begin_change(struct settings_driver *driver, struct shared_change *c
     int result = driver->agreement == NULL
                      ? TORC_EAGAIN
                      : setting_edits_decode(buf_bytes(&change->edits), &edits, &count);
+    const char *error = NULL;
     if (result == TORC_OK) {
-        result = settings_agreement_request(driver->agreement, edits, count, change->after,
-                                            until_ms, &change->id);
+        error = shared_change_check(settings_agreement_settings(driver->agreement), edits, count);
+        result = error != NULL ? TORC_ETOOBIG
+                               : settings_agreement_request(driver->agreement, edits, count,
+                                                            change->after, until_ms, &change->id);
         free(edits);
     }
     if (result == TORC_OK) {
@@ -137,7 +140,8 @@ static void begin_change(struct settings_driver *driver, struct shared_change *c
         driver->pending = change;
     } else {
         answer(driver->node, change,
-               result == TORC_ENOMEM   ? "ERR out of memory"
+               error != NULL           ? error
+               : result == TORC_ENOMEM ? "ERR out of memory"
                : result == TORC_EAGAIN ? error_of(SETTINGS_UNTRIED)
                                        : error_of(SETTINGS_REFUSED));
     }

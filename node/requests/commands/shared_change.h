@@ -53,6 +53,12 @@ void shared_change_post(struct node *node, struct shared_change *change);
 /* Frees a change that was not posted. */
 void shared_change_destroy(struct shared_change *change);
 
+/* Libraries and search each have a share of the settings, so that users who may define them leave
+ * room for the administrator. Returns the error for edits that would make a share grow beyond its
+ * limit; or NULL. Such edits must set `after`, since another version may have less room. */
+const char *shared_change_check(const struct settings *settings, const struct setting_edit *edits,
+                                size_t count);
+
 /* Any thread. True if the cluster's feature level has cluster-wide settings. */
 bool settings_are_shared(const struct node *node);
 /* Any thread. True while the node has yet to join or rejoin its cluster, and so cannot tell whether
