@@ -13,7 +13,7 @@ static int parse_plan(void *state, const struct query_command *command, struct q
 {
     struct aggregate_plan *plan = state;
     const int result = aggregate_plan_init(plan, command->schema, command->analyzer, command->argv,
-                                           command->argc, error);
+                                           command->argc, command->meter, error);
     needs->options = &plan->options;
     needs->ranked = plan->adds_scores && plan->query.ranks_by_text ? &plan->query : NULL;
     return result;
@@ -46,11 +46,9 @@ static int add_hit(void *context, const struct hit *hit, const struct object *ob
 {
     struct part_run *run = context;
     struct aggregation *aggregation = &run->aggregation;
-    int result = hit_row_read(&run->row, aggregation->plan, hit, object, run->part->scope.now_ms,
-                              &aggregation->allowance);
-    result = result == TORC_OK ? aggregation_add(aggregation, run->row.cells) : result;
-    run->part->held = 2 * aggregation_memory(aggregation); /* the rows, and their encoding */
-    return result;
+    const int result = hit_row_read(&run->row, aggregation->plan, hit, object,
+                                    run->part->scope.now_ms, &aggregation->allowance);
+    return result == TORC_OK ? aggregation_add(aggregation, run->row.cells) : result;
 }
 
 static int write_part(void *state, struct query_part *part, struct buf *out, struct buf *error)
@@ -79,19 +77,11 @@ static int write_part(void *state, struct query_part *part, struct buf *out, str
     return explain_limit(result, error);
 }
 
-/* Rows take more room than their encoding, and the last steps may add groups. */
-static bool await_room(void *meter, size_t size)
-{
-    return meter_reserve(meter, size);
-}
-
 static int merge_parts(void *state, const struct query_merge *merge, struct reply_writer *reply,
                        struct buf *error)
 {
     struct aggregation aggregation;
     aggregation_init(&aggregation, state, merge->meter, AGGREGATE_BYTES_MAX);
-    aggregation.allowance.make_room = await_room;
-    aggregation.allowance.context = merge->meter;
     int result = TORC_OK;
     for (size_t i = 0; i < merge->count && result == TORC_OK; i++) {
         result = aggregation_merge(&aggregation, merge->parts[i]);

@@ -5,6 +5,7 @@
 #include "node/core/peers.h"
 #include "node/index/query/query_options.h"
 #include "node/index/results/part_messages.h"
+#include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/requests/client/late_commands.h"
 #include "node/requests/fanout/reply_merge.h"
@@ -27,8 +28,9 @@
 
 #define PART_NAME "torc.ft.part"
 #define NO_MEMORY "ERR out of memory"
-#define ROUNDS_MIN 3           /* however long each takes, before --proxy-timeout-ms counts */
-#define CATCH_UP_MS_FIRST 250u /* doubled whenever an index was behind */
+#define ROUNDS_MIN 3 /* however long each takes, before --proxy-timeout-ms counts */
+#define PARSED_BYTES_FREE (128 * 1024) /* a smaller query is not accounted for */
+#define CATCH_UP_MS_FIRST 250u         /* doubled whenever an index was behind */
 
 enum stage {
     STAGE_PAUSING,  /* until the next tick or view, after a round has failed */
@@ -59,6 +61,7 @@ struct cluster_query {
     uint64_t definition;
     void *state;
     struct query_needs needs;
+    int64_t state_bytes; /* in ACCOUNT_WORK */
 
     /* the round under way */
     enum stage stage;
@@ -129,6 +132,10 @@ static void drop_definition(struct cluster_query *query)
         query->type->deinit(query->state);
     }
     free(query->state);
+    if (query->state_bytes > 0) {
+        ledger_enter(query->join.worker->node, ACCOUNT_WORK, -query->state_bytes);
+        query->state_bytes = 0;
+    }
     schema_release(query->schema);
     query->state = NULL;
     query->schema = NULL;
@@ -177,18 +184,50 @@ static void fail(struct cluster_query *query, const char *error)
 
 /* ---- the index and the command ---- */
 
+/* The client's worker parses, whatever time that takes: the parser's limits bound it. */
+struct parse_meter {
+    struct meter meter; /* must be first */
+    struct cluster_query *query;
+    int64_t bytes_before; /* of the thread */
+};
+
+/* A short text can make a large tree, which stays as long as the query waits for its parts. */
+static bool admit_state(struct meter *meter, enum meter_need need, uint64_t coming)
+{
+    (void)need;
+    const struct parse_meter *self = (struct parse_meter *)meter;
+    struct cluster_query *query = self->query;
+    struct node *node = query->join.worker->node;
+    const int64_t bytes = allocator_thread_bytes() - self->bytes_before + (int64_t)coming;
+    const int64_t more = bytes - query->state_bytes;
+    meter->steps_left = PARSED_BYTES_FREE / METER_STEP_BYTES;
+    if (more <= PARSED_BYTES_FREE) {
+        return true;
+    }
+    const struct books books = ledger_books(node);
+    if (!budget_work_fits(&books, more) || headroom_is_used_up(node, (uint64_t)more)) {
+        return false;
+    }
+    ledger_enter(node, ACCOUNT_WORK, more);
+    query->state_bytes = bytes;
+    return true;
+}
+
 static bool parse(struct cluster_query *query, struct call *call)
 {
+    struct parse_meter meter = {
+        {PARSED_BYTES_FREE / METER_STEP_BYTES, admit_state}, query, allocator_thread_bytes()};
     const struct query_command command = {query->schema, search_analyzer(call->worker), query->argv,
-                                          query->argc};
+                                          query->argc, &meter.meter};
     query->state = command.analyzer == NULL ? NULL : calloc(1, query->type->state_size);
     buf_reset(&query->error, 0);
     const int result = query->state == NULL ? TORC_ENOMEM
                                             : query->type->parse(query->state, &command,
                                                                  &query->needs, &query->error);
     if (result != TORC_OK) {
-        result == TORC_EINVAL ? reply_with_error(query, call->reply)
-                              : reply_error(call->reply, NO_MEMORY);
+        result == TORC_EINVAL
+            ? reply_with_error(query, call->reply)
+            : reply_error(call->reply, result == TORC_ETOOBIG ? WORKING_MEMORY_ERROR : NO_MEMORY);
         return false;
     }
     const struct query_options *options = query->needs.options;

@@ -41,6 +41,7 @@ struct query_command {
     struct analyzer *analyzer; /* borrowed until return */
     const struct bytes *argv;  /* argv[1] names the index */
     size_t argc;
+    struct meter *meter; /* borrowed until return */
 };
 
 /* What the parser has found out. Zeroed at first. The pointers lead into the state. */

@@ -8,7 +8,7 @@
 #define CREDIT_FACTOR 32
 #define CREDIT_SIZE_MIN 128
 #define EXCESS_SHARE 16  /* of --memory */
-#define WORKING_SHARE 32 /* of --memory: what a document may take of the margin above MARK_FULL */
+#define WORKING_SHARE 64 /* of --memory: what a document may take of the margin above MARK_FULL */
 #define DEFINITIONS_SHARE 4 /* of --memory */
 
 uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t size)

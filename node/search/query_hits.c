@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "node/core/worker.h"
 #include "node/index/query/query.h"
+#include "node/index/results/metered_sort.h"
 #include "node/index/schema/document.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute/slot_visit.h"
@@ -177,7 +178,9 @@ static int read_key(struct walk *walk, const struct hit *hit)
     if (is_long) {
         slot_is_long(slot);
     }
+    query_work_of(part->meter)->holds_slot = true;
     const int result = read_value(walk, hit, keys, object);
+    query_work_of(part->meter)->holds_slot = false;
     is_long ? slot_unlock_long(slot) : slot_unlock(slot);
     if (is_long) {
         workers_look_again(thread->node);
@@ -185,15 +188,12 @@ static int read_key(struct walk *walk, const struct hit *hit)
     return result;
 }
 
-/* Makes room under --memory for what the visitor has written. */
-static int make_room(struct query_part *part)
+/* Between two hits no lock is held, so a helper can wait for eviction to catch up. */
+static int await_room(const struct query_part *part)
 {
-    const size_t size = buf_size(part->out) + part->held;
-    if (size < part->reserved + METER_BYTES_SMALL) {
-        return TORC_OK;
-    }
-    part->reserved = size;
-    return meter_reserve(part->meter, METER_BYTES_SMALL) ? TORC_OK : TORC_ETOOBIG;
+    const struct worker *thread = part->call->worker;
+    const bool must_wait = thread->is_helper && ledger_is_under_pressure(&thread->node->ledger);
+    return !must_wait || meter_reserve(part->meter, METER_BYTES_SMALL) ? TORC_OK : TORC_ETOOBIG;
 }
 
 /* ---- the hits ---- */
@@ -201,6 +201,12 @@ static int make_room(struct query_part *part)
 static int compare_keys(const void *a, const void *b)
 {
     return bytes_compare(((const struct hit *)a)->key, ((const struct hit *)b)->key);
+}
+
+static int compare_for_sort(const void *a, const void *b, void *context)
+{
+    (void)context;
+    return compare_keys(a, b);
 }
 
 /* The index changes between two searches, so the positions of hits prove nothing. */
@@ -229,7 +235,7 @@ static int visit_found(struct walk *walk, const struct hits *hits)
         } else if (!was_found_before(walk, hit)) {
             result = read_key(walk, hit);
         }
-        result = result == TORC_OK ? make_room(walk->part) : result;
+        result = result == TORC_OK ? await_room(walk->part) : result;
     }
     return result;
 }
@@ -319,7 +325,13 @@ static int visit_first(struct walk *walk)
         if (result != TORC_OK || walk->placed >= wanted || hits->count < asked) {
             return result;
         }
-        qsort(hits->items, hits->count, sizeof(*hits->items), compare_keys);
+        const struct metered_sort by_key = {.items = hits->items,
+                                            .count = hits->count,
+                                            .item_size = sizeof(*hits->items),
+                                            .compare = compare_for_sort};
+        if (!metered_sort(by_key, walk->part->meter)) {
+            return TORC_ETOOBIG;
+        }
         if (!query_part_enter_index(walk->part)) {
             return TORC_EAGAIN;
         }

@@ -105,7 +105,8 @@ static bool parse(struct run *run)
     const struct query_command command = {.schema = run->part.source->schema,
                                           .analyzer = search_analyzer(call->worker),
                                           .argv = call->argv + 2,
-                                          .argc = call->argc - 2};
+                                          .argc = call->argc - 2,
+                                          .meter = run->part.meter};
     run->part.schema = command.schema;
     run->state = command.analyzer == NULL ? NULL : calloc(1, run->type->state_size);
     return check(run, run->state == NULL
@@ -231,7 +232,7 @@ void torc_ft_part_command(struct call *call)
     struct run run = {.call = call,
                       .began_ms =
                           thread->is_helper ? helpers_posted_ms(thread) : clock_monotonic_ms()};
-    run.part = (struct query_part){.meter = &run.work.meter, .call = call, .out = &run.out};
+    run.part = (struct query_part){.meter = &run.work.meter, .call = call};
     const bool is_written = read_request(&run) && catalog_is_ready(call) && find_index(&run) &&
                             parse(&run) && catch_up(&run) && write_body(&run);
     query_part_leave_index(&run.part);

@@ -30,14 +30,9 @@ struct query_part {
     bool is_behind;              /* see catch_up_ms in cluster_query.h */
     struct search_index *source; /* the owner of `index`; also if is_behind */
 
-    /* The visitor sets this to the bytes that it holds besides `out`. They count for --memory. */
-    size_t held;
-
     /* for query_hits.c */
     struct call *call;
     const struct word_statistics *statistics; /* of the cluster; NULL if scores do not matter */
-    const struct buf *out;                    /* of write_part; its growth counts for --memory */
-    size_t reserved;                          /* bytes of `out` for which room was made */
     bool no_touch;                            /* CLIENT NO-TOUCH */
     bool may_wait;                            /* for a transaction that holds a slot */
 };

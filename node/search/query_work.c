@@ -24,12 +24,18 @@ static bool must_give_way(struct query_work *work, uint64_t now_ms)
 
 static bool check(struct meter *meter, enum meter_need need, uint64_t bytes)
 {
-    struct query_work *work = (struct query_work *)meter;
+    struct query_work *work = query_work_of(meter);
     struct worker *thread = work->thread;
     if (!thread->is_helper) { /* only a helper can wait for room */
         meter->steps_left =
             ledger_is_under_pressure(&thread->node->ledger) ? -1 : meter->steps_left;
         return meter->steps_left >= 0;
+    }
+    /* Eviction may need the slot or the index, so a query that has locked either must not wait. */
+    need = work->holds_slot || work->locked != NULL ? METER_STEPS : need;
+    if (thread->headroom.work.working > (int64_t)BUDGET_LARGE) {
+        /* A large buffer becomes resident as it is filled, long after it was allocated. */
+        ledger_grow(thread->node, (uint64_t)HELPER_STEPS * METER_STEP_BYTES);
     }
     const uint64_t now_ms = clock_monotonic_ms();
     const bool goes_on = now_ms < work->until_ms && !must_give_way(work, now_ms) &&

@@ -22,8 +22,14 @@ struct query_work {
     uint64_t until_ms;           /* monotonic clock */
     struct search_index *locked; /* set while the query keeps the feed from this index */
     uint64_t crowded_ms;         /* since when writes have waited for that; 0 = they do not */
+    bool holds_slot;             /* the query has locked a slot */
     bool gives_way;              /* the query was ended for those writes */
 };
+
+static inline struct query_work *query_work_of(struct meter *meter)
+{
+    return (struct query_work *)meter;
+}
 
 /* A helper must have called headroom_open, or be in a call. */
 void query_work_init(struct query_work *work, struct worker *thread, uint64_t until_ms);

@@ -13,6 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define ROW_BYTES 32      /* without its texts */
+#define DISTANCE_STEPS 16 /* to print one */
+
 /* ---- FT.SEARCH ---- */
 
 struct search_state {
@@ -58,7 +61,7 @@ static int parse_search(void *context, const struct query_command *command,
     struct search_state *state = context;
     struct search_options *options = &state->options;
     const int result = search_options_parse(options, command->schema, command->analyzer,
-                                            command->argv, command->argc, error);
+                                            command->argv, command->argc, command->meter, error);
     if (result != TORC_OK) {
         return result;
     }
@@ -115,11 +118,19 @@ static int add_named_fields(struct search_state *state, const struct hit *hit,
     for (size_t i = 0; i < state->options.return_count; i++) {
         const struct search_return *wanted = &state->options.returns[i];
         if (wanted->distance != QUERY_NO_DISTANCE) {
+            if (!meter_spend(source->meter,
+                             DISTANCE_STEPS + wanted->name.size / METER_STEP_BYTES)) {
+                return TORC_ETOOBIG;
+            }
             add_distance(state, wanted->name, hit->distances[wanted->distance]);
             continue;
         }
         buf_reset(&state->value, SIZE_MAX);
         const int result = hit_field_read(&state->fields[i], source, &state->value);
+        if (result == TORC_OK &&
+            !meter_reserve(source->meter, wanted->name.size + buf_size(&state->value))) {
+            return TORC_ETOOBIG;
+        }
         if (result == TORC_OK) {
             search_row_add_field(&state->row, wanted->name, buf_bytes(&state->value));
         } else if (result != TORC_ENOTFOUND) {
@@ -142,6 +153,9 @@ static int add_row(void *context, const struct hit *hit, const struct object *ob
                                       .now_ms = state->part->scope.now_ms,
                                       .dialect = state->options.common.dialect,
                                       .meter = state->part->meter};
+    if (!meter_reserve(source.meter, ROW_BYTES + hit->key.size + hit->sort.text.size)) {
+        return TORC_ETOOBIG;
+    }
     state->row = search_row_begin(state->out, hit);
     const int result = !state->shows_fields               ? TORC_OK
                        : state->options.return_count == 0 ? add_all_fields(state, hit, &source)

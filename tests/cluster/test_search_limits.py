@@ -159,3 +159,76 @@ def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster):
     wait_until(lambda: ok(node, "EXISTS", "doc:1") == ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0])
     assert node.resident_bytes(peak=True) <= MEMORY * 1.1
     assert node.ask("DBSIZE") > 1000
+
+
+# ---- queries ----
+
+def is_too_large(reply):
+    """The second error is for a fixed limit, which a node with more free memory reaches first."""
+    return isinstance(reply, Exception) and str(reply).startswith(("OOM", "ERR the result is too large"))
+
+
+def test_a_phrase_takes_no_more_memory_than_its_text(new_cluster):
+    cluster = filled(new_cluster)
+    node = cluster[0]
+    ok(node, "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SCHEMA", "t", "TEXT")
+    ok(node, "HSET", "doc:1", "t", "x " * 100_000 + "y")
+    assert found(node, '"' + "x " * 63 + 'y"') == ["doc:1"]
+    assert found(node, '"y ' + "x " * 63 + '"') == []
+    assert_unharmed(cluster)
+
+
+def many(count, *words):
+    """An option's count and arguments; {} stands for the number of the repeat."""
+    return (count * len(words), *(word.replace("{}", str(i)) for i in range(count) for word in words))
+
+
+TOO_LARGE = [
+    ("FT.AGGREGATE", "big", "*", "LOAD", *many(240, "@value", "AS", "v{}")),
+    ("FT.AGGREGATE", "big", "*", "LOAD", 1, "@value",
+     *(word for i in range(120) for word in ("APPLY", "@value", "AS", f"v{i}"))),
+    ("FT.AGGREGATE", "big", "*", "LOAD", 1, "@value", "GROUPBY", 0,
+     *(word for i in range(120) for word in ("REDUCE", "TOLIST", 1, "@value", "AS", f"v{i}"))),
+    ("FT.AGGREGATE", "words", "*", "APPLY", "$p", "AS", "p", "PARAMS", 2, "p", "x" * 200_000),
+    ("FT.AGGREGATE", "words", "*", "LOAD", 1, "@__key", "GROUPBY", 0,
+     *(word for name in "abc" for word in ("REDUCE", "TOLIST", 1, "@__key", "AS", name)),
+     "GROUPBY", 3, "@a", "@b", "@c"),
+    ("FT.SEARCH", "big", "*", "RETURN", *many(240, "value", "AS", "v{}")),
+    ("FT.SEARCH", "words", "*", "LIMIT", 0, 500, "RETURN", *many(1000, "t", "AS", "v{}")),
+    ("FT.SEARCH", "words", "*=>[KNN 500 @v $v AS d]", "LIMIT", 0, 500, "PARAMS", 2, "v", "12345678",
+     "RETURN", *many(1000, "d", "AS", "{}" + "x" * 500), "DIALECT", 2),
+    ("FT.SEARCH", "words", "w* " * 2000),
+    ("FT.SEARCH", "words", "w* " * 2000 + "$p " * 75, "PARAMS", 2, "p", "y" * 100_000, "DIALECT", 2),
+    ("FT.SEARCH", "words", "@v:[VECTOR_RANGE inf $v] " * 10_000, "PARAMS", 2, "v", "12345678", "DIALECT", 2),
+    ("FT.SEARCH", "json", "*", "RETURN", 1, "$[" + "0," * 400 + "0]", "DIALECT", 3),
+    ("FT.SEARCH", "json", "*", "RETURN", 3, "$[" + "1," * 400 + "1][*]", "AS", "all", "DIALECT", 3),
+]
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_query_that_multiplies_is_refused_and_costs_no_keys(new_cluster, count):
+    cluster = filled(new_cluster, count)
+    node = cluster[0]
+    ok(node, "FT.CREATE", "big", "PREFIX", 1, "big:", "SCHEMA", "t", "TAG")
+    ok(node, "FT.CREATE", "words", "PREFIX", 1, "{words}", "SCHEMA", "t", "TEXT", "v", *VECTOR)
+    ok(node, "FT.CREATE", "json", "ON", "JSON", "PREFIX", 1, "json:", "SCHEMA", "$.t", "TAG")
+    ok(node, "HSET", "big:1", "value", "x" * MEGABYTE)
+    ok(node, "JSON.SET", "json:1", "$", json.dumps(["\x01" * 40_000, [0] * 10_000]))
+    pipeline(node, (("HSET", f"{{words}}{i}", "v", "12345678", "t", " ".join(f"w{i}_{j}" for j in range(30)))
+                    for i in range(500)))
+    for number, query in enumerate(TOO_LARGE):
+        assert is_too_large(ask(cluster[number % count], *query)), str(query)[:200]
+    assert_unharmed(cluster)
+    assert ok(node, "FT.SEARCH", "big", "*")[0] == 1
+
+
+def test_a_result_that_is_too_large_gains_nothing_by_being_asked_for_again(new_cluster):
+    node = new_cluster(1, ["--memory", MEMORY])[0]
+    ok(node, "FT.CREATE", "shop", "SCHEMA", "k", "TAG")
+    pipeline(node, (("HSET", f"doc:{i}", "k", "x", "value", "x" * 20_000) for i in range(3000)))
+    assert found(node, "@k:{none}") == []
+    before = node.ask("DBSIZE")
+    for _ in range(10):
+        assert is_too_large(ask(node, "FT.SEARCH", "shop", "@k:{x}", "LIMIT", 0, 10_000))
+    assert node.ask("DBSIZE") >= before * 0.9
+    assert node.resident_bytes(peak=True) <= MEMORY * 1.1

@@ -7,8 +7,7 @@
 /* An upper bound for the bytes that RESP adds to a row or to a string, and for a printed number. */
 #define REPLY_ROW_SIZE 48u
 #define REPLY_CELL_SIZE 32u
-/* A small aggregation does not ask for room. */
-#define ROOM_AT_FIRST (64u << 10)
+#define NAMES_PER_STEP 4 /* that are compared */
 
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
                       struct meter *meter, size_t bytes_max)
@@ -16,21 +15,21 @@ void aggregation_init(struct aggregation *aggregation, const struct aggregate_pl
     *aggregation = (struct aggregation){
         .plan = plan,
         .bytes_max = bytes_max,
-        .allowance = {.meter = meter, .bytes_left = bytes_max, .room = ROOM_AT_FIRST},
+        .allowance = {.meter = meter, .bytes_left = bytes_max},
         .groups = {.grouping = &plan->collector->grouping, .allowance = &aggregation->allowance},
     };
+}
+
+static size_t held_bytes(const struct aggregation *aggregation)
+{
+    return aggregation->bytes_max - aggregation->allowance.bytes_left;
 }
 
 void aggregation_deinit(struct aggregation *aggregation)
 {
     group_table_deinit(&aggregation->groups);
     rows_deinit(&aggregation->rows, &aggregation->allowance);
-    assert(aggregation_memory(aggregation) == 0);
-}
-
-size_t aggregation_memory(const struct aggregation *aggregation)
-{
-    return aggregation->bytes_max - aggregation->allowance.bytes_left;
+    assert(held_bytes(aggregation) == 0);
 }
 
 /* For APPLY and FILTER. False if the work is refused. */
@@ -82,7 +81,7 @@ void aggregation_count_hits(struct aggregation *aggregation, uint64_t total)
 int aggregation_encode(const struct aggregation *aggregation, struct buf *out)
 {
     const struct aggregate_plan *plan = aggregation->plan;
-    if (!meter_spend(aggregation->allowance.meter, aggregation_memory(aggregation) / 64)) {
+    if (!meter_reserve(aggregation->allowance.meter, held_bytes(aggregation))) {
         return TORC_ETOOBIG;
     }
     if (plan->collector->kind == STEP_GROUP) {
@@ -187,6 +186,7 @@ struct row_walk {
     struct reply_writer *writer; /* NULL: only measure */
     size_t pairs;
     size_t size;
+    bool is_stopped; /* by the meter */
 };
 
 static void walk_pair(struct row_walk *walk, struct bytes name, const struct cell *cell)
@@ -211,7 +211,7 @@ static bool is_shown(const struct aggregate_plan *plan, struct bytes name)
 }
 
 static struct row_walk walk_row(const struct aggregate_plan *plan, const struct row *row,
-                                struct reply_writer *writer)
+                                struct meter *meter, struct reply_writer *writer)
 {
     struct row_walk walk = {.writer = writer, .size = REPLY_ROW_SIZE};
     for (uint32_t i = 0; i < plan->property_count; i++) {
@@ -221,13 +221,18 @@ static struct row_walk walk_row(const struct aggregate_plan *plan, const struct 
             walk_pair(&walk, property->name, &row->cells[property->shown]);
         }
     }
+    walk.is_stopped = !meter_spend(meter, plan->property_count + walk.size / METER_STEP_BYTES);
     if (plan->all_fields == COLUMN_NONE || row->cells[plan->all_fields].kind != CELL_LIST) {
         return walk;
     }
     struct bytes rest = row->cells[plan->all_fields].bytes;
     struct cell name;
     struct cell value;
-    while (cell_take_element(&rest, &name) && cell_take_element(&rest, &value)) {
+    while (!walk.is_stopped && cell_take_element(&rest, &name) &&
+           cell_take_element(&rest, &value)) {
+        walk.is_stopped =
+            !meter_spend(meter, cell_steps(&name) * (1 + plan->property_count / NAMES_PER_STEP) +
+                                    cell_steps(&value));
         if (name.kind == CELL_TEXT && !is_shown(plan, name.bytes)) {
             walk_pair(&walk, name.bytes, &value);
         }
@@ -241,34 +246,40 @@ static int make_room_for_reply(struct aggregation *aggregation)
     const struct aggregate_plan *plan = aggregation->plan;
     size_t size = 0;
     for (size_t i = 0; i < aggregation->rows.count; i++) {
-        const struct row_walk walk = walk_row(plan, aggregation->rows.at[i], NULL);
+        const struct row_walk walk =
+            walk_row(plan, aggregation->rows.at[i], aggregation->allowance.meter, NULL);
         size += walk.size;
         if (size > aggregation->bytes_max) {
             return TORC_EOVERLOAD;
         }
-        if (!meter_spend(aggregation->allowance.meter, plan->property_count + walk.size / 8)) {
+        if (walk.is_stopped) {
             return TORC_ETOOBIG;
         }
     }
-    return allowance_make_room(&aggregation->allowance, size);
+    return meter_reserve(aggregation->allowance.meter, size) ? 0 : TORC_ETOOBIG;
 }
 
-static void reply_row(const struct aggregate_plan *plan, const struct row *row,
+/* These two return false if the meter has refused. */
+static bool reply_row(const struct aggregate_plan *plan, const struct row *row, struct meter *meter,
                       struct reply_writer *writer)
 {
     if (writer->protocol == 3) {
         reply_map(writer, 2);
         reply_simple(writer, "extra_attributes");
     }
-    reply_map(writer, walk_row(plan, row, NULL).pairs);
-    walk_row(plan, row, writer);
+    const struct row_walk measured = walk_row(plan, row, meter, NULL);
+    reply_map(writer, measured.pairs);
+    if (measured.is_stopped || walk_row(plan, row, meter, writer).is_stopped) {
+        return false;
+    }
     if (writer->protocol == 3) {
         reply_simple(writer, "values");
         reply_array(writer, 0);
     }
+    return true;
 }
 
-static void reply_rows(const struct aggregation *aggregation, uint64_t total,
+static bool reply_rows(const struct aggregation *aggregation, uint64_t total,
                        struct reply_writer *writer)
 {
     const struct rows *rows = &aggregation->rows;
@@ -289,8 +300,11 @@ static void reply_rows(const struct aggregation *aggregation, uint64_t total,
         reply_integer(writer, (int64_t)total);
     }
     for (size_t i = 0; i < rows->count; i++) {
-        reply_row(aggregation->plan, rows->at[i], writer);
+        if (!reply_row(aggregation->plan, rows->at[i], aggregation->allowance.meter, writer)) {
+            return false;
+        }
     }
+    return true;
 }
 
 int aggregation_reply(struct aggregation *aggregation, struct reply_writer *writer)
@@ -307,10 +321,14 @@ int aggregation_reply(struct aggregation *aggregation, struct reply_writer *writ
     if (status != 0) {
         return status;
     }
+    const size_t size_before = buf_size(writer->out);
     if (plan->with_cursor) {
         reply_array(writer, 2);
     }
-    reply_rows(aggregation, plan->counted != NULL ? total : aggregation->rows.count, writer);
+    if (!reply_rows(aggregation, plan->counted != NULL ? total : aggregation->rows.count, writer)) {
+        writer->out->end = writer->out->start + size_before;
+        return TORC_ETOOBIG;
+    }
     if (plan->with_cursor) {
         reply_integer(writer, 0); /* no rows are left */
     }

@@ -32,14 +32,10 @@ struct aggregation {
     uint64_t dropped; /* rows that a SORT has not kept, but that count for the reply's total */
 };
 
-/* The plan and the work are borrowed until the deinit. The caller may then set the allowance's
- * make_room. */
+/* The plan and the work are borrowed until the deinit. */
 void aggregation_init(struct aggregation *aggregation, const struct aggregate_plan *plan,
                       struct meter *meter, size_t bytes_max);
 void aggregation_deinit(struct aggregation *aggregation);
-
-/* Bytes that the rows and groups take now. */
-size_t aggregation_memory(const struct aggregation *aggregation);
 
 /* Adds a hit's row (hit_row.h), which is borrowed until return. APPLY writes into the cells. */
 int aggregation_add(struct aggregation *aggregation, struct cell *cells) TORC_MUST_USE;

@@ -74,7 +74,8 @@ static int encode_cells(struct group_table *table, const struct cell *cells, uin
     if (size > table->allowance->bytes_left) {
         return TORC_EOVERLOAD;
     }
-    if (!meter_spend(table->allowance->meter, 2 + count + size / 64)) {
+    if (!meter_spend(table->allowance->meter, 2 + count) ||
+        !meter_reserve(table->allowance->meter, size)) {
         return TORC_ETOOBIG;
     }
     buf_reset(&table->scratch, SIZE_MAX);
@@ -350,7 +351,10 @@ static int write_list(struct group_table *table, const struct tally *tally)
         status = rows_sort(&rows, (struct row_order){&by_value, 1}, UINT64_MAX, table->allowance);
     }
     for (size_t i = 0; i < rows.count && status == 0; i++) {
-        cell_write(&table->scratch, &rows.at[i]->cells[0]);
+        status = meter_reserve(table->allowance->meter, rows.at[i]->size) ? 0 : TORC_ETOOBIG;
+        if (status == 0) {
+            cell_write(&table->scratch, &rows.at[i]->cells[0]);
+        }
     }
     rows_deinit(&rows, table->allowance);
     return status == 0 && table->scratch.failed ? TORC_ENOMEM : status;

@@ -36,8 +36,10 @@ static int read_value(struct hit_row *row, const struct load *load, const struct
             return TORC_ETOOBIG;
         }
         analyzer_fold_for_sorting(text, &row->texts);
-    } else {
+    } else if (meter_reserve(source->meter, text.size)) {
         buf_append(&row->texts, text.data, text.size);
+    } else {
+        return TORC_ETOOBIG;
     }
     return 0;
 }

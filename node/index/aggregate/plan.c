@@ -12,6 +12,7 @@
 /* A row may show one column under several names. Each name is compared with all others. */
 #define PROPERTIES_MAX AGGREGATE_COLUMNS_MAX
 #define PROPERTY_NAME_SIZE_MAX SCHEMA_ARGUMENT_SIZE_MAX
+#define PROGRAM_BYTES 32 /* at most, for each byte of an expression */
 
 static const char too_many_properties[] = "Too many properties";
 
@@ -255,6 +256,11 @@ static bool compile(struct planner *planner, size_t position, struct expression 
     planner->expressions_size += text.size;
     if (planner->expressions_size > AGGREGATE_EXPRESSIONS_SIZE_MAX) {
         return refuse(planner, position, "The expressions are too long");
+    }
+    struct meter *meter = planner->plan->options.meter;
+    if (meter != NULL && !meter_reserve(meter, text.size * PROGRAM_BYTES)) {
+        planner->status = TORC_ETOOBIG;
+        return false;
     }
     const struct expression_names names = {&planner->plan->options, find_column, planner};
     struct expression_error error = {0};
@@ -523,7 +529,7 @@ static int plan_clauses(struct planner *planner, const struct clauses *clauses)
 
 int aggregate_plan_init(struct aggregate_plan *plan, const struct schema *schema,
                         struct analyzer *analyzer, const struct bytes *argv, size_t argc,
-                        struct buf *error)
+                        struct meter *meter, struct buf *error)
 {
     assert(argc >= 3);
     *plan = (struct aggregate_plan){.schema = schema, .all_fields = COLUMN_NONE};
@@ -533,6 +539,7 @@ int aggregate_plan_init(struct aggregate_plan *plan, const struct schema *schema
         return status;
     }
     plan->options = clauses.options;
+    plan->options.meter = meter;
     plan->adds_scores = clauses.adds_scores;
     plan->with_cursor = clauses.with_cursor;
     status = query_parse(&plan->query, schema, analyzer, argv[2], &plan->options, error);

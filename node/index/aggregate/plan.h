@@ -97,12 +97,12 @@ struct aggregate_plan {
 
 /*
  * Parses a whole command, `FT.AGGREGATE index query ...`, with argc >= 3. The schema and the
- * arguments are borrowed until the deinit. Returns 0; TORC_ENOMEM; or TORC_EINVAL, and appends an
- * error reply's text to *error.
+ * arguments are borrowed until the deinit. Returns 0; TORC_ENOMEM; TORC_ETOOBIG if `meter`, which
+ * may be NULL, stops it; or TORC_EINVAL, and appends an error reply's text to *error.
  */
 int aggregate_plan_init(struct aggregate_plan *plan, const struct schema *schema,
                         struct analyzer *analyzer, const struct bytes *argv, size_t argc,
-                        struct buf *error) TORC_MUST_USE;
+                        struct meter *meter, struct buf *error) TORC_MUST_USE;
 /* Also after a failure, and for a zeroed plan. */
 void aggregate_plan_deinit(struct aggregate_plan *plan);
 

@@ -8,31 +8,15 @@
 /* Besides its own bytes, an allocation takes the allocator's rounding and a place in a table. */
 #define ALLOCATION_OVERHEAD 32u
 
-/* Room is asked for in pieces, so that small rows seldom ask. */
-#define ROOM_PIECE_SIZE (256u << 10)
-
-int allowance_make_room(struct allowance *allowance, size_t size)
-{
-    if (allowance->room < size) {
-        const size_t asked = size - allowance->room + ROOM_PIECE_SIZE;
-        if (allowance->make_room != NULL && !allowance->make_room(allowance->context, asked)) {
-            return TORC_ENOMEM;
-        }
-        allowance->room += asked;
-    }
-    allowance->room -= size;
-    return 0;
-}
-
 int allowance_allocate(struct allowance *allowance, size_t size, void **out)
 {
     if (size + ALLOCATION_OVERHEAD > allowance->bytes_left) {
         return TORC_EOVERLOAD;
     }
-    if (!meter_spend(allowance->meter, 4 + size / 64)) {
+    if (!meter_reserve(allowance->meter, size + ALLOCATION_OVERHEAD)) {
         return TORC_ETOOBIG;
     }
-    *out = allowance_make_room(allowance, size + ALLOCATION_OVERHEAD) == 0 ? malloc(size) : NULL;
+    *out = malloc(size);
     if (*out == NULL) {
         return TORC_ENOMEM;
     }
@@ -43,7 +27,6 @@ int allowance_allocate(struct allowance *allowance, size_t size, void **out)
 void allowance_free(struct allowance *allowance, void *memory, size_t size)
 {
     allowance->bytes_left += size + ALLOCATION_OVERHEAD;
-    allowance->room += size + ALLOCATION_OVERHEAD;
     free(memory);
 }
 

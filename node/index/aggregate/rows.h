@@ -24,15 +24,9 @@
 /* What an aggregation may still use. */
 struct allowance {
     struct meter *meter;
-    size_t bytes_left;
-    /* May be NULL. Asks the node for more bytes; false fails with TORC_ENOMEM. May wait. */
-    bool (*make_room)(void *context, size_t size);
-    void *context;
-    size_t room; /* bytes that were made room for and are not in use */
+    size_t bytes_left; /* of a fixed limit, which also holds on a node without --memory */
 };
 
-/* Makes room for bytes that the caller is about to allocate. They do not reduce `bytes_left`. */
-int allowance_make_room(struct allowance *allowance, size_t size) TORC_MUST_USE;
 /* The memory is not cleared. */
 int allowance_allocate(struct allowance *allowance, size_t size, void **out) TORC_MUST_USE;
 void allowance_free(struct allowance *allowance, void *memory, size_t size);

@@ -108,6 +108,9 @@ int index_tag_values(const struct index *index, size_t field, struct index_scope
                 return TORC_ETOOBIG;
             }
             if (entry_is_in_scope(index_entry(index, *postings_at(&term->entries, place)), scope)) {
+                if (!meter_reserve(meter, term_text(term).size)) {
+                    return TORC_ETOOBIG;
+                }
                 write_bytes32(out, term_text(term));
                 break;
             }

@@ -30,9 +30,9 @@ struct index {
     const struct schema *schema;
     uint64_t seed;
     struct numbering entries;
-    size_t entry_memory;   /* bytes of all struct entry */
-    size_t credit;         /* of all entries */
-    size_t large_count;    /* entries with many values */
+    size_t entry_memory;    /* bytes of all struct entry */
+    size_t credit;          /* of all entries */
+    size_t large_count;     /* entries with many values */
     struct meter *progress; /* may be NULL */
     struct pair_tree names;
     struct pair_tree expiries; /* of the entries that have an expire_at_ms */

@@ -26,8 +26,8 @@ static struct occurrences occurrences_of(struct search_plan *plan, const struct 
                                          const struct entry *entry)
 {
     const struct section *section = entry_section(entry, set->field);
-    if (section == NULL ||
-        !plan_spend(plan, set->count < section->count ? set->count : section->count)) {
+    const size_t count = section == NULL ? 1 : section->count;
+    if (!plan_spend(plan, set->count < count ? set->count : count) || section == NULL) {
         return (struct occurrences){0};
     }
     return (struct occurrences){PLAN_ITEMS(&plan->terms, uint64_t) + set->first, section->codes,
@@ -73,34 +73,79 @@ static bool has_term(struct search_plan *plan, const struct clause *clause,
 
 /* ---- phrases ---- */
 
-/* Appends the places of one word of a phrase to plan->scratch. False if the field has none. */
-static bool add_places(struct search_plan *plan, const struct clause *word, uint64_t bit,
-                       uint32_t field, const struct entry *entry)
+/* NULL if the word has no term in the field. */
+static const struct term_set *set_in_field(const struct search_plan *plan,
+                                           const struct query_node *word, uint32_t field)
 {
-    const size_t size_before = buf_size(&plan->scratch);
-    for (size_t i = 0; i < word->count; i++) {
-        const struct term_set *set = term_set_at(plan, word, i);
-        if (set->field != field) {
-            continue;
+    const struct clause *clause = &plan->clauses[word->number];
+    for (size_t i = 0; i < clause->count; i++) {
+        if (term_set_at(plan, clause, i)->field == field) {
+            return term_set_at(plan, clause, i);
         }
-        struct occurrences walk = occurrences_of(plan, set, entry);
-        for (struct phrase_place place = {.words = bit}; next_occurrence(&walk, &place.position);) {
+    }
+    return NULL;
+}
+
+/* The terms of each word of a phrase, in one field. */
+struct phrase_terms {
+    const struct term_set *sets[QUERY_PHRASE_WORDS_MAX];
+    uint32_t count;
+};
+
+static uint64_t words_with_term(struct search_plan *plan, const struct phrase_terms *phrase,
+                                uint64_t term)
+{
+    uint64_t words = 0;
+    for (uint32_t i = 0; i < phrase->count; i++) {
+        const struct term_set *set = phrase->sets[i];
+        const uint64_t *terms = PLAN_ITEMS(&plan->terms, uint64_t) + set->first;
+        const size_t at = codes_find(terms, set->count, term);
+        words |= (uint64_t)(at < set->count && terms[at] == term) << i;
+    }
+    (void)plan_spend(plan, phrase->count / 2);
+    return words;
+}
+
+/* Appends the places of one word to plan->scratch, except those that an earlier word fits too. So
+ * there are no more places than the text has words. False if the field lacks the word. */
+static bool add_places(struct search_plan *plan, const struct phrase_terms *phrase, uint32_t word,
+                       const struct entry *entry)
+{
+    struct occurrences walk = occurrences_of(plan, phrase->sets[word], entry);
+    struct phrase_place place = {0};
+    for (const uint64_t *term = NULL;
+         plan->error == 0 && next_occurrence(&walk, &place.position);) {
+        if (walk.terms != term) {
+            term = walk.terms;
+            place.words = words_with_term(plan, phrase, *term);
+        }
+        if ((uint32_t)__builtin_ctzll(place.words) < word) {
+            walk.terms++;
+            walk.term_count--;
+        } else if (plan_spend(plan, 1)) {
             plan_append(plan, &plan->scratch, &place, sizeof(place));
         }
     }
-    return buf_size(&plan->scratch) > size_before;
+    return place.words != 0 && plan->error == 0;
 }
 
 static bool has_phrase_in(struct search_plan *plan, const struct query_node *node, uint32_t field,
                           const struct entry *entry)
 {
-    buf_reset(&plan->scratch, SIZE_MAX);
-    uint64_t bit = 1;
+    struct phrase_terms phrase;
+    phrase.count = 0;
     for (const struct query_node *word = node->children; word != NULL; word = word->next) {
-        if (!add_places(plan, &plan->clauses[word->number], bit, field, entry)) {
+        const struct term_set *set = set_in_field(plan, word, field);
+        if (!plan_spend(plan, 1 + plan->clauses[word->number].count / 16) || set == NULL) {
             return false;
         }
-        bit <<= 1;
+        phrase.sets[phrase.count++] = set;
+    }
+    buf_reset(&plan->scratch, SIZE_MAX);
+    for (uint32_t word = 0; word < phrase.count; word++) {
+        if (!add_places(plan, &phrase, word, entry)) {
+            return false;
+        }
     }
     const bool found = phrase_occurs(&node->phrase, node->child_count,
                                      PLAN_ITEMS(&plan->scratch, struct phrase_place),

@@ -13,19 +13,14 @@ static int compare_places(const void *a, const void *b)
     return (x->position > y->position) - (x->position < y->position);
 }
 
-/* Leaves one place for each position, in order, and returns how many. */
-static size_t merge_places(struct phrase_place *places, size_t count)
+static void sort_places(struct phrase_place *places, size_t count)
 {
-    size_t kept = 1;
-    qsort(places, count, sizeof(*places), compare_places);
     for (size_t i = 1; i < count; i++) {
-        if (places[i].position == places[kept - 1].position) {
-            places[kept - 1].words |= places[i].words;
-        } else {
-            places[kept++] = places[i];
+        if (places[i].position < places[i - 1].position) {
+            qsort(places, count, sizeof(*places), compare_places);
+            return;
         }
     }
-    return kept;
 }
 
 /* `reach` is the most by which the last word's position may exceed the first word's. */
@@ -86,7 +81,7 @@ static bool occurs_in_any_order(const struct phrase_place *places, size_t count,
         matching.placed = 0;
         for (end = first; end < count && places[end].position - places[first].position <= reach;
              end++) {
-            if (!meter_spend(meter, 1 + placed / 8)) {
+            if (!meter_spend(meter, 1 + placed / 4)) {
                 return false;
             }
             matching.tried = 0;
@@ -102,11 +97,11 @@ bool phrase_occurs(const struct query_phrase *phrase, uint32_t word_count,
                    struct phrase_place *places, size_t count, struct meter *meter)
 {
     assert(word_count <= QUERY_PHRASE_WORDS_MAX);
-    if (!meter_spend(meter, count * SORT_STEPS)) {
+    if (!meter_spend(meter, count * (SORT_STEPS + word_count / 16))) {
         return false;
     }
     const uint64_t reach = (uint64_t)phrase->slop + word_count - 1;
-    count = merge_places(places, count);
+    sort_places(places, count);
     return phrase->in_order ? occurs_in_order(places, count, word_count, reach)
                             : occurs_in_any_order(places, count, word_count, reach, meter);
 }

@@ -13,8 +13,8 @@ struct phrase_place {
     uint64_t words;
 };
 
-/* `places` (at least one) are in any order, may repeat a position, and are overwritten. Also false
- * if `meter` refuses. */
+/* `places` (at least one) are in any order, have each position once, and are sorted in place. Also
+ * false if `meter` refuses. */
 bool phrase_occurs(const struct query_phrase *phrase, uint32_t word_count,
                    struct phrase_place *places, size_t count, struct meter *meter);
 

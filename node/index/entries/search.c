@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define PREFETCH_AHEAD 8u   /* candidates */
-#define BYTES_PER_STEP 128u /* that are copied or compared */
+#define BYTES_PER_STEP 128u /* that are compared */
 /* A filter that may pass so many entries, and a quarter of the index, is not listed for a graph. */
 #define BROAD_FILTER_MIN 10000u
 
@@ -153,6 +153,7 @@ static void find_best(struct finder *finder)
         }
         const struct found found = describe(finder, match, 0);
         if (finder->total <= limit) {
+            (void)plan_spend(plan, sizeof(found) / METER_STEP_BYTES);
             plan_append(plan, &finder->best, &found, sizeof(found));
             continue;
         }
@@ -266,7 +267,11 @@ static void copy_hits(struct finder *finder, struct hits *out)
     }
     out->total = finder->total;
     out->distance_count = distance_count;
-    if (count == 0 || !plan_spend(plan, count + size / BYTES_PER_STEP)) {
+    if (count == 0) {
+        return;
+    }
+    if (!meter_reserve(plan->meter, size)) {
+        plan_note(plan, TORC_ETOOBIG);
         return;
     }
     out->items = malloc(size);

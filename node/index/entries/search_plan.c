@@ -7,9 +7,10 @@
 #include <stdlib.h>
 
 /* In the steps of base/meter.h. */
-#define SEEK_STEPS 8u     /* finding a key in a tree or a table */
-#define SORT_STEPS 4u     /* for each item that is sorted */
-#define LISTED_PER_STEP 8 /* candidates */
+#define SEEK_STEPS 8u      /* finding a key in a tree or a table */
+#define SORT_STEPS 4u      /* for each item that is sorted */
+#define LISTED_PER_STEP 8  /* candidates */
+#define FIELDS_PER_STEP 16 /* that a word is not searched in */
 
 /* So few candidates are listed without a look at the size of the scope. */
 #define CANDIDATES_FEW 1024u
@@ -34,7 +35,7 @@ static void add_pattern(struct search_plan *plan, struct clause *clause,
                         const struct lexicon *lexicon, const struct pattern *pattern)
 {
     const struct term *term;
-    if (!plan_spend(plan, SEEK_STEPS)) {
+    if (!plan_spend(plan, SEEK_STEPS + pattern->text.size / METER_STEP_BYTES)) {
         return;
     }
     if (pattern->kind == PATTERN_EXACT) {
@@ -82,7 +83,9 @@ static void add_term_set(struct search_plan *plan, struct clause *clause, uint32
 static void find_words(struct search_plan *plan, struct clause *clause,
                        const struct query_word *word)
 {
-    for (uint32_t field = 0; field < plan->index->schema->field_count; field++) {
+    const uint32_t field_count = plan->index->schema->field_count;
+    (void)plan_spend(plan, field_count / FIELDS_PER_STEP);
+    for (uint32_t field = 0; field < field_count && plan->error == 0; field++) {
         if (!word->in_field[field]) {
             continue;
         }
@@ -362,7 +365,7 @@ static void list_postings(struct search_plan *plan, const struct postings *posti
     for (uint32_t place = 0; place < postings->count; place += POSTINGS_CHUNK) {
         const uint32_t left = postings->count - place;
         const size_t count = left < POSTINGS_CHUNK ? left : POSTINGS_CHUNK;
-        if (!plan_spend(plan, 1 + count / LISTED_PER_STEP)) {
+        if (!plan_spend(plan, 1 + count * sizeof(uint32_t) / METER_STEP_BYTES)) {
             return;
         }
         plan_append(plan, &plan->candidates, postings_at(postings, place),
@@ -418,6 +421,7 @@ static void list_scope(struct search_plan *plan)
     const struct tallies *tallies = &plan->index->tallies;
     const struct slot_set *slots = plan->scope.slots;
     unsigned first = tallies_next_slot(tallies, slots, 0);
+    (void)plan_spend(plan, TALLY_GROUP_COUNT / LISTED_PER_STEP);
     while (first < SLOT_COUNT && plan->error == 0) {
         unsigned end = first + 1;
         while (end < SLOT_COUNT && tallies_has_slot(tallies, end) && slot_set_has(slots, end)) {

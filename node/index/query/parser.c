@@ -1,6 +1,7 @@
 #include "node/index/query/parser.h"
 
 #include "base/error.h"
+#include "base/meter.h"
 #include "base/text.h"
 #include "node/index/query/arguments.h"
 
@@ -251,6 +252,10 @@ void *parser_allocate(struct parser *parser, size_t size)
     struct query_block *block = parser->query->blocks;
     if (block == NULL || size > block->size - block->used) {
         const size_t block_size = size > BLOCK_SIZE ? size : BLOCK_SIZE;
+        if (parser->options->meter != NULL && !meter_reserve(parser->options->meter, block_size)) {
+            parser_stop(parser, TORC_ETOOBIG);
+            return NULL;
+        }
         block = malloc(sizeof *block + block_size);
         if (block == NULL) {
             parser_stop(parser, TORC_ENOMEM);

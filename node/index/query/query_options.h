@@ -19,6 +19,7 @@
 #define QUERY_FILTERS_MAX 16u
 
 struct language;
+struct meter;
 
 struct query_filter {
     bool is_geo;
@@ -37,6 +38,7 @@ struct query_options {
     const struct bytes *parameters; /* name, value, name, value ... */
     uint32_t parameter_count;       /* of pairs */
     struct bytes scorer;            /* empty: the default */
+    struct meter *meter; /* gets the bytes of the tree; may be NULL. Only while parsing */
 
     /* Only FT.SEARCH has the rest. query_parse() makes them part of the tree. */
     bool has_slop;

@@ -56,12 +56,12 @@ struct search_options {
 /*
  * Parses a whole command, `FT.SEARCH index query ...`, with argc >= 3. The caller ends *options
  * with search_options_deinit. The arguments are borrowed until then, the rest until return. Returns
- * 0; TORC_ENOMEM; or TORC_EINVAL, and appends the whole text of an error reply to *error.
- * After a failure *options is zeroed.
+ * 0; TORC_ENOMEM; TORC_ETOOBIG if `meter`, which may be NULL, stops it; or TORC_EINVAL, and appends
+ * the whole text of an error reply to *error. After a failure *options is zeroed.
  */
 int search_options_parse(struct search_options *options, const struct schema *schema,
                          struct analyzer *analyzer, const struct bytes *argv, size_t argc,
-                         struct buf *error) TORC_MUST_USE;
+                         struct meter *meter, struct buf *error) TORC_MUST_USE;
 /* Also for zeroed options. */
 void search_options_deinit(struct search_options *options);
 

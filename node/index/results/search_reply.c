@@ -1,13 +1,11 @@
 #include "node/index/results/search_reply.h"
 
 #include "base/error.h"
+#include "node/index/results/metered_sort.h"
 #include "node/index/results/search_rows.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>
-
-#define STEP_BYTES 32     /* of a part: so many are decoded and copied in one step of work */
-#define STEPS_PER_SORT 16 /* of one item */
 
 struct hit_order search_hit_order(const struct search_options *options)
 {
@@ -122,48 +120,57 @@ static int compare_rows(const void *a, const void *b, void *order)
                        &((const struct search_row *)b)->hit);
 }
 
-static int compare_nearness(const void *a, const void *b)
+static int compare_nearness(const void *a, const void *b, void *context)
 {
+    (void)context;
     return hit_compare_nearness(&((const struct search_row *)a)->hit,
                                 &((const struct search_row *)b)->hit);
 }
 
-/* Sorts the rows. For a KNN query, only the k nearest of all nodes are hits. */
-static struct page choose_page(const struct search_options *options, struct search_row *rows,
-                               size_t count, uint64_t total)
+/* Sorts the rows. For a KNN query, only the k nearest of all nodes are hits. False if the meter has
+ * refused. */
+static bool choose_page(struct page *page, struct metered_sort rows, struct meter *meter)
 {
-    if (options->query.has_knn && count > options->query.knn.k) {
-        qsort(rows, count, sizeof(*rows), compare_nearness);
-        count = options->query.knn.k;
+    const struct search_options *options = page->options;
+    if (options->query.has_knn && rows.count > options->query.knn.k) {
+        rows.compare = compare_nearness;
+        if (!metered_sort(rows, meter)) {
+            return false;
+        }
+        rows.count = options->query.knn.k;
     }
-    struct page page = {.options = options, .total = options->query.has_knn ? count : total};
-    if (count > options->offset) {
-        struct hit_order order = search_hit_order(options);
-        qsort_r(rows, count, sizeof(*rows), compare_rows, &order);
-        count -= options->offset;
-        page.rows = rows + options->offset;
-        page.count = count < options->limit ? count : options->limit;
+    page->total = options->query.has_knn ? rows.count : page->total;
+    if (rows.count <= options->offset) {
+        return true;
     }
-    return page;
+    struct hit_order order = search_hit_order(options);
+    rows.compare = compare_rows;
+    rows.context = &order;
+    page->rows = (struct search_row *)rows.items + options->offset;
+    page->count = rows.count - options->offset < options->limit ? rows.count - options->offset
+                                                                : options->limit;
+    return metered_sort(rows, meter);
 }
 
 int search_reply(const struct search_options *options, const struct bytes *parts, size_t part_count,
                  struct meter *meter, struct reply_writer *reply)
 {
     struct buf rows = {0};
-    uint64_t total = 0;
+    struct page page = {.options = options};
+    size_t size = 0;
     int result = TORC_OK;
     for (size_t i = 0; i < part_count && result == TORC_OK; i++) {
-        result = meter_spend(meter, parts[i].size / STEP_BYTES)
-                     ? search_rows_decode(parts[i], &rows, &total)
-                     : TORC_ETOOBIG;
+        size += parts[i].size;
+        result = search_rows_decode(parts[i], meter, &rows, &page.total);
     }
-    const size_t count = buf_size(&rows) / sizeof(struct search_row);
-    if (result == TORC_OK && !meter_spend(meter, count * STEPS_PER_SORT)) {
+    const struct metered_sort sort = {.items = buf_head(&rows),
+                                      .count = buf_size(&rows) / sizeof(struct search_row),
+                                      .item_size = sizeof(struct search_row),
+                                      .text_bytes = size};
+    if (result == TORC_OK && !choose_page(&page, sort, meter)) {
         result = TORC_ETOOBIG;
     }
     if (result == TORC_OK) {
-        const struct page page = choose_page(options, (void *)buf_head(&rows), count, total);
         reply->protocol == 3 ? reply_resp3(&page, reply) : reply_resp2(&page, reply);
     }
     buf_deinit(&rows);
@@ -172,8 +179,9 @@ int search_reply(const struct search_options *options, const struct bytes *parts
 
 /* ---- FT.TAGVALS ---- */
 
-static int compare_tags(const void *a, const void *b)
+static int compare_tags(const void *a, const void *b, void *context)
 {
+    (void)context;
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
@@ -184,7 +192,7 @@ static int decode_tags(struct bytes part, struct meter *meter, struct buf *tags)
     while (reader_left(&reader) > 0) {
         const struct bytes tag = read_bytes32(&reader, UINT32_MAX);
         buf_append(tags, &tag, sizeof(tag));
-        if (!meter_spend(meter, STEPS_PER_SORT + tag.size / STEP_BYTES)) {
+        if (!meter_spend(meter, 1)) {
             return TORC_ETOOBIG;
         }
     }
@@ -194,9 +202,6 @@ static int decode_tags(struct bytes part, struct meter *meter, struct buf *tags)
 static void reply_distinct(struct bytes *tags, size_t count, struct reply_writer *reply)
 {
     size_t distinct = 0;
-    if (count > 0) {
-        qsort(tags, count, sizeof(*tags), compare_tags);
-    }
     for (size_t i = 0; i < count; i++) {
         if (distinct == 0 || !bytes_equal(tags[i], tags[distinct - 1])) {
             tags[distinct++] = tags[i];
@@ -212,12 +217,19 @@ int tag_values_reply(const struct bytes *parts, size_t part_count, struct meter 
                      struct reply_writer *reply)
 {
     struct buf tags = {0};
+    struct metered_sort sort = {.item_size = sizeof(struct bytes), .compare = compare_tags};
     int result = TORC_OK;
     for (size_t i = 0; i < part_count && result == TORC_OK; i++) {
+        sort.text_bytes += parts[i].size;
         result = decode_tags(parts[i], meter, &tags);
     }
+    sort.items = buf_head(&tags);
+    sort.count = buf_size(&tags) / sizeof(struct bytes);
+    if (result == TORC_OK && !metered_sort(sort, meter)) {
+        result = TORC_ETOOBIG;
+    }
     if (result == TORC_OK) {
-        reply_distinct((void *)buf_head(&tags), buf_size(&tags) / sizeof(struct bytes), reply);
+        reply_distinct(sort.items, sort.count, reply);
     }
     buf_deinit(&tags);
     return result;

@@ -81,12 +81,16 @@ static struct search_row read_row(struct reader *reader)
     return row;
 }
 
-int search_rows_decode(struct bytes part, struct buf *rows, uint64_t *total)
+int search_rows_decode(struct bytes part, struct meter *meter, struct buf *rows, uint64_t *total)
 {
     struct reader reader;
     reader_init(&reader, part);
     while (reader_left(&reader) > sizeof(uint64_t) && !rows->failed) {
         const struct search_row row = read_row(&reader);
+        if (!meter_spend(meter,
+                         sizeof(row) / METER_STEP_BYTES + (reader.failed ? 0 : row.field_count))) {
+            return TORC_ETOOBIG;
+        }
         buf_append(rows, &row, sizeof(row));
     }
     const uint64_t matches = read_u64(&reader);

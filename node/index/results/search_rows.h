@@ -8,6 +8,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/codec.h"
+#include "base/meter.h"
 #include "node/index/entries/hits.h"
 
 #include <stdbool.h>
@@ -35,7 +36,8 @@ struct search_row {
 };
 
 /* Appends a `struct search_row` for each row of the part, and adds its matches to *total. 0,
- * TORC_ECORRUPT or TORC_ENOMEM. */
-int search_rows_decode(struct bytes part, struct buf *rows, uint64_t *total) TORC_MUST_USE;
+ * TORC_ECORRUPT, TORC_ENOMEM, or TORC_ETOOBIG if the meter stops it. */
+int search_rows_decode(struct bytes part, struct meter *meter, struct buf *rows,
+                       uint64_t *total) TORC_MUST_USE;
 
 #endif

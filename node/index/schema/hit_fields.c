@@ -10,7 +10,6 @@
 #include <stdio.h>
 
 #define DIALECT_WITH_ARRAYS 3
-#define COPIED_BYTES_PER_STEP 128
 #define SCANNED_FIELDS 64 /* in one call of hash_scan_fields */
 
 int hit_field_init(struct hit_field *field, const struct schema *schema, struct bytes name,
@@ -43,7 +42,7 @@ void hit_field_deinit(struct hit_field *field)
 
 static bool spend_on_copy(const struct hit_source *source, size_t size)
 {
-    return meter_spend(source->meter, 1 + size / COPIED_BYTES_PER_STEP);
+    return meter_spend(source->meter, 1) && meter_reserve(source->meter, size);
 }
 
 static int append_text(const struct hit_source *source, struct bytes text, struct buf *out)
@@ -57,6 +56,23 @@ static int append_text(const struct hit_source *source, struct bytes text, struc
 
 /* ---- JSON ---- */
 
+struct json_copy {
+    struct json_writer writer;
+    struct meter *meter;
+    struct buf *out;
+};
+
+/* A text may be several times as long as its value, so it is paid for as it comes. */
+static void append_chunk(void *context, struct bytes text)
+{
+    struct json_copy *copy = context;
+    if (copy->writer.size_max > 0 && meter_spend(copy->meter, text.size / METER_STEP_BYTES)) {
+        buf_append(copy->out, text.data, text.size);
+    } else {
+        copy->writer.size_max = 0;
+    }
+}
+
 /* With DIALECT_WITH_ARRAYS the values are wrapped in an array. Otherwise there is one value. */
 static int append_json(const struct hit_source *source, const struct json_value *values,
                        size_t count, struct buf *out)
@@ -65,25 +81,29 @@ static int append_json(const struct hit_source *source, const struct json_value 
     for (size_t i = 0; i < count; i++) {
         size += json_size(values[i]);
     }
-    if (size > HIT_FIELD_SIZE_MAX || !meter_spend(source->meter, count + size / JSON_STEP_BYTES)) {
+    if (size > HIT_FIELD_SIZE_MAX || !meter_spend(source->meter, count) ||
+        !meter_reserve(source->meter, size)) {
         return TORC_ETOOBIG;
     }
     const size_t size_before = buf_size(out);
-    struct json_writer writer;
-    json_writer_init(&writer, json_sink_to_buf, out);
-    writer.size_max = HIT_FIELD_SIZE_MAX;
+    struct json_copy copy;
+    struct json_writer *writer = &copy.writer;
+    copy.meter = source->meter;
+    copy.out = out;
+    json_writer_init(writer, append_chunk, &copy);
+    writer->size_max = HIT_FIELD_SIZE_MAX;
     if (source->dialect < DIALECT_WITH_ARRAYS) {
-        json_write(&writer, values[0]);
+        json_write(writer, values[0]);
     } else {
-        json_write_open(&writer, JSON_ARRAY);
+        json_write_open(writer, JSON_ARRAY);
         for (size_t i = 0; i < count; i++) {
-            json_write_child(&writer, i == 0, (struct bytes){NULL, 0});
-            json_write(&writer, values[i]);
+            json_write_child(writer, i == 0, (struct bytes){NULL, 0});
+            json_write(writer, values[i]);
         }
-        json_write_close(&writer, JSON_ARRAY, false);
+        json_write_close(writer, JSON_ARRAY, false);
     }
-    json_writer_flush(&writer);
-    if (out->failed || json_writer_size(&writer) > HIT_FIELD_SIZE_MAX) {
+    json_writer_flush(writer);
+    if (out->failed || json_writer_size(writer) > writer->size_max) {
         out->end = out->start + size_before;
         return out->failed ? TORC_ENOMEM : TORC_ETOOBIG;
     }
@@ -156,7 +176,8 @@ static int visit_json(const struct hit_source *source, member_visitor *visit, vo
 {
     const struct json_value root = json_root(source->object);
     struct buf text = {0};
-    const int status = append_json(source, &root, 1, &text);
+    int status = append_json(source, &root, 1, &text);
+    status = status == 0 && !spend_on_copy(source, buf_size(&text)) ? TORC_ETOOBIG : status;
     if (status == 0) {
         visit(context, BYTES_LITERAL("$"), buf_bytes(&text));
     }
@@ -191,7 +212,8 @@ struct hash_walk {
 static void visit_if_live(void *context, const struct hash_field *field)
 {
     struct hash_walk *walk = context;
-    walk->is_refused = !spend_on_copy(walk->source, field->name.size + field->value.size);
+    walk->is_refused =
+        walk->is_refused || !spend_on_copy(walk->source, field->name.size + field->value.size);
     if (!walk->is_refused && !object_expired_at(field->expire_at_ms, walk->source->now_ms)) {
         walk->visit(walk->context, field->name, field->value);
     }

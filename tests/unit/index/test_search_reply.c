@@ -1,4 +1,5 @@
 /* The parts of the nodes merge into one reply, however the keys are divided among them. */
+#include "node/index/results/metered_sort.h"
 #include "node/index/results/search_reply.h"
 
 #include "base/error.h"
@@ -186,6 +187,33 @@ START_TEST(parts_must_cover_each_slot_once)
 }
 END_TEST
 
+static int count_comparison(const void *a, const void *b, void *comparisons)
+{
+    ++*(size_t *)comparisons;
+    return *(const int *)a - *(const int *)b;
+}
+
+START_TEST(a_sort_compares_nothing_once_its_meter_has_refused)
+{
+    static int items[1000];
+    size_t comparisons = 0;
+    for (size_t i = 0; i < 1000; i++) {
+        items[i] = (int)(i * 7 % 1000);
+    }
+    const struct metered_sort sort = {.items = items,
+                                      .count = 1000,
+                                      .item_size = sizeof(*items),
+                                      .compare = count_comparison,
+                                      .context = &comparisons};
+    ck_assert(!metered_sort(sort, &(struct meter){.steps_left = 100}));
+    ck_assert_uint_eq(comparisons, 100);
+    ck_assert(metered_sort(sort, &METER_UNLIMITED));
+    for (int i = 0; i < 1000; i++) {
+        ck_assert_int_eq(items[i], i);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("search_reply");
@@ -197,6 +225,7 @@ int main(void)
     tcase_add_test(tests, a_bad_part_or_a_lack_of_time_writes_nothing);
     tcase_add_test(tests, each_tag_comes_once);
     tcase_add_test(tests, parts_must_cover_each_slot_once);
+    tcase_add_test(tests, a_sort_compares_nothing_once_its_meter_has_refused);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

@@ -118,7 +118,7 @@ static int run(const char *arguments)
     struct aggregate_plan plan;
     buf_reset(&out, 0);
     allocations_left = setting.allocations;
-    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, &out);
+    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, NULL, &out);
     status = status == 0 ? run_plan(&plan) : status;
     allocations_left = SIZE_MAX;
     aggregate_plan_deinit(&plan);
