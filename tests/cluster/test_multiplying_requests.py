@@ -167,7 +167,8 @@ class Stage:
     def measure(self, given, way):
         """Sends the input. Returns the start of its reply, and what it has cost the nodes."""
         for node in self.nodes:
-            assert node.kept_raw().command("CONFIG", "RESETSTAT") == b"OK"
+            # Pages that earlier inputs have freed would count towards the peak of this one.
+            run(node.kept_raw(), [["CONFIG", "RESETSTAT"], ["MEMORY", "PURGE"]])
             pathlib.Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
         _, tasks_before = self.figures()
         port = self.stranger.sentinel_port if given.words[0] == b"SENTINEL" else self.stranger.port
