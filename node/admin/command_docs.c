@@ -255,7 +255,7 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
     }
 }
 
-#define REPLY_MIB_MAX 4u /* many times the whole table */
+#define REPLY_MIB_MAX 2u /* several times the whole table */
 
 /* Counts the reply from `mark` on. False: the meter has stopped the call. */
 static bool spend_reply(struct call *call, size_t mark)
