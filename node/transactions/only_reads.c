@@ -15,6 +15,13 @@ static const struct command *find(const struct command_table *table, const struc
     return command != NULL && command_arity_ok(command, argc) ? command : NULL;
 }
 
+/* torc.eval.local and torc.fcall.local, whose handlers are in a higher layer. */
+static bool is_script_without_keys(const struct command *command)
+{
+    return command->group == GROUP_SCRIPTING && command->route == ROUTE_LOCAL &&
+           (command->flags & COMMAND_INTERNAL) != 0 && (command->flags & COMMAND_LONG) != 0;
+}
+
 /* torc.batch.read may also publish, or load a script. */
 static bool batch_only_reads(const struct command_table *table, const struct bytes *argv,
                              size_t argc)
@@ -47,8 +54,7 @@ bool arguments_only_read(const struct command_table *table, const struct bytes *
     if (command == NULL) {
         return false;
     }
-    if (command->handler == torc_eval_local_command ||
-        command->handler == torc_fcall_local_command) {
+    if (is_script_without_keys(command)) {
         return bytes_equal(argv[WRAPPED_AT], BYTES_LITERAL("1"));
     }
     return (command->flags & COMMAND_READONLY) != 0 &&
