@@ -276,6 +276,21 @@ static void note_dropped(struct definitions *definitions, unsigned database, str
     }
 }
 
+static bool may_list_any(const redisReply *list)
+{
+    return list->type != REDIS_REPLY_ARRAY || list->elements > 0;
+}
+
+static int find_libraries(struct definitions *definitions, struct link *link)
+{
+    redisReply *libraries = NULL;
+    link_put_words(link, "FUNCTION LIST", BYTES_LITERAL(""));
+    const int result = link_next(link, &libraries);
+    definitions->flush_deletes = result == TORC_OK && may_list_any(libraries);
+    torc_reply_free(libraries);
+    return result;
+}
+
 /* Goes through the databases until the cluster has no more. */
 static int find_dropped(struct definitions *definitions, struct link *link)
 {
@@ -290,6 +305,7 @@ static int find_dropped(struct definitions *definitions, struct link *link)
         result = link_next(link, &selected);
         result = result == TORC_OK ? link_next(link, &names) : result;
         goes_on = result == TORC_OK && !reply_is_error(selected, "ERR");
+        definitions->flush_deletes = definitions->flush_deletes || (goes_on && may_list_any(names));
         if (goes_on && (selected->type == REDIS_REPLY_ERROR || names->type != REDIS_REPLY_ARRAY)) {
             buf_append_format(&definitions->dropped,
                               "warning: --flush drops all indexes, and %s does not list those from "
@@ -316,35 +332,12 @@ int definitions_plan(struct definitions *definitions, struct link *link, enum ta
     if (result != TORC_OK || state != TARGET_FLUSHED) {
         return result;
     }
-    result = find_dropped(definitions, link);
+    result = find_libraries(definitions, link);
+    result = result == TORC_OK ? find_dropped(definitions, link) : result;
     for (struct definition *each = definitions->first; each != NULL; each = each->next) {
         if (each->is.kind == RDB_DEFINITION_INDEX && each->state == PRESENT) {
             each->state = TO_ADD; /* the flush drops it too */
         }
-    }
-    return result;
-}
-
-/* A node checks permissions before arguments. These requests would change nothing in any case. */
-int definitions_check_rights(const struct definitions *definitions, struct link *link)
-{
-    static const struct {
-        enum rdb_definition_kind kind;
-        const char *name, *words;
-    } probes[] = {{RDB_DEFINITION_INDEX, "FT.CREATE", "FT.CREATE ? ? ? ?"},
-                  {RDB_DEFINITION_ALIAS, "FT.ALIASADD", "FT.ALIASADD ? ?"}};
-    int result = TORC_OK;
-    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]) && result == TORC_OK; i++) {
-        redisReply *reply = NULL;
-        if (definitions_to_add(definitions, probes[i].kind) == 0) {
-            continue;
-        }
-        link_put_words(link, probes[i].words, BYTES_LITERAL("\1probe"));
-        result = link_next(link, &reply);
-        if (result == TORC_OK && reply_is_error(reply, "NOPERM")) {
-            result = link_fail_reply(link, probes[i].name, reply);
-        }
-        torc_reply_free(reply);
     }
     return result;
 }
@@ -463,6 +456,49 @@ int definitions_restore(struct definitions *definitions, struct link *link)
         }
     }
     buf_deinit(&argv);
+    return result;
+}
+
+static bool needs_alter(const struct definitions *definitions)
+{
+    bool needs = false;
+    for (const struct definition *each = definitions->first; each != NULL; each = each->next) {
+        if (each->is.kind == RDB_DEFINITION_INDEX && each->state == TO_ADD) {
+            struct reader arguments = rdb_index_arguments(&each->is);
+            (void)rdb_index_next_group(&arguments, NULL);
+            put_fields(&arguments, NULL);
+            needs = needs || reader_left(&arguments) > 0;
+        }
+    }
+    return needs;
+}
+
+/* A node checks permissions before arguments. These requests would change nothing in any case. */
+int definitions_check_rights(const struct definitions *definitions, struct link *link)
+{
+    const struct {
+        bool is_needed;
+        const char *name, *words;
+    } probes[] = {
+        {count_of(definitions, RDB_DEFINITION_GROUP, TO_ADD) > 0, "TORC.GROUP ADD",
+         "TORC.GROUP ADD ? ?"},
+        {count_of(definitions, RDB_DEFINITION_INDEX, TO_ADD) > 0, "FT.CREATE", "FT.CREATE ? ? ? ?"},
+        {needs_alter(definitions), "FT.ALTER", "FT.ALTER ? ? ? ? ?"},
+        {count_of(definitions, RDB_DEFINITION_ALIAS, TO_ADD) > 0, "FT.ALIASADD",
+         "FT.ALIASADD ? ?"}};
+    int result = TORC_OK;
+    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]) && result == TORC_OK; i++) {
+        redisReply *reply = NULL;
+        if (!probes[i].is_needed) {
+            continue;
+        }
+        link_put_words(link, probes[i].words, BYTES_LITERAL("\1probe"));
+        result = link_next(link, &reply);
+        if (result == TORC_OK && reply_is_error(reply, "NOPERM")) {
+            result = link_fail_reply(link, probes[i].name, reply);
+        }
+        torc_reply_free(reply);
+    }
     return result;
 }
 

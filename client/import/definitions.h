@@ -25,6 +25,7 @@ struct definitions {
     struct definition *first, *last; /* owned */
     size_t count, size;              /* of that list; in bytes of the file */
     struct buf dropped;              /* a line for each index that a flush would not bring back */
+    bool flush_deletes;              /* the cluster has indexes or functions, or does not tell */
 };
 
 void definitions_init(struct definitions *definitions, struct job *job, const struct view *view);
@@ -40,7 +41,7 @@ enum target_state { TARGET_FLUSHED, TARGET_WITHOUT_KEYS, TARGET_WITH_KEYS };
 /* Compares the definitions with the cluster's. `link` goes to any node. */
 int definitions_plan(struct definitions *definitions, struct link *link,
                      enum target_state state) TORC_MUST_USE;
-/* Fails if the user may not create again the indexes and aliases that a flush drops. */
+/* Fails if the user may not add all the definitions. */
 int definitions_check_rights(const struct definitions *definitions,
                              struct link *link) TORC_MUST_USE;
 /* A definition that the cluster refuses is left out. Fails only if a later attempt may work. */

@@ -17,6 +17,7 @@
 #define CAUGHT_UP_MS 1000 /* a lag below this is short enough to pause the source */
 #define COPY_ATTEMPTS 3
 #define RESTORE_COPIES 3 /* of a value at its node: the request, its translation, and the value */
+#define FLUSH_BY_HAND "to import anyway, send FLUSHALL and FUNCTION FLUSH first"
 
 struct import {
     struct transfer transfer;
@@ -244,24 +245,24 @@ static int check_rights(struct import *import)
     return result;
 }
 
-/* Refuses to delete the cluster's keys for an import that cannot replace them. Otherwise asks the
- * operator. */
+/* Refuses to delete the cluster's keys, functions and indexes for an import that cannot replace
+ * them. Otherwise asks the operator. */
 static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
     const bool fits = (double)import->plan.memory_bytes <= import->memory.empty_bytes &&
                       largest_value_fits(import);
     char question[128];
-    if (!plan_has_keys(import) || !fits) {
+    if ((keys > 0 && !plan_has_keys(import)) || !fits) {
         return session_refuse(
             EXIT_BAD_SOURCE,
             "the source %s, so --flush keeps the cluster's %" PRIu64
-            " keys and nothing is changed; to import anyway, send FLUSHALL first",
+            " keys and nothing is changed; " FLUSH_BY_HAND,
             fits ? "has no keys to copy" : "needs more memory than the cluster has", keys);
     }
     if (check_rights(import) != TORC_OK) {
         return session_refuse(transfer_fail(transfer, EXIT_REFUSED),
-                              "nothing is changed; to import anyway, send FLUSHALL first");
+                              "nothing is changed; " FLUSH_BY_HAND);
     }
     (void)snprintf(question, sizeof(question),
                    "Delete all %" PRIu64 " keys, and all functions and indexes of the cluster?",
@@ -302,8 +303,10 @@ static enum exit_code confirm_plan(struct import *import, uint64_t *keys)
                               "delete those keys at the source, or use --follow");
     }
     if (import->replays || import->request->flush) {
-        const enum exit_code code = refuse_if_in_use(import, keys);
-        return code == EXIT_WELL && *keys > 0 ? confirm_flush(import, *keys) : code;
+        enum exit_code code = refuse_if_in_use(import, keys);
+        const bool deletes = *keys > 0 || import->definitions.flush_deletes;
+        code = code == EXIT_WELL && deletes ? refuse_if_mute(transfer->session) : code;
+        return code == EXIT_WELL && deletes ? confirm_flush(import, *keys) : code;
     }
     if ((double)import->plan.memory_bytes > import->memory.free_bytes &&
         target_count_keys(transfer->target, keys) != TORC_OK) {

@@ -9,7 +9,7 @@ import pytest
 from everything import FLAGS, GROUPS, INDEXES, ask, contents, fill
 from persisted import ok
 from released import each_of, from_level, of_levels, released
-from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, WELL, address, run, run_at, well
+from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, USAGE, WELL, address, run, run_at, well
 from server_dumps import LATER_MS
 from torc_cluster import ROOT, Cluster, Raw, running_server, wait_until
 
@@ -117,19 +117,28 @@ def test_what_exists_and_differs_is_named_and_kept(backup, one):
 def test_a_flush_for_another_server_names_the_indexes_that_it_drops(one):
     with one[0].raw() as raw:
         ask(raw, "SELECT 15", ("FT.CREATE", "late\x1b", "SCHEMA", "a", "TAG"))
-        for options in (["--dry-run"], []):
+        for option, left in (("--dry-run", 1), ("--yes", 0)):
             code, _, err = run(one, "import", ROOT / "tests/fuzz/corpus/file/valkey-9.1.rdb", "--flush",
-                               *options)
+                               option)
             assert code == WELL and "--flush drops the index 'late\\x1b' in database 15, and the" in err
-            assert len(ask(raw, "FT._LIST")) == len(options)
+            assert len(ask(raw, "FT._LIST")) == left
 
 
-def test_no_flush_for_a_user_who_may_not_create_the_indexes_again(backup, one):
-    with one[0].raw() as raw:
-        ask(raw, "SET a 1", "FT.CREATE own SCHEMA a TAG", "ACL SETUSER ann on >word ~* &* +@all -ft.create")
-        code, _, err = run_at(f"redis://ann:word@{address(one[0])}", "import", backup[0], "--flush", "--yes")
-        assert code == REFUSED and "refuses FT.CREATE: NOPERM" in err
-        assert (ask(raw, "DBSIZE"), ask(raw, "FT._LIST")) == (1, [b"own"])
+@pytest.mark.parametrize("make, look", [
+    (("SET", "a", 1), ("KEYS", "*")), (("FT.CREATE", "own", "SCHEMA", "a", "TAG"), ("FT._LIST",)),
+    (("FUNCTION", "LOAD", "#!lua name=own\nredis.register_function('f', function() end)"),
+     ("FUNCTION", "LIST"))], ids=["key", "index", "function"])
+def test_no_flush_unasked_or_for_a_user_who_may_not_add_the_definitions(one, tmp_path, make, look):
+    path = rdb(tmp_path, group(b"jobs", b"job:") + index(b"i SCHEMA", b"a TAG", b"sortable TAG") +
+               aux(b"torc-alias", b"\0\0" + sized(b"a") + b"i") + KEY)
+    ok(one[0], *make)
+    before = ok(one[0], *look)
+    assert run(one, "import", path, "--flush")[0] == USAGE  # nobody to ask
+    for command in ("TORC.GROUP ADD", "FT.CREATE", "FT.ALTER", "FT.ALIASADD"):
+        ok(one[0], *"ACL SETUSER ann on >word ~* &* +@all".split(), "-" + command.replace(" ", "|"))
+        code, _, err = run_at(f"redis://ann:word@{address(one[0])}", "import", path, "--flush", "--yes")
+        assert code == REFUSED and f"refuses {command}: NOPERM" in err
+    assert ok(one[0], *look) == before != []
 
 
 def test_a_group_for_the_rest_moves_no_keys_that_the_cluster_has(one, new_cluster, tmp_path):
