@@ -56,7 +56,8 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
     } else if (payload_size > (uint64_t)REQUEST_BULK_SIZE_MAX) {
         tally_leave_out(pass->tally, key->value_kind, LOAD_TOO_LONG, place);
     } else if (pass->planning) {
-        tally_add_planned(pass->tally, key);
+        const uint16_t slot = key_groups_slot(pass->definitions->groups, key->name);
+        pass->slot_bytes[slot] += tally_add_planned(pass->tally, key);
         if (pass->hints != NULL) {
             group_hints_add(pass->hints, pass->definitions->groups, key);
         }

@@ -12,7 +12,7 @@
 #define PACKED_MEMBERS_MAX 128
 #define PACKED_MEAN_SIZE_MAX 48
 
-void tally_add_planned(struct tally *tally, const struct rdb_record *key)
+uint64_t tally_add_planned(struct tally *tally, const struct rdb_record *key)
 {
     static const uint64_t member_costs[RDB_KIND_COUNT] = {
         [RDB_KIND_LIST] = PACKED_MEMBER_COST,
@@ -29,9 +29,11 @@ void tally_add_planned(struct tally *tally, const struct rdb_record *key)
     tally->largest_bytes =
         key->expanded > tally->largest_bytes ? key->expanded : tally->largest_bytes;
     tally->data_bytes += key->expanded;
-    tally->memory_bytes += KEY_COST + key->expanded + key->members * member_cost +
+    const uint64_t bytes = KEY_COST + key->expanded + key->members * member_cost +
                            (key->expire_at_ms != 0 ? EXPIRY_COST : 0) +
                            (key->value_kind != RDB_KIND_STRING ? CONTAINER_COST : 0);
+    tally->memory_bytes += bytes;
+    return bytes;
 }
 
 void tally_add_reason(struct tally *tally, const char *reason, struct tally_place place)

@@ -38,8 +38,8 @@ struct tally_place {
     struct bytes key; /* data is NULL for a library or module data */
 };
 
-/* Counts a key as taken, with the memory that it will need. */
-void tally_add_planned(struct tally *tally, const struct rdb_record *key);
+/* Counts a key as taken, with the memory that it will need. Returns that memory. */
+uint64_t tally_add_planned(struct tally *tally, const struct rdb_record *key);
 void tally_leave_out(struct tally *tally, enum rdb_kind kind, const char *reason,
                      struct tally_place place);
 /* Records a reason without counting a value as left out. */

@@ -90,17 +90,19 @@ static void show_progress(struct transfer *transfer)
     }
 }
 
-/* The part of all slots of which the node has a copy. */
-static double share_of_node(const struct view *view, size_t node)
+/* The part of all keys of which the node has a copy. `slot_bytes` may be NULL. */
+static double share_of_node(const struct view *view, size_t node, const uint64_t *slot_bytes)
 {
-    size_t slots = 0;
+    uint64_t own = 0, all = 0;
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        const uint64_t weight = slot_bytes == NULL ? 1 : slot_bytes[slot];
         uint16_t owners[COPIES_MAX];
         for (size_t i = view_owners(view, slot, owners); i-- > 0;) {
-            slots += owners[i] == node;
+            own += owners[i] == node ? weight : 0;
         }
+        all += weight;
     }
-    return (double)slots / SLOT_COUNT;
+    return all == 0 ? 0 : (double)own / (double)all;
 }
 
 /* Lowers *memory to what fits into a node with this share of the keys. */
@@ -132,7 +134,7 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
         transfer->acks_early = true;
     }
     if (memory != NULL) {
-        limit_memory(memory, &info, share_of_node(transfer->watched, index));
+        limit_memory(memory, &info, share_of_node(transfer->watched, index, memory->slot_bytes));
     }
     if (info.evicted_keys != INFO_UNKNOWN && info.evicted_keys > *before) {
         char address[CELL_SIZE];
@@ -203,7 +205,7 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
     bool is_up[NODES_MAX];
     struct answers answers;
     if (memory != NULL) {
-        *memory = (struct cluster_memory){INFINITY, INFINITY, INFINITY};
+        memory->empty_bytes = memory->free_bytes = memory->node_bytes = INFINITY;
     }
     int result = follow_view(transfer);
     if (result != TORC_OK) {

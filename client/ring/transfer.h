@@ -29,12 +29,13 @@ struct transfer {
 enum exit_code transfer_init(struct transfer *transfer, struct session *session);
 void transfer_deinit(struct transfer *transfer);
 
-/* All are INFINITY if no node that answers has a limit. */
+/* The results are INFINITY if no node that answers has a limit. */
 struct cluster_memory {
+    const uint64_t *slot_bytes; /* set by the caller: how the keys are spread; NULL = evenly */
     /* How many bytes of keys fit, with one copy each, until the first node is full: if the cluster
      * were empty, and now. */
     double empty_bytes, free_bytes;
-    double node_bytes; /* what the smallest node that has slots can hold */
+    double node_bytes; /* what the smallest node that gets keys can hold */
 };
 
 /* From the first call on, the job fails if a node evicts keys, or a slot loses its data. `memory`

@@ -25,7 +25,8 @@ struct import {
     struct inputs inputs; /* files, the snapshots of the shards, or their scan */
     struct load_facts facts;
     struct tally plan;
-    struct cluster_memory memory; /* when the plan was made */
+    uint64_t slot_bytes[SLOT_COUNT]; /* plan.memory_bytes, by slot */
+    struct cluster_memory memory;    /* for these keys, when the plan was made */
     struct definitions definitions;
     struct group_hints hints;
     struct pass pass; /* the pass that copies */
@@ -107,6 +108,7 @@ static int make_plan(struct import *import)
                         .tally = &import->plan,
                         .planning = true,
                         .definitions = &import->definitions,
+                        .slot_bytes = import->slot_bytes,
                         .hints = import->request->dry_run ? &import->hints : NULL,
                         .holds_expiry = import->request->follow};
     int result = TORC_OK;
@@ -174,6 +176,35 @@ static bool largest_value_fits(const struct import *import)
     return (double)import->plan.largest_bytes * RESTORE_COPIES <= import->memory.node_bytes;
 }
 
+/* Explains why keys do not fit although the nodes together have the room. */
+static void write_uneven(const struct import *import, const struct cluster_memory *even,
+                         struct buf *text)
+{
+    const struct key_groups *groups = import->definitions.groups;
+    const double bytes = (double)import->plan.memory_bytes;
+    const struct group_prefix *group = NULL;
+    char number[CELL_SIZE];
+    unsigned largest = 0;
+    if (!(bytes > import->memory.free_bytes && bytes <= even->free_bytes) &&
+        !(bytes > import->memory.empty_bytes && bytes <= even->empty_bytes)) {
+        return;
+    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        largest = import->slot_bytes[slot] > import->slot_bytes[largest] ? slot : largest;
+    }
+    do {
+        group = key_groups_after(groups, group);
+    } while (group != NULL && group->slot != largest);
+    cells_number(number, (double)import->slot_bytes[largest], 1024);
+    buf_append_format(
+        text, "a node lacks the memory for its slots; the largest is slot %u, with %s bytes",
+        largest, number);
+    if (group != NULL) {
+        buf_append_format(text, " of the group '%s'", group->name);
+    }
+    buf_append_text(text, "\n");
+}
+
 static int show_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -182,8 +213,11 @@ static int show_plan(struct import *import)
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];
-    const int result = transfer_watch(transfer, &import->memory);
-    const double free_bytes = import->memory.free_bytes * (double)copies;
+    struct cluster_memory even = {0};
+    int result = transfer_watch(transfer, &even);
+    import->memory.slot_bytes = import->slot_bytes;
+    result = result == TORC_OK ? transfer_watch(transfer, &import->memory) : result;
+    const double free_bytes = even.free_bytes * (double)copies;
     transfer_stop_watching(transfer); /* evictions are not the import's fault until it writes */
     for (size_t i = 0; i < import->inputs.count; i++) {
         cells_number(number, (double)import->inputs.items[i].size, 1024);
@@ -210,6 +244,7 @@ static int show_plan(struct import *import)
                           needed > free_bytes ? ", which is too little" : "");
     }
     buf_append_text(&text, "\n");
+    write_uneven(import, &even, &text);
     if (!largest_value_fits(import)) {
         cells_number(number, (double)import->plan.largest_bytes, 1024);
         buf_append_format(

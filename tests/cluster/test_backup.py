@@ -11,7 +11,7 @@ from persisted import ok
 from released import each_of, from_level, of_levels, released
 from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, USAGE, WELL, address, run, run_at, well
 from server_dumps import LATER_MS
-from torc_cluster import ROOT, Cluster, Raw, running_server, wait_until
+from torc_cluster import ROOT, Cluster, Raw, running_server, slot_of, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -139,6 +139,23 @@ def test_no_flush_unasked_or_for_a_user_who_may_not_add_the_definitions(one, tmp
         code, _, err = run_at(f"redis://ann:word@{address(one[0])}", "import", path, "--flush", "--yes")
         assert code == REFUSED and f"refuses {command}: NOPERM" in err
     assert ok(one[0], *look) == before != []
+
+
+def test_keys_that_share_a_slot_must_fit_into_its_node(new_cluster, tmp_path):
+    def keys(prefix):
+        return b"".join(b"\0" + text(b"%s%d" % (prefix, i)) + text(bytes(50_000)) for i in range(900))
+
+    cluster = new_cluster(3, ["--memory", "48mb", "--copies", "1", "--threads", "1"])
+    ok(cluster[0], "SET", "kept", 1)
+    assert "lacks" not in well(cluster, "import", rdb(tmp_path, keys(b"job:")), "--dry-run")
+    for records, named in [(group(b"jobs", b"job:") + keys(b"job:"), " of the group 'jobs'"),
+                           (keys(b"{jobs}"), "")]:
+        path = rdb(tmp_path, records)
+        code, out, err = run(cluster, "import", path, "--flush", "--yes")
+        assert code == BAD_SOURCE and "needs more memory" in err and "too little" not in out, out
+        assert f"the largest is slot {slot_of(b'jobs')}, with 42.9M bytes{named}\n" in out
+        assert run(cluster, "import", path)[0] == REFUSED
+    assert ok(cluster[0], "KEYS", "*") == [b"kept"] and ok(cluster[0], "TORC.GROUP", "LIST") == []
 
 
 def test_a_group_for_the_rest_moves_no_keys_that_the_cluster_has(one, new_cluster, tmp_path):
