@@ -4,6 +4,7 @@
 #include "client/import/compare.h"
 #include "client/ring/info.h"
 #include "client/rules/reply.h"
+#include "rdb/aof.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -13,6 +14,9 @@
 #include <stdlib.h>
 
 #define INFO_TIMEOUT_MS 3000
+#define INDEX_STILL_MS 60000
+/* A node averages its overhead, so it may notice so late that it is full. */
+#define EVICTION_DELAY_MS 10000
 #define LOG_LINE_MS 5000 /* between two progress lines, if the output is not a terminal */
 
 static void clear_line(const struct transfer *transfer)
@@ -123,6 +127,25 @@ static void limit_memory(struct cluster_memory *memory, const struct node_info *
     memory->free_bytes = left < memory->free_bytes ? left : memory->free_bytes;
 }
 
+/* 0 if the node's release lacks the field. */
+static uint64_t count_in(const redisReply *info, const char *name)
+{
+    uint64_t count;
+    return aof_parse_number(link_info_field(info, name), &count) ? count : 0;
+}
+
+static void add_indexing(struct indexing *sums, const redisReply *info)
+{
+    if (info == NULL) {
+        sums->pending_slots++; /* a silent node may be behind */
+        return;
+    }
+    sums->entries += count_in(info, "search_entries");
+    sums->indexed_keys += count_in(info, "search_total_indexed_keys");
+    sums->pending_keys += count_in(info, "search_pending_keys");
+    sums->pending_slots += count_in(info, "search_pending_slots");
+}
+
 /* Fails if the node has evicted keys since the last check. `memory` may be NULL. */
 static int check_node(struct transfer *transfer, size_t index, const redisReply *reply,
                       struct cluster_memory *memory)
@@ -133,6 +156,7 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     if (reply != NULL && bytes_equal(link_info_field(reply, "acks"), BYTES_LITERAL("primary"))) {
         transfer->acks_early = true;
     }
+    add_indexing(&transfer->indexing, reply);
     if (memory != NULL) {
         limit_memory(memory, &info, share_of_node(transfer->watched, index, memory->slot_bytes));
     }
@@ -201,7 +225,8 @@ static int follow_view(struct transfer *transfer)
 int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
 {
     const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("memory"),
-                                 BYTES_LITERAL("stats"), BYTES_LITERAL("torc")};
+                                 BYTES_LITERAL("stats"), BYTES_LITERAL("torc"),
+                                 BYTES_LITERAL("search")};
     bool is_up[NODES_MAX];
     struct answers answers;
     if (memory != NULL) {
@@ -223,10 +248,54 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
     if (result != TORC_OK) {
         return job_fail(&transfer->job, result, "cannot ask the nodes for their memory");
     }
+    transfer->indexing = (struct indexing){0};
     for (size_t i = 0; i < answers.count && result == TORC_OK; i++) {
         result = is_up[i] ? check_node(transfer, i, answers.replies[i], memory) : result;
     }
     answers_deinit(&answers);
+    return result;
+}
+
+static int watch_later(struct transfer *transfer, struct cluster_memory *memory)
+{
+    (void)poll(NULL, 0, LINK_POLL_MS);
+    const int result = job_check(&transfer->job);
+    return result == TORC_OK ? transfer_watch(transfer, memory) : result;
+}
+
+int transfer_await_indexes(struct transfer *transfer)
+{
+    const struct indexing *now = &transfer->indexing;
+    struct cluster_memory memory = {0};
+    uint64_t goal = UINT64_MAX; /* of indexed keys; other clients may never stop writing */
+    uint64_t until_ms = 0;
+    int64_t best = INT64_MIN;
+    job_begin(&transfer->job, "indexing", 0);
+    int result = transfer_watch(transfer, &memory);
+    for (; result == TORC_OK; result = watch_later(transfer, &memory)) {
+        if (now->pending_slots == 0 && now->indexed_keys + now->pending_keys < goal) {
+            goal = now->indexed_keys + now->pending_keys;
+        }
+        if (now->pending_slots == 0 && now->indexed_keys >= goal) {
+            break;
+        }
+        const int64_t progress = (int64_t)(now->entries - now->pending_keys - now->pending_slots);
+        transfer->job.done = now->entries;
+        if (progress > best) {
+            best = progress;
+            until_ms = clock_now_ms() + INDEX_STILL_MS;
+        } else if (clock_now_ms() >= until_ms) {
+            return job_fail(&transfer->job, TORC_ETIMEOUT,
+                            "the indexes are incomplete, and have not advanced for %d s: a node is "
+                            "full, or does not answer; see `status`",
+                            INDEX_STILL_MS / 1000);
+        }
+    }
+    until_ms = clock_now_ms() + EVICTION_DELAY_MS;
+    while (result == TORC_OK && now->entries > 0 && memory.free_bytes < memory.empty_bytes / 4 &&
+           clock_now_ms() < until_ms) {
+        result = watch_later(transfer, &memory);
+    }
     return result;
 }
 

@@ -8,6 +8,11 @@
 #include "client/import/follow.h"
 #include "client/ring/session.h"
 
+/* The sums of all nodes, with the copies of replicas. */
+struct indexing {
+    uint64_t entries, indexed_keys, pending_keys, pending_slots;
+};
+
 struct transfer {
     struct session *session;
     struct job job;
@@ -21,6 +26,7 @@ struct transfer {
     uint64_t begun_ms;
     const struct view *watched; /* retained; NULL = the cluster is not watched */
     uint64_t *evicted;          /* for each node of `watched`: its evicted_keys at the last check */
+    struct indexing indexing;   /* at the last check */
     bool acks_early;            /* a node runs with --acks primary */
 };
 
@@ -41,6 +47,9 @@ struct cluster_memory {
 /* From the first call on, the job fails if a node evicts keys, or a slot loses its data. `memory`
  * may be NULL. */
 int transfer_watch(struct transfer *transfer, struct cluster_memory *memory) TORC_MUST_USE;
+/* Watches until the indexes have caught up with the writes so far, since they need memory too.
+ * Fails if they stand still. */
+int transfer_await_indexes(struct transfer *transfer) TORC_MUST_USE;
 void transfer_stop_watching(struct transfer *transfer);
 /* Asks for the newest view, and gives it to the target. Only while the cluster is not watched. */
 void transfer_refresh_view(struct transfer *transfer);

@@ -500,7 +500,7 @@ static int switch_over(struct import *import)
     if (result == TORC_OK && !equal) {
         return job_fail(&transfer->job, TORC_ESTALE, "no switch, because the keys differ");
     }
-    result = result == TORC_OK ? transfer_watch(transfer, NULL) : result;
+    result = result == TORC_OK ? transfer_await_indexes(transfer) : result;
     result = result == TORC_OK ? follower_keep_pause(&transfer->follower) : result;
     import->switched = result == TORC_OK;
     return result;
@@ -569,7 +569,7 @@ static enum exit_code write_all(struct import *import)
         result = request->switches ? switch_over(import) : release_expiries(import);
     }
     if (result == TORC_OK && !import->switched) {
-        result = transfer_watch(transfer, NULL);
+        result = transfer_await_indexes(transfer);
     }
     if (result != TORC_OK) {
         if (!finished) {

@@ -1,6 +1,7 @@
 """A backup is whole: it has the key groups, indexes, aliases and memcached's flags, and says what it
 lacks. test_runbook.py restores such backups after each disaster."""
 
+import random
 import struct
 import subprocess
 
@@ -9,7 +10,7 @@ import pytest
 from everything import FLAGS, GROUPS, INDEXES, ask, contents, fill
 from persisted import ok
 from released import each_of, from_level, of_levels, released
-from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, USAGE, WELL, address, run, run_at, well
+from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, USAGE, WELL, address, run, run_at, well
 from server_dumps import LATER_MS
 from torc_cluster import ROOT, Cluster, Raw, running_server, slot_of, wait_until
 
@@ -156,6 +157,25 @@ def test_keys_that_share_a_slot_must_fit_into_its_node(new_cluster, tmp_path):
         assert f"the largest is slot {slot_of(b'jobs')}, with 42.9M bytes{named}\n" in out
         assert run(cluster, "import", path)[0] == REFUSED
     assert ok(cluster[0], "KEYS", "*") == [b"kept"] and ok(cluster[0], "TORC.GROUP", "LIST") == []
+
+
+def documents(count):
+    """Small in a file, and large in an index: no word comes twice."""
+    words = random.Random(1)
+    return b"".join(b"\4" + text(b"d:%d" % i) + b"\1\1t" + text(words.randbytes(400).hex(" ", 4).encode())
+                    for i in range(count))
+
+
+def test_an_import_ends_when_all_copies_are_indexed(new_cluster, tmp_path):
+    cluster = new_cluster(2)
+    well(cluster, "import", rdb(tmp_path, index(b"i SCHEMA", b"t TEXT") + documents(2000)))
+    assert [node.client().info("search")["search_entries"] for node in cluster.nodes] == [2000, 2000]
+
+
+def test_an_import_fails_if_its_index_evicts_keys(new_cluster, tmp_path):
+    cluster = new_cluster(1, ["--memory", "48mb", "--threads", "1"])
+    code, out, err = run(cluster, "import", rdb(tmp_path, index(b"i SCHEMA", b"t TEXT") + documents(8000)))
+    assert code == UNFINISHED and "has evicted" in err and "too little" not in out, (out, err)
 
 
 def test_a_group_for_the_rest_moves_no_keys_that_the_cluster_has(one, new_cluster, tmp_path):
