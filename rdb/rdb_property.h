@@ -18,6 +18,8 @@
 #define RDB_PROPERTY_FLAGS "torc-flags"           /* memcached's flags of the next key */
 #define RDB_PROPERTY_LOST_FLAGS "torc-lost-flags" /* see rdb_write_lost_flags */
 #define RDB_PROPERTY_MISSING_SLOTS "torc-missing-slots"
+#define RDB_PROPERTY_MISSING_SETTINGS "torc-missing-settings" /* 1: they were not found */
+#define RDB_PROPERTY_MISSING_GROUPS "torc-missing-groups"     /* likewise */
 #define RDB_PROPERTY_OLDER_SLOTS "torc-older-slots" /* they lack writes that other slots have */
 
 void rdb_write_property(struct buf *out, const char *name, struct bytes value);

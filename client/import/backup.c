@@ -45,8 +45,8 @@ static void write_gaps(const struct input *input, const struct load_facts *facts
     if (facts->missing_slots > 0) {
         buf_append_format(out,
                           "warning: %s lacks the keys of %" PRIu64 " of the %d slots; to get them, "
-                          "import your last backup first, or the files of other nodes too, with "
-                          "--replace\n",
+                          "import the files of other nodes with --replace, and then your last "
+                          "backup without it\n",
                           input->name, facts->missing_slots, SLOT_COUNT);
     }
     if (facts->older_slots > 0) {
@@ -54,6 +54,17 @@ static void write_gaps(const struct input *input, const struct load_facts *facts
                           "warning: in %s, %" PRIu64 " slots are older than the rest: they lack "
                           "later writes, and may have keys that were deleted\n",
                           input->name, facts->older_slots);
+    }
+    if (facts->missing_settings > 0) {
+        buf_append_format(out,
+                          "warning: %s lacks any functions, indexes and aliases, because its "
+                          "export found no sound settings.state\n",
+                          input->name);
+    }
+    if (facts->missing_groups > 0) {
+        buf_append_format(
+            out, "warning: %s lacks any key groups, because its export found no sound node.state\n",
+            input->name);
     }
     if (facts->lost_flags > 0) {
         buf_append_format(out, "warning: %" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", facts->lost_flags);

@@ -13,6 +13,9 @@ struct load_facts;
 #define BACKUP_LACKS_USERS "users, passwords and settings are not in the file"
 #define BACKUP_LACKS_DEFINITIONS                                                                   \
     "key groups, indexes and aliases are not in the file, because a release before 0.4 wrote it"
+#define BACKUP_ONLY_BY_FILE                                                                        \
+    "key groups, indexes, aliases and memcached's flags are not copied from a running Torc; to "   \
+    "get them, export a file there and import it"
 
 /* True if the file has the name of a part of an appendonlydir of Redis 7 or later. */
 bool backup_names_part(const char *path);

@@ -129,10 +129,12 @@ static void note_foreign_property(struct pass *pass, struct load_facts *facts,
 /* NULL if the property is none of Torc's counts. */
 static uint64_t *find_count(struct load_facts *facts, struct bytes name)
 {
-    return bytes_equal_nocase(name, RDB_PROPERTY_MISSING_SLOTS) ? &facts->missing_slots
-           : bytes_equal_nocase(name, RDB_PROPERTY_OLDER_SLOTS) ? &facts->older_slots
-           : bytes_equal_nocase(name, RDB_PROPERTY_LOST_FLAGS)  ? &facts->lost_flags
-                                                                : NULL;
+    return bytes_equal_nocase(name, RDB_PROPERTY_MISSING_SLOTS)      ? &facts->missing_slots
+           : bytes_equal_nocase(name, RDB_PROPERTY_OLDER_SLOTS)      ? &facts->older_slots
+           : bytes_equal_nocase(name, RDB_PROPERTY_MISSING_SETTINGS) ? &facts->missing_settings
+           : bytes_equal_nocase(name, RDB_PROPERTY_MISSING_GROUPS)   ? &facts->missing_groups
+           : bytes_equal_nocase(name, RDB_PROPERTY_LOST_FLAGS)       ? &facts->lost_flags
+                                                                     : NULL;
 }
 
 /* For TORC_ECORRUPT and TORC_ETOOBIG the caller sets the job's failure. */

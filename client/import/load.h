@@ -21,6 +21,7 @@ struct load_facts {
     bool is_of_torc, is_of_dragonfly;
     bool has_definitions;                            /* or says that there were none */
     uint64_t missing_slots, older_slots, lost_flags; /* see rdb_property.h */
+    uint64_t missing_settings, missing_groups;       /* likewise */
 };
 
 /* When it returns 0, the cluster has answered every request. Sets the facts that the file states,

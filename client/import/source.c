@@ -101,6 +101,7 @@ static int discover(struct source *source, const struct endpoint *seed, bool mus
         result = link_next(&link, &expiry);
     }
     if (result == TORC_OK) {
+        source->is_torc = !info_says(info, "torc_version", "");
         source->has_expiry_times = !reply_is_error(expiry, "ERR unknown command");
         if (info_says(info, "cluster_enabled", "1")) {
             result = read_slots(&link, seed, &source->topology);

@@ -23,6 +23,7 @@ struct source {
     size_t count;
     bool has_expiry_times; /* PEXPIRETIME, from Redis 7 on */
     bool is_cut_off;       /* a replica that has lost its primary, so its keys may be old */
+    bool is_torc;
     char target_id[NODE_ID_TEXT_SIZE];
 };
 

@@ -230,6 +230,7 @@ static int show_plan(struct import *import)
         buf_append_text(&text, BACKUP_LACKS_USERS "\n");
         buf_append_text(&text, import->facts.has_definitions ? "" : BACKUP_LACKS_DEFINITIONS "\n");
     }
+    buf_append_text(&text, transfer->source.is_torc ? BACKUP_ONLY_BY_FILE "\n" : "");
     write_tally(import, true, &text);
     cells_number(number, needed, 1024);
     buf_append_format(&text, "memory: about %s bytes with %zu %s%s", number, copies,

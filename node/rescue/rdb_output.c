@@ -76,6 +76,12 @@ static void write_gaps(struct rdb_output *output)
     if (older > 0) {
         rdb_write_number(&output->pending, RDB_PROPERTY_OLDER_SLOTS, older);
     }
+    if (output->settings == NULL) {
+        rdb_write_number(&output->pending, RDB_PROPERTY_MISSING_SETTINGS, 1);
+    }
+    if (output->newest_view == NULL) {
+        rdb_write_number(&output->pending, RDB_PROPERTY_MISSING_GROUPS, 1);
+    }
 }
 
 /* The version is known only after the last key. So the header is written again, and the file is

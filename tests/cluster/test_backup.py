@@ -178,6 +178,19 @@ def test_an_import_fails_if_its_index_evicts_keys(new_cluster, tmp_path):
     assert code == UNFINISHED and "has evicted" in err and "too little" not in out, (out, err)
 
 
+def test_the_advice_for_missing_slots_keeps_the_rescued_keys(one, tmp_path):
+    code, _, err = run(one, "import", rdb(tmp_path, KEY + aux(b"torc-missing-slots", b"7")))
+    assert code == WELL and "other nodes with --replace, and then your last backup without it" in err
+    assert run(one, "import", rdb(tmp_path, b"\0\1k\3old\0\4lost\3old"))[0] == PROBLEM
+    assert ok(one[0], "MGET", "k", "lost") == [b"v", b"old"]
+
+
+def test_an_import_from_a_running_torc_says_what_only_a_file_brings(backup, one):
+    advice = "are not copied from a running Torc; to get them, export a file"
+    assert advice in well(one, "import", f"redis://{address(backup[3][0])}", "--dry-run")
+    assert advice not in well(one, "import", backup[0], "--dry-run")
+
+
 def test_a_group_for_the_rest_moves_no_keys_that_the_cluster_has(one, new_cluster, tmp_path):
     ok(one[0], "TORC.GROUP", "ADD", "all", "REST", "PREFIXES", "own:")
     ok(one[0], "RPUSH", "queue", 1)

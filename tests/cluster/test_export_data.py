@@ -35,7 +35,9 @@ def load(cluster, path, report=""):
     code, _, warnings = run(cluster, "import", path)
     missing = sum(map(int, re.findall(r"^missing +(\d+) slots", report, re.MULTILINE)))
     older = sum(map(int, re.findall(r"^older +(\d+) slots", report, re.MULTILINE)))
-    assert code == WELL and len(warnings.splitlines()) == (missing > 0) + (older > 0), warnings
+    absent = set(re.findall(r"none: (no sound \S+) was found", report))
+    assert code == WELL and len(warnings.splitlines()) == (missing > 0) + (older > 0) + len(absent), warnings
+    assert all(each in warnings for each in absent)
     assert not missing or f"lacks the keys of {missing} of the 16384 slots" in warnings
     assert not older or f"{older} slots are older than the rest" in warnings
     return cluster[0]

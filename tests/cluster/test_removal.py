@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from persisted import probe
-from ring_tool import address, well
+from ring_tool import WELL, address, run, well
 from torc_cluster import parse_info, run_node, wait_until
 
 REMOVE = signal.SIGRTMIN + 2
@@ -128,5 +128,6 @@ def test_unserved_slots_are_reported_and_a_forgotten_node_keeps_their_files(new_
     assert node.ask("DBSIZE") < KEYS
     _, text = run_node("--export-data", tmp_path / "kept.rdb", node.state_dir / f"data/former-{old_id[:8]}")
     assert "every write that these nodes acknowledged" in text
-    well(cluster, "import", tmp_path / "kept.rdb")
+    code, _, warnings = run(cluster, "import", tmp_path / "kept.rdb")
+    assert code == WELL and "lacks the keys of" in warnings and warnings.count("found no sound") == 2
     assert node.ask("DBSIZE") == KEYS
