@@ -24,9 +24,15 @@ def backup(tmp_path_factory):
         yield path, contents(cluster[0]), well(cluster, "export", path), cluster
 
 
+def with_settings(cluster):
+    """A new node refuses functions, indexes and users for a moment."""
+    wait_until(lambda: all(node.ask("FUNCTION", "FLUSH") == b"OK" for node in cluster.nodes))
+    return cluster
+
+
 @pytest.fixture
 def one(new_cluster):
-    return new_cluster(1)
+    return with_settings(new_cluster(1))
 
 
 @pytest.fixture
@@ -167,13 +173,13 @@ def documents(count):
 
 
 def test_an_import_ends_when_all_copies_are_indexed(new_cluster, tmp_path):
-    cluster = new_cluster(2)
+    cluster = with_settings(new_cluster(2))
     well(cluster, "import", rdb(tmp_path, index(b"i SCHEMA", b"t TEXT") + documents(2000)))
     assert [node.client().info("search")["search_entries"] for node in cluster.nodes] == [2000, 2000]
 
 
 def test_an_import_fails_if_its_index_evicts_keys(new_cluster, tmp_path):
-    cluster = new_cluster(1, ["--memory", "48mb", "--threads", "1"])
+    cluster = with_settings(new_cluster(1, ["--memory", "48mb", "--threads", "1"]))
     code, out, err = run(cluster, "import", rdb(tmp_path, index(b"i SCHEMA", b"t TEXT") + documents(8000)))
     assert code == UNFINISHED and "has evicted" in err and "too little" not in out, (out, err)
 
