@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "ring/feature_level.h"
+#include "ring/key_groups_sweep.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -9,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static_assert(GROUP_PREFIXES_MAX <= UINT8_MAX, "`first` has indexes of prefixes");
+#define SWEEP "*" /* the name and the text of the prefix that marks a sweep */
+
+static_assert(GROUP_PREFIXES_MAX + 1 <= UINT8_MAX, "`first` has indexes of prefixes");
 
 enum prefix_flag {
     FLAG_KEEP = 1,
@@ -96,6 +99,11 @@ static bool is_of(const struct group_prefix *prefix, struct bytes name)
     return bytes_equal(bytes_of(prefix->name), name);
 }
 
+static bool is_sweep(const struct group_prefix *prefix)
+{
+    return is_of(prefix, BYTES_LITERAL(SWEEP));
+}
+
 const struct group_prefix *key_groups_named(const struct key_groups *groups, struct bytes name)
 {
     for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
@@ -124,7 +132,7 @@ const struct group_prefix *key_groups_after(const struct key_groups *groups,
 static bool matches(const struct key_groups *groups, const struct group_prefix *prefix,
                     struct bytes key)
 {
-    return prefix->size > 0 ? bytes_begin_with(key, group_prefix_text(prefix))
+    return prefix->size > 0 ? bytes_begin_with(key, group_prefix_text(prefix)) && !is_sweep(prefix)
                             : !slot_is_routing_key(key) && find_listed(groups, key) == NULL;
 }
 
@@ -147,7 +155,7 @@ bool key_groups_move_any(const struct key_groups *groups, struct bytes start)
             return true;
         }
     }
-    return false;
+    return key_groups_are_swept(groups);
 }
 
 size_t key_groups_list_moving(const struct key_groups *groups, struct bytes out[GROUP_PREFIXES_MAX])
@@ -179,6 +187,16 @@ const struct group_prefix *key_groups_unsaved(const struct key_groups *groups)
         }
     }
     return NULL;
+}
+
+bool key_groups_are_swept(const struct key_groups *groups)
+{
+    for (size_t i = 0; key_groups_step(groups) >= GROUPS_SWITCH && i < groups->count; i++) {
+        if (is_sweep(&groups->prefixes[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint16_t key_groups_outer_slot(const struct key_groups *groups)
@@ -295,12 +313,14 @@ static int compare_prefixes(const void *a, const void *b)
 static const struct key_groups *seal(struct key_groups *groups)
 {
     size_t count = 0;
+    size_t sweeps = 0;
     for (size_t i = 0; i < groups->count; i++) {
         struct group_prefix prefix = groups->prefixes[i];
         prefix.size = (uint8_t)strlen(prefix.text);
         prefix.slot = slot_of_key(bytes_of(prefix.name));
         if (prefix.in_force || prefix.moving || prefix.recent || prefix.unsaved) {
             groups->prefixes[count++] = prefix;
+            sweeps += is_sweep(&prefix);
         }
         groups->in_force += prefix.in_force;
     }
@@ -313,7 +333,7 @@ static const struct key_groups *seal(struct key_groups *groups)
         }
         groups->first[byte] = (uint8_t)at;
     }
-    assert(groups->count <= GROUP_PREFIXES_MAX);
+    assert(groups->count <= GROUP_PREFIXES_MAX + sweeps);
     assert((key_groups_moving(groups) == NULL) == (groups->step == GROUPS_STEADY));
     assert(key_groups_unsaved(groups) == NULL || groups->step <= GROUPS_MEASURE);
     return groups;
@@ -421,7 +441,7 @@ static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes 
         }
         return false;
     }
-    if (own == GROUP_PREFIXES_MAX) {
+    if (own == next->count && own >= GROUP_PREFIXES_MAX) {
         snprintf(why, GROUPS_WHY_SIZE, "all groups together may have %d prefixes",
                  GROUP_PREFIXES_MAX);
         return false;
@@ -581,6 +601,24 @@ const struct key_groups *key_groups_clean_again(const struct key_groups *groups)
     return seal_step(groups, next);
 }
 
+const struct key_groups *key_groups_sweep(const struct key_groups *groups)
+{
+    struct key_groups *next = copy_for_next(groups, 1);
+    if (next == NULL) {
+        return NULL;
+    }
+    const enum key_groups_step step = groups->step;
+    next->step = key_groups_hold_keys(groups) ? GROUPS_SWITCH : GROUPS_CLEAN;
+    next->failure = step >= GROUPS_MEASURE && step <= GROUPS_COPY ? GROUPS_NO_OWNER : next->failure;
+    for (size_t i = 0; i < next->count && step <= GROUPS_MEASURE; i++) {
+        next->prefixes[i].moving = next->prefixes[i].unsaved = false;
+    }
+    const size_t at = index_of(next, BYTES_LITERAL(SWEEP), BYTES_LITERAL(SWEEP));
+    next->prefixes[at] = (struct group_prefix){.name = SWEEP, .text = SWEEP, .moving = true};
+    next->count += at == next->count;
+    return next->step == step ? seal(next) : seal_step(groups, next);
+}
+
 enum key_groups_failure key_groups_failure_at(enum key_groups_failure failure, uint16_t level)
 {
     return failure <= GROUPS_NO_ROOM || level_has(level, FEATURE_GROUP_CHECKS) ? failure
@@ -623,7 +661,9 @@ static uint8_t flags_at(const struct group_prefix *prefix, uint16_t level)
     const unsigned unknown = (level_has(level, FEATURE_GROUP_CHECKS) ? 0 : FLAG_UNSAVED) |
                              (level_has(level, FEATURE_REST_GROUP) ? 0 : FLAG_PASSED);
     const uint8_t flags = (uint8_t)(flags_of(prefix) & ~unknown);
-    const bool is_known = prefix->size > 0 || level_has(level, FEATURE_REST_GROUP);
+    const bool is_known = is_sweep(prefix)
+                              ? level_has(level, FEATURE_KEEP_OLDER_ONCE)
+                              : prefix->size > 0 || level_has(level, FEATURE_REST_GROUP);
     return is_known && flags != FLAG_KEEP ? flags : 0;
 }
 
@@ -674,6 +714,10 @@ static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
     prefix->recent = (flags & FLAG_RECENT) != 0;
     prefix->unsaved = (flags & FLAG_UNSAVED) != 0;
     prefix->passed = (flags & FLAG_PASSED) != 0;
+    if (is_sweep(prefix)) {
+        return !reader->failed && strcmp(prefix->text, SWEEP) == 0 &&
+               (flags == FLAG_MOVING || flags == FLAG_UNSAVED);
+    }
     return !reader->failed && (flags & ~FLAGS) == 0 && (flags & ~FLAG_KEEP) != 0 &&
            (!prefix->passed || (prefix->recent && !prefix->in_force)) &&
            is_name(bytes_of(prefix->name)) &&
@@ -692,12 +736,13 @@ static bool fits(const struct key_groups *groups, size_t index)
         const bool move_apart =
             ((own->moving && other->moving) || (own->unsaved && other->unsaved)) &&
             (own->in_force != other->in_force || strcmp(own->name, other->name) != 0);
-        if (compare_prefixes(other, own) >= 0 || move_apart ||
-            (both_count && conflict(bytes_of(own->text), bytes_of(other->text)))) {
+        const bool clash =
+            move_apart || (both_count && conflict(bytes_of(own->text), bytes_of(other->text)));
+        if (compare_prefixes(other, own) >= 0 || (clash && !is_sweep(own) && !is_sweep(other))) {
             return false;
         }
     }
-    return true;
+    return !is_sweep(own) || !own->moving || groups->step >= GROUPS_SWITCH;
 }
 
 int key_groups_read(struct reader *reader, const struct key_groups **out)
@@ -708,7 +753,7 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     const uint8_t failure = read_u8(reader);
     const size_t count = read_u8(reader);
     if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_PAUSED ||
-        count > GROUP_PREFIXES_MAX) {
+        count > GROUP_PREFIXES_MAX + 1) {
         return TORC_ECORRUPT;
     }
     struct key_groups *groups = create(count);
@@ -721,10 +766,13 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     groups->failure = (enum key_groups_failure)failure;
     groups->count = count;
     bool valid = true;
+    size_t sweeps = 0;
     for (size_t i = 0; i < count && valid; i++) {
         valid = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
+        sweeps += is_sweep(&groups->prefixes[i]);
     }
-    if (!valid || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY) ||
+    if (!valid || count > GROUP_PREFIXES_MAX + sweeps ||
+        (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY) ||
         (key_groups_unsaved(groups) != NULL && step > GROUPS_MEASURE)) {
         free(groups);
         return TORC_ECORRUPT;

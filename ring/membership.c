@@ -19,6 +19,7 @@
 #include "ring/absent.h"
 #include "ring/announced.h"
 #include "ring/feature_level.h"
+#include "ring/membership_groups.h"
 #include "ring/view_places.h"
 #include "ring/voters.h"
 
@@ -650,43 +651,6 @@ static bool turn_back(const struct membership_input *input, struct view *next)
     return true;
 }
 
-/* ---- key groups ---- */
-
-/* The next version of the key groups, or NULL if they stay. MEASURE, COPY and CLEAN end when the
- * node that does the work proposes the next step. DRAIN and SWITCH end when all nodes have carried
- * out the view. */
-static const struct key_groups *next_groups(const struct membership_input *input, bool settled)
-{
-    const struct view *view = input->view;
-    const enum key_groups_step step = key_groups_step(view->groups);
-    if (key_groups_unsaved(view->groups) != NULL && !view_serves_all_slots(view)) {
-        return key_groups_clean_again(view->groups);
-    }
-    const struct key_groups *asked = input->groups;
-    /* Keys are held only once every node has had its chance to object. */
-    if (key_groups_version(asked) == key_groups_version(view->groups) + 1 &&
-        key_groups_are_known_at(asked, view->level) &&
-        (settled || (step != GROUPS_STEADY && asked->step != GROUPS_DRAIN))) {
-        return key_groups_retain(asked);
-    }
-    if (step >= GROUPS_MEASURE && step <= GROUPS_COPY && !view_serves_all_slots(view)) {
-        return key_groups_next(view->groups, GROUPS_NO_OWNER); /* do not block keys for long */
-    }
-    return settled && (step == GROUPS_DRAIN || step == GROUPS_SWITCH)
-               ? key_groups_next(view->groups, GROUPS_NO_FAILURE)
-               : NULL;
-}
-
-static bool change_groups(const struct membership_input *input, bool settled, struct view *next)
-{
-    const struct key_groups *groups = next_groups(input, settled);
-    if (groups != NULL) {
-        key_groups_release(next->groups);
-        next->groups = groups;
-    }
-    return groups != NULL;
-}
-
 /* ---- the feature level ---- */
 
 /* The cluster does without the node, and it has no vote: if it comes back it has to read what there
@@ -779,10 +743,11 @@ struct view *membership_next(const struct membership_input *input)
     } else if (!changed && settled) {
         changed = begin_change(input, next);
     }
-    if (!next->changing || key_groups_need_cuts(next->groups)) {
-        changed = change_groups(input, settled, next) || changed;
+    if (membership_change_groups(input, settled, next) != TORC_OK) {
+        view_release(next);
+        return NULL;
     }
-    changed = choose_voters(input, next) || changed;
+    changed = choose_voters(input, next) || next->groups != input->view->groups || changed;
     if (!changed) {
         view_release(next);
         next = settled ? raise_level(input) : NULL;

@@ -8,6 +8,7 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
+#include "ring/key_groups_sweep.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -257,8 +258,9 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     const uint16_t slot = moving->in_force == (self->groups->step == GROUPS_COPY)
                               ? moving->slot
                               : key_groups_outer_slot(self->groups);
-    self->next_slot = slot == GROUPS_OWN_SLOTS ? 0 : slot;
-    self->end_slot = slot == GROUPS_OWN_SLOTS ? SLOT_COUNT : slot + 1u;
+    const bool is_anywhere = slot == GROUPS_OWN_SLOTS || key_groups_are_swept(self->groups);
+    self->next_slot = is_anywhere ? 0 : slot;
+    self->end_slot = is_anywhere ? SLOT_COUNT : slot + 1u;
     ev_timer_init(&self->soon, on_soon, 0, 0);
     self->soon.data = self;
     return self;

@@ -16,6 +16,7 @@
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
+#include "ring/key_groups_sweep.h"
 
 #define FIRST 3                  /* argument after the version */
 #define FIND_BYTES (128u * 1024) /* of the keys that are looked at; the last one may exceed it */
@@ -41,6 +42,7 @@ struct search {
     struct keyspace *keys;
     struct reply_writer *writer; /* NULL = only count the keys */
     size_t count, bytes;
+    bool sweeps;
 };
 
 static void write_value(struct search *search, const struct object *object)
@@ -64,7 +66,7 @@ static void visit(void *context, const struct object *object)
     const struct key_groups *groups = search->groups;
     const struct bytes key = object_key(object);
     const bool copies = groups->step == GROUPS_COPY;
-    if (!key_groups_move_key(groups, key) ||
+    if (!(search->sweeps || key_groups_move_key(groups, key)) ||
         (copies ? key_groups_next_slot(groups, key) : key_groups_slot(groups, key)) ==
             search->call->copy->index) {
         return;
@@ -109,6 +111,7 @@ void torc_group_find_command(struct call *call)
     uint64_t place = 0;
     struct keyspace *keys = filled_at(call->keys, (uint64_t)cursor, &place);
     search.keys = keys;
+    search.sweeps = key_groups_are_swept(search.groups);
     const uint64_t next =
         keys == NULL ? 0 : keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
     if (call_defer_copy(call, search.bytes)) {

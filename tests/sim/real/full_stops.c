@@ -282,3 +282,132 @@ void full_stops_during_a_vote(struct client *client)
     }
     go_on_without_the_lost(client, false);
 }
+
+/* ---- older copies, and a key group that has changed since ---- */
+
+#define GROUPED_KEYS 60
+#define AWAY_TIME (60 * LEASE) /* more than a failover and a change of the groups take */
+
+static bool older_always_counts;
+
+void full_stops_set_up_older_groups(void)
+{
+    set_up(3, 2);
+    older_always_counts = chance(0.6);
+    if (older_always_counts) {
+        scenario.persist = chance(0.5) ? PERSIST_OFF : scenario.persist;
+        APPEND(scenario.options, "--last-copy-lost older --replace-after 0 ");
+    }
+}
+
+/* The number of a group whose slot has its copies at the first and the last node of the order. */
+static unsigned choose_group(void)
+{
+    const struct view *view = plan.order[1]->node->view;
+    for (unsigned number = 0;; number++) {
+        char name[16] = "";
+        uint16_t owners[COPIES_MAX];
+        APPEND(name, "g%u", number);
+        if (!view_list_has(owners, view_owners(view, slot_of_key(bytes_of(name)), owners),
+                           view_find(view, &plan.order[1]->node->id))) {
+            return number;
+        }
+    }
+}
+
+static void change_group(struct client *client, unsigned group, bool adds)
+{
+    must(client, adds ? client_call(client, "TORC.GROUP ADD g%u PREFIXES k", group)
+                      : client_call(client, "TORC.GROUP REMOVE g%u", group));
+}
+
+/* Each key that some slot has must be where a client looks for it. Returns their number. */
+static int64_t count_keys(struct client *client)
+{
+    const int64_t stored = must(client, client_call(client, "DBSIZE"))->number;
+    int64_t found = 0;
+    for (unsigned i = 0; i < GROUPED_KEYS; i++) {
+        found += must(client, client_call(client, "EXISTS k%u", i))->number;
+    }
+    if (stored != found) {
+        fail("groups", "the slots have %lld keys, but clients find %lld", (long long)stored,
+             (long long)found);
+    }
+    return found;
+}
+
+/* Returns when the first node of the order is down. */
+static void send_away(void)
+{
+    if (scenario.persist != PERSIST_OFF) {
+        stop(plan.order[0]);
+    } else {
+        for (struct fiber *at = plan.order[0]->process->threads; at != NULL; at = at->next_thread) {
+            fiber_freeze(at, AWAY_TIME);
+        }
+    }
+    fiber_sleep(6 * LEASE);
+}
+
+static void heal(struct client *client)
+{
+    client_close(client);
+    healing_await(client);
+    fiber_sleep(4 * LEASE);
+    client_connect(client);
+}
+
+void full_stops_with_a_changed_group(struct client *client)
+{
+    make_plan();
+    plan.lost = plan.order[2];
+    node_id_format(&plan.lost->node->id, plan.lost_id);
+    const bool persists = scenario.persist != PERSIST_OFF;
+    const bool adds = chance(0.5);
+    const unsigned group = choose_group() + (adds ? draw_index(3) : 0);
+    client_connect_to(client, plan.order[1]);
+    for (unsigned i = 0; i < GROUPED_KEYS; i++) {
+        must(client, client_call(client, "SET k%u old", i));
+    }
+    if (!adds) {
+        change_group(client, group, true);
+    }
+    send_away();
+    change_group(client, group, adds);
+    client_close(client);
+    if (persists) {
+        stop(plan.order[1]);
+        stop(plan.order[2]);
+    }
+    losses_lose_machine(plan.lost);
+    start_all_but(plan.lost);
+    fiber_sleep(persists ? 0 : AWAY_TIME);
+    losses_forget(older_always_counts ? "CLUSTER FORGET" : "TORC.RECOVER KEEP-OLDER", plan.lost_id);
+    replace_lost_machine();
+    if (persists && chance(0.5)) { /* before, during or after the sweep */
+        fiber_sleep(draw(0, 8 * LEASE));
+        host_kill(plan.order[0], true);
+        host_kill(plan.order[1], true);
+        start_all_but(plan.lost);
+    }
+    heal(client);
+    const int64_t count = count_keys(client);
+    if (persists) {
+        for (unsigned i = 0; i < scenario.node_count; i++) {
+            host_kill(host_at(i), true);
+        }
+        start_all_but(NULL);
+        heal(client);
+    }
+    if (count_keys(client) != count) {
+        fail("groups", "a restart has changed the number of keys");
+    }
+    for (unsigned i = 0; i < GROUPED_KEYS; i++) {
+        must(client, client_call(client, "DEL k%u", i));
+    }
+    change_group(client, group, !adds);
+    if (count_keys(client) != 0) {
+        fail("groups", "deleted keys are back");
+    }
+    scenario_end_load(client);
+}

@@ -27,4 +27,9 @@ void full_stops_set_up_three_copies(void);
 /* The last node has every slot, so it serves on alone. The cluster needs it, and no other. */
 void full_stops_down_to_one_voter(struct client *client);
 
+void full_stops_set_up_older_groups(void);
+/* A key group is added or removed while one node is away, and then that node's older copies count.
+ * They must bring no key back into a slot that it has left. Also without persistence. */
+void full_stops_with_a_changed_group(struct client *client);
+
 #endif

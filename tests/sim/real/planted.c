@@ -107,6 +107,7 @@ const struct planted_fault planted_faults[] = {
     [VOTES_WHILE_ALL_GO] = {"votes-while-all-go", "stop-together"},
     [EXPECTED_IS_HEARD] = {"expected-is-heard", "stop-during-a-vote"},
     [OLDER_DROPPED] = {"older-dropped", "stop-orders-of-three"},
+    [OLDER_UNSWEPT] = {"older-unswept", "older-copies-and-groups"},
     [LOSS_UNASKED] = {"loss-unasked", "accept-loss"},
     [FAREWELL_IGNORED] = {"farewell-ignored", "watcher-in-time"},
     [FAREWELL_EARLY] = {"farewell-early", "watcher-of-a-slow-end"},

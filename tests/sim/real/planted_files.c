@@ -190,3 +190,9 @@ REPLACE(bool, absent_keep_older, struct view *next, const struct persistence_pro
     }
     return changed;
 }
+
+const struct key_groups *__real_key_groups_sweep(const struct key_groups *groups);
+REPLACE(const struct key_groups *, key_groups_sweep, const struct key_groups *groups)
+{
+    return is_planted(OLDER_UNSWEPT) ? key_groups_retain(groups) : __real_key_groups_sweep(groups);
+}

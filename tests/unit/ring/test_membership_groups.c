@@ -1,8 +1,11 @@
 /* Key groups in views: their encoding, the view that follows, and a proposal at a voter. */
 #include "ring/feature_level.h"
+#include "ring/key_groups_sweep.h"
 #include "ring/quorum.h"
 #include "tests/unit/ring/support/groups_rig.h"
 #include "tests/unit/ring/support/membership_rig.h"
+
+#include <stdio.h>
 
 #define STEP_MS 10
 
@@ -127,6 +130,94 @@ START_TEST(a_slot_without_an_owner_makes_unsaved_deletions_be_repeated)
 }
 END_TEST
 
+static void expect_readable(const struct key_groups *groups, uint16_t level, bool is_swept)
+{
+    struct buf bytes = {0};
+    const struct key_groups *read = NULL;
+    key_groups_write(groups, level, &bytes);
+    struct reader reader;
+    reader_init(&reader, buf_bytes(&bytes));
+    ck_assert_int_eq(key_groups_read(&reader, &read), TORC_OK);
+    ck_assert(key_groups_are_swept(read) == is_swept);
+    key_groups_release(read);
+    buf_deinit(&bytes);
+}
+
+/* Node 4 has outlived node 3, and is given up. */
+static const struct key_groups *give_up(struct rig *rig, const struct key_groups *groups,
+                                        bool always_older, bool asks)
+{
+    rig_init(rig, 5);
+    CHANGE_VIEW(rig, {
+        view->level = FEATURE_LEVEL;
+        view->groups = groups;
+        view->keeps_older = always_older;
+        view->nodes[3].status = view->nodes[4].status = NODE_DOWN;
+        view->nodes[3].last_up = view->epoch - 2;
+        view->nodes[4].last_up = view->epoch - 1;
+    });
+    const struct node_id lost = rig->view->nodes[4].id;
+    rig->input.persistence = (struct persistence_proposal){asks ? PROPOSE_KEEP_OLDER : 0, 4};
+    rig->input.forget = asks ? NULL : &lost;
+    groups = next_of(rig)->groups;
+    rig->input.forget = NULL;
+    return groups;
+}
+
+START_TEST(only_older_copies_cause_a_sweep)
+{
+    struct rig rig;
+    const struct key_groups *groups =
+        give_up(&rig, groups_changed(NULL, "jobs q:"), _i & 1, _i & 2);
+    ck_assert(key_groups_are_swept(groups) == (_i != 0));
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_sweep_begins_in_any_step_and_holds_no_key)
+{
+    struct rig rig;
+    const enum key_groups_step step = (enum key_groups_step)_i;
+    const bool holds = step >= GROUPS_DRAIN && step <= GROUPS_SWITCH;
+    const struct key_groups *before = groups_at(groups_begun(NULL, "jobs q: *"), step);
+    const uint16_t slot = key_groups_slot(before, BYTES_LITERAL("q:1"));
+    const struct key_groups *groups = key_groups_retain(give_up(&rig, before, false, true));
+    ck_assert(groups->step == (holds ? GROUPS_SWITCH : GROUPS_CLEAN));
+    ck_assert_uint_eq(key_groups_slot(groups, BYTES_LITERAL("q:1")), slot);
+    ck_assert(key_groups_move_key(groups, BYTES_LITERAL("q:1")) || !holds);
+    ck_assert(!key_groups_move_key(groups, BYTES_LITERAL("other")));
+    ck_assert(key_groups_move_any(groups, BYTES_LITERAL("other")));
+    expect_readable(groups, FEATURE_LEVEL, true);
+    expect_readable(groups, feature_levels[FEATURE_KEEP_OLDER_ONCE] - 1, false);
+
+    groups = groups_at(groups, GROUPS_CLEAN);
+    const struct key_groups *unsaved = key_groups_end_unsaved(groups);
+    const struct key_groups *again = key_groups_clean_again(unsaved);
+    expect_readable(unsaved, FEATURE_LEVEL, false);
+    expect_readable(again, FEATURE_LEVEL, true);
+    groups = groups_at(groups_begun(groups_at(groups, GROUPS_STEADY), "mail m:"), GROUPS_CLEAN);
+    ck_assert(!key_groups_are_swept(groups));
+    key_groups_release(groups);
+    key_groups_release(again);
+    key_groups_release(unsaved);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_sweep_needs_no_room_among_the_prefixes)
+{
+    const struct key_groups *groups = NULL;
+    for (unsigned i = 0; i < GROUP_PREFIXES_MAX; i++) {
+        char text[32];
+        (void)snprintf(text, sizeof(text), "jobs %u:", i);
+        groups = groups_changed(groups, text);
+    }
+    struct rig rig;
+    expect_readable(give_up(&rig, groups, false, true), FEATURE_LEVEL, true);
+    rig_deinit(&rig);
+}
+END_TEST
+
 /* Node 1 is the only voter. What the nodes send arrives at once. */
 static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
 {
@@ -188,6 +279,9 @@ int main(void)
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
                         GROUPS_MEASURE, GROUPS_CLEAN);
     tcase_add_loop_test(tests, a_slot_without_an_owner_makes_unsaved_deletions_be_repeated, 0, 2);
+    tcase_add_loop_test(tests, only_older_copies_cause_a_sweep, 0, 4);
+    tcase_add_loop_test(tests, a_sweep_begins_in_any_step_and_holds_no_key, 0, GROUPS_CLEAN + 1);
+    tcase_add_test(tests, a_sweep_needs_no_room_among_the_prefixes);
     tcase_add_loop_test(tests, the_voters_hear_a_proposal_of_any_node, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
