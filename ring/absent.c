@@ -127,6 +127,20 @@ const struct view_node *absent_at_address(const struct view *view, const struct 
     return found;
 }
 
+size_t absent_count_to_run(const struct view *view)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        bool counts = !view_node_is_given_up(&view->nodes[i]);
+        for (size_t earlier = 0; earlier < i && counts; earlier++) {
+            counts = view_node_is_given_up(&view->nodes[earlier]) ||
+                     !same_address(&view->nodes[earlier], &view->nodes[i]);
+        }
+        count += counts;
+    }
+    return count;
+}
+
 bool absent_is_superseded(const struct view *view, size_t index)
 {
     const struct view_node *node = &view->nodes[index];

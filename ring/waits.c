@@ -70,6 +70,37 @@ void waits_count(const struct view *view, struct waits *out)
     }
 }
 
+/* True if the slot would go on from the files of a node that runs. */
+static bool outlives_the_down(const struct view *view, uint16_t slot)
+{
+    uint16_t nodes[COPIES_MAX];
+    size_t count = view->keeps_older ? view_owners_placed(view, slot, nodes)
+                                     : view_last_holders(view, slot, nodes);
+    for (; count > 0; count--) {
+        const struct view_node *node = &view->nodes[nodes[count - 1]];
+        if (node->status != NODE_DOWN && !node->lost &&
+            node->last_up >= view->persistence.on_epoch) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct waits_loss waits_count_loss(const struct view *view)
+{
+    struct waits_loss loss = {0};
+    for (size_t i = 0; i < view->node_count; i++) {
+        loss.nodes += view->nodes[i].status == NODE_DOWN && !view_node_is_given_up(&view->nodes[i]);
+    }
+    for (uint32_t i = 0; i < SLOT_COUNT && persistence_is_on(&view->persistence); i++) {
+        const uint16_t slot = (uint16_t)i;
+        uint16_t nodes[COPIES_MAX];
+        loss.emptied += view_owners(view, slot, nodes) == 0 &&
+                        view_last_holders(view, slot, nodes) > 0 && !outlives_the_down(view, slot);
+    }
+    return loss;
+}
+
 int waits_find_gravest(const struct view *view, const struct waits *waits)
 {
     for (int reason = WAIT_TO_BE_SERVED; reason <= WAIT_TO_MOVE; reason++) {

@@ -29,6 +29,14 @@ struct waits {
 
 /* Fills one element for each node of the sealed view. */
 void waits_count(const struct view *view, struct waits *out);
+
+/* With persistence: what it costs to forget all nodes that are down and not forgotten yet. */
+struct waits_loss {
+    uint32_t nodes;
+    uint32_t emptied; /* slots that begin empty */
+};
+struct waits_loss waits_count_loss(const struct view *view);
+
 /* The node for which the most slots wait to be served; if there is none, the one for which the most
  * wait to move. -1: no slot waits for either. */
 int waits_find_gravest(const struct view *view, const struct waits *waits);

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/ring/cells.h"
 #include "client/ring/holdup.h"
+#include "ring/absent.h"
 #include "ring/feature_level.h"
 
 #include <math.h>
@@ -26,7 +27,12 @@ static void is_down(const struct summary *summary, size_t index, char *text)
 {
     const uint32_t *slots = summary->nodes[index].waits.slots;
     const uint32_t waiting = slots[WAIT_TO_BE_SERVED] + slots[WAIT_TO_MOVE];
-    if (summary->view->nodes[index].status == NODE_DOWN) {
+    if (summary->view->nodes[index].status != NODE_DOWN) {
+        return;
+    }
+    if (summary->nodes[index].info.answers) {
+        (void)snprintf(text, TEXT_SIZE, "is down in the view, but answers");
+    } else {
         (void)snprintf(text, TEXT_SIZE, waiting > 0 ? "is down; %u slots wait for it" : "is down",
                        waiting);
     }
@@ -47,12 +53,18 @@ static void has_no_lease(const struct summary *summary, size_t index, char *text
     }
 }
 
+/* Only a node that is up has a due. */
+static bool is_up(const struct summary *summary, size_t index)
+{
+    return summary->view->nodes[index].status == NODE_UP;
+}
+
 static void leads_much(const struct summary *summary, size_t index, char *text)
 {
     const struct node_summary *node = &summary->nodes[index];
     const double over = (double)node->primaries - node->due;
     /* One slot more or less is nothing, however small the node. */
-    if (over > IMBALANCE_MAX * node->due && over > 1) {
+    if (is_up(summary, index) && over > IMBALANCE_MAX * node->due && over > 1) {
         (void)snprintf(text, TEXT_SIZE, "leads %u slots, due are %.0f", node->primaries, node->due);
     }
 }
@@ -61,7 +73,8 @@ static void holds_much(const struct summary *summary, size_t index, char *text)
 {
     const struct node_summary *node = &summary->nodes[index];
     const double over = (double)node->info.memory_bytes - node->due_bytes;
-    if (node->info.answers && over > IMBALANCE_MAX * node->due_bytes && over > BYTES_OVER_MIN) {
+    if (is_up(summary, index) && node->info.answers && over > IMBALANCE_MAX * node->due_bytes &&
+        over > BYTES_OVER_MIN) {
         char has[CELL_SIZE];
         char ought[CELL_SIZE];
         cells_number(has, (double)node->info.memory_bytes, 1024);
@@ -231,6 +244,53 @@ static void warn_of_forgetting(struct summary *summary, size_t index)
     }
 }
 
+/* A lease shows a majority too: this program may be unable to reach voters that run. */
+static bool has_majority(const struct summary *summary)
+{
+    const struct view *view = summary->view;
+    size_t silent = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (is_above(info->lease_ms_left, 0)) {
+            return true;
+        }
+        silent += !info->answers && view_is_voter(view, &view->nodes[i].id);
+    }
+    return silent == 0 || 2 * silent < view->voter_count;
+}
+
+/* Says how the slots that wait for nodes that are down can go on. No node can be forgotten without
+ * a majority, and one that answers should not be. */
+static void warn_of_waiting_slots(struct summary *summary)
+{
+    const struct view *view = summary->view;
+    if (!has_majority(summary)) {
+        buf_append_format(&summary->warnings,
+                          "most voters do not answer: start all %zu nodes, or see the runbook\n",
+                          absent_count_to_run(view));
+        summary->warning_count++;
+        return;
+    }
+    uint32_t most = 0;
+    bool any_returns = false;
+    for (size_t i = 0, found = 0; i < view->node_count; i++) {
+        const struct node_summary *node = &summary->nodes[i];
+        if (node->info.answers) {
+            any_returns = any_returns || node->waits.emptied > 0;
+        } else if (node->waits.emptied > 0 && found++ < OF_A_KIND_MAX) {
+            warn_of_forgetting(summary, i);
+            most = node->waits.emptied > most ? node->waits.emptied : most;
+        }
+    }
+    const struct waits_loss loss = waits_count_loss(view);
+    if (!any_returns && loss.nodes > 1 && loss.emptied > most) {
+        buf_append_format(&summary->warnings,
+                          "if all %u down nodes are forgotten, %u slots would begin empty\n",
+                          loss.nodes, loss.emptied);
+        summary->warning_count++;
+    }
+}
+
 static const char *plural(uint32_t count)
 {
     return count == 1 ? "slot has" : "slots have";
@@ -260,11 +320,8 @@ int warnings_collect(struct summary *summary)
     warn_of_nodes(summary, has_bad_disk, "have trouble with their disks");
     warn_of_nodes(summary, is_loading, "are loading their files");
     warn_of_files(summary);
-    for (size_t i = 0, found = 0; i < summary->view->node_count && found < OF_A_KIND_MAX; i++) {
-        if (summary->nodes[i].waits.emptied > 0) {
-            warn_of_forgetting(summary, i);
-            found++;
-        }
+    if (summary->slots_without_owner > 0) {
+        warn_of_waiting_slots(summary);
     }
     warn_of_versions(summary);
     warn_of_twins(summary);

@@ -5,6 +5,7 @@
 #include "node/persistence/files/checkpoint.h"
 #include "node/persistence/files/slot_text.h"
 #include "node/persistence/persistence_state.h"
+#include "ring/absent.h"
 #include "ring/feature_level.h"
 #include "ring/waits.h"
 
@@ -233,6 +234,11 @@ static void say_emptied(struct persistence_driver *driver, const struct waits *w
                                        "\"Keep the older keys\" in docs/runbook.md"
                                      : "No other node has files of them");
     }
+    const struct waits_loss loss = waits_count_loss(driver->view);
+    if (loss.nodes > 1 && loss.emptied > waits->emptied) {
+        log_warning(log, "if all %u down nodes are forgotten, %u slots would begin empty",
+                    loss.nodes, loss.emptied);
+    }
 }
 
 static void say_awaited(struct persistence_driver *driver, const struct recovery_plan *plan)
@@ -241,15 +247,22 @@ static void say_awaited(struct persistence_driver *driver, const struct recovery
     const struct view_node *node = &view->nodes[plan->awaited];
     struct waits *waits = calloc(view->node_count, sizeof(*waits));
     char id[NODE_ID_TEXT_SIZE];
-    char text[HOST_SIZE_MAX + NODE_ID_TEXT_SIZE + 200];
+    char text[HOST_SIZE_MAX + NODE_ID_TEXT_SIZE + 300];
     if (waits == NULL) {
         return; /* no advice without its cost */
     }
     node_id_format(&node->id, id);
+    char advice[128] = "A node with another state directory runs at its address. Restart it with "
+                       "the old directory";
+    const struct view_node *successor = absent_at_address(view, node);
+    if (successor == NULL || successor->status == NODE_DOWN) {
+        snprintf(advice, sizeof(advice), "Start all %zu nodes of the cluster",
+                 absent_count_to_run(view));
+    }
     snprintf(text, sizeof(text),
-             "wait for the files of nodes that are down, such as %s:%u. Start all %zu nodes of the "
-             "cluster; or if that one is gone for good, send CLUSTER FORGET %s",
-             node->host, node->client_port, view->node_count, id);
+             "wait for the files of nodes that are down, such as %s:%u. %s; or if that one is gone "
+             "for good, send CLUSTER FORGET %s",
+             node->host, node->client_port, advice, id);
     say_slots(driver, LOG_WARNING, &plan->waiting, text);
     waits_count(view, waits);
     say_emptied(driver, &waits[plan->awaited], id);

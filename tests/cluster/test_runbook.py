@@ -11,7 +11,7 @@ import pytest
 from everything import FUNCTIONS, GROUPS, INDEXES, add_groups, contents, fill
 from persisted import arguments, data_files, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
 from released import COMMITS, released
-from ring_tool import address, run
+from ring_tool import address, run, run_at
 from torc_cluster import BUILD, PATIENCE, ROOT, slot_of, wait_until
 
 pytestmark = pytest.mark.failover
@@ -179,6 +179,42 @@ def test_the_last_node_to_stop_never_returns(new_cluster, section, keeps_older):
     assert contents(cluster[0]) == (written if keeps_older else held)
 
 
+@pytest.mark.parametrize("lost", ["empty", "older"])
+def test_older_keys_stay_out_of_the_slots_that_they_have_left(new_cluster, lost):
+    """The lost node is replaced at its address, as in Kubernetes."""
+    cluster = persisting(new_cluster, 3, "everysec", "--last-copy-lost", lost)
+    keys = [f"k{number}" for number in range(300)]
+    name = ok(cluster[2], "CLUSTER", "MYID")
+    ok(cluster[0], "MSET", *(word for key in keys for word in (key, "old")))
+    stop_in_turn(cluster.nodes[:1])
+    ok(cluster[1], "TORC.GROUP", "ADD", "g", "PREFIXES", "k")
+    stop_in_turn(cluster.nodes[1:])
+    start(cluster.nodes[:2])
+    cluster[2].forget()
+    start(cluster.nodes[2:])
+    wait_until(lambda: "another state directory runs at its address" in cluster[0].log(), 30, "the advice")
+    assert "all 4" not in cluster[0].log()
+    ok(cluster[0], *(["CLUSTER", "FORGET"] if lost == "older" else ["TORC.RECOVER", "KEEP-OLDER"]), name)
+    wait_ready(cluster)
+    found = ok(cluster[0], "DEL", *keys)
+    wait_until(lambda: cluster[0].ask("DBSIZE") == 0, 30, f"no key is left beside the {found} deleted ones")
+    stop_all(cluster)
+    start_all(cluster)
+    ok(cluster[0], "TORC.GROUP", "REMOVE", "g")
+    assert ok(cluster[0], "DBSIZE") == 0
+
+
+def test_two_machines_never_return(new_cluster):
+    cluster = persisting(new_cluster, 5, "everysec")
+    ok(cluster[0], "SAVE")
+    kill_all(cluster)
+    start(cluster.nodes[:3])
+    line = r"if all 2 down nodes are forgotten, \d+ slots would begin empty"
+    said = wait_until(lambda: re.search(line, cluster[0].log()), 30, line)[0]
+    status = run_at(address(cluster[0]), "status")[1]
+    assert said in status and "due are" not in status
+
+
 @pytest.mark.parametrize("count, copies", [(5, 2), (3, 3)])
 def test_too_few_nodes_have_returned(new_cluster, section, count, copies):
     cluster, written = filled(new_cluster, count, "everysec", "--copies", copies)
@@ -193,7 +229,11 @@ def test_too_few_nodes_have_returned(new_cluster, section, count, copies):
         page.sees(cluster[0], line)
     log = cluster[0].log()
     assert f"start all {count}," in log and f"the voter 127.0.0.1:{last.port} is missing" in log
-    assert "lost for good" not in log
+    assert "lost for good" not in log and "which is down" not in log.rpartition("is up, leaving")[2]
+    if count == 5:
+        status = run_at(address(cluster[0]), "status")[1]
+        assert "start all 5 nodes" in status and "is down in the view, but answers" in status
+        assert "FORGET" not in status and "KEEP-OLDER" not in status
     start([node for node in cluster.nodes if not node.alive()])
     wait_ready(cluster)
     assert contents(cluster[0]) == written

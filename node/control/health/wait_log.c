@@ -102,6 +102,14 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
     }
 }
 
+/* True if no view has taken in this run of the node yet. Then nodes that the view has as down may
+ * run too, and wait for a majority. */
+static bool is_from_before_the_start(const struct view *view, const struct node *node)
+{
+    const int self = view_find(view, &node->id);
+    return self >= 0 && view->nodes[self].incarnation != node->incarnation;
+}
+
 void wait_log_tick(struct wait_log *log, uint64_t now_ms)
 {
     assert(control_thread_is_current(log->thread));
@@ -110,7 +118,7 @@ void wait_log_tick(struct wait_log *log, uint64_t now_ms)
     struct waited found = find_waited(log, view);
     const struct node_id none = {{0}};
     const struct node_id *id = found.index < 0 ? &none : &view->nodes[found.index].id;
-    if (!node_id_equal(id, &log->node) ||
+    if (!node_id_equal(id, &log->node) || is_from_before_the_start(view, log->thread->node) ||
         persistence_is_recovering(log->thread->node->persistence)) {
         log->node = *id;
         log->say_at_ms = now_ms + FIRST_MS;

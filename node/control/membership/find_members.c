@@ -8,6 +8,7 @@
 #include "node/os/clock.h"
 #include "node/os/resolver.h"
 #include "node/resp/number.h"
+#include "ring/absent.h"
 #include "ring/quorum.h"
 
 #include <assert.h>
@@ -160,9 +161,10 @@ static void say_no_majority(struct member_search *search, size_t missing)
                                      "majority is lost for good\""
                                    : "See \"Too few nodes have returned\"");
     if (!search->has_served) {
+        const size_t count = absent_count_to_run(view);
         log_warning(&node->log,
-                    "the cluster has %zu nodes: start all %zu, with their state directories",
-                    view->node_count, view->node_count);
+                    "the cluster has %zu nodes: start all %zu, with their state directories", count,
+                    count);
     }
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct view_node *voter = &view->nodes[view_find(view, &view->voters[i])];

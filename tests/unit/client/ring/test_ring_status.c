@@ -19,9 +19,11 @@ static void begin(struct view *made)
     view = made;
     ck_assert_int_eq(summary_init(&summary, view), 0);
     for (size_t i = 0; i < view->node_count; i++) {
-        summary_read_info(&summary, i,
-                          BYTES_LITERAL("# Memory\r\nused_memory:123456\r\n# Keyspace\r\n"
-                                        "db0:keys=7,expires=0\r\n"));
+        if (view->nodes[i].status != NODE_DOWN) {
+            summary_read_info(&summary, i,
+                              BYTES_LITERAL("# Memory\r\nused_memory:123456\r\n# Keyspace\r\n"
+                                            "db0:keys=7,expires=0\r\n"));
+        }
     }
 }
 
@@ -302,6 +304,35 @@ START_TEST(says_what_it_would_cost_to_forget_a_node)
                    summary.slots_without_owner);
     shown_expect(shown, line);
     shown_expect(shown, _i ? "TORC.RECOVER KEEP-OLDER 03ab0000" : "export the files");
+    ck_assert_ptr_null(strstr(shown, "due are"));
+    ck_assert_ptr_null(strstr(shown, "if all"));
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
+/* The last two of five nodes have gone down together. `_i`: they are two of the three voters. */
+START_TEST(advises_on_several_nodes_that_are_down)
+{
+    struct view *whole = made_view(3, 5, 2, 0);
+    struct view *made = view_clone(whole);
+    view_release(whole);
+    made->epoch = 9;
+    made->level = FEATURE_LEVEL;
+    made->persistence = (struct persistence){.mode = PERSIST_EVERYSEC, .on_epoch = 2};
+    for (made->voter_count = 0; made->voter_count < 3; made->voter_count++) {
+        made->voters[made->voter_count] = made->nodes[made->voter_count + (_i ? 2 : 0)].id;
+    }
+    made->nodes[3].status = made->nodes[4].status = NODE_DOWN;
+    made->nodes[3].last_up = made->nodes[4].last_up = 8;
+    ck_assert_int_eq(view_seal(made), 0);
+    begin(made);
+    const char *shown = render(false);
+    char line[80];
+    (void)snprintf(line, sizeof(line), "all 2 down nodes are forgotten, %u slots would",
+                   summary.slots_without_owner);
+    shown_expect(shown, _i ? "start all 5 nodes" : line);
+    ck_assert_ptr_null(strstr(shown, _i ? "begin empty" : "start all"));
     shown_expect_fits(shown);
     end();
 }
@@ -560,6 +591,7 @@ int main(void)
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
     tcase_add_test(tests, warns_of_disks_and_of_old_files);
     tcase_add_loop_test(tests, says_what_it_would_cost_to_forget_a_node, 0, 2);
+    tcase_add_loop_test(tests, advises_on_several_nodes_that_are_down, 0, 2);
     tcase_add_test(tests, warns_of_leases_versions_and_clocks);
     tcase_add_test(tests, warns_of_bytes_only_where_there_are_many);
     tcase_add_test(tests, due_is_the_weight_in_the_ring_or_the_one_asked_for);
