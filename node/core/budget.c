@@ -201,9 +201,12 @@ int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
 {
     assert(passed_ms >= 0);
     /* Unused pages are no overhead: more evictions would only create more of them. And the
-     * allocator counts a large value as up to a quarter larger than it is. */
+     * allocator counts a large value as up to a quarter larger than it is. Work is counted late,
+     * and is freed into caches: as overhead, that would move the line of the spare keys. */
+    const int64_t passing_bytes =
+        books->balance[ACCOUNT_COPIES] + smaller(books->recent_work, margin(books, MARK_FULL));
     int64_t now = books->overhead_now - books->unused;
-    now = now > books->overhead ? larger(now - books->balance[ACCOUNT_COPIES], books->overhead)
+    now = now > books->overhead ? larger(now - passing_bytes, books->overhead)
                                 : larger(now, -books->limit / UNDER_SHARE_MAX);
     if (books->overhead == 0) {
         return now;

@@ -91,6 +91,7 @@ struct books {
     /* The resident size enters only here, as the bytes that no figure above explains. */
     int64_t overhead;     /* on average, without `unused` */
     int64_t overhead_now; /* as last measured, with `unused` */
+    int64_t recent_work;  /* the peak of ACCOUNT_WORK in the last moments */
     int64_t unused;       /* pages that compaction can still give back */
     struct stock stock;
     int64_t newest_large; /* the large value that was stored last; 0 = none */

@@ -44,6 +44,7 @@ static struct books books_locked(const struct node *node)
                           .led = node_led_memory(node) - LOAD(ledger->uncommitted),
                           .freeing = (int64_t)node_freeing(node),
                           .overhead = LOAD(ledger->overhead),
+                          .recent_work = ledger->recent_work,
                           .unused = LOAD(ledger->unused),
                           .stock = ledger->stock,
                           .newest_large = (int64_t)LOAD(ledger->newest_large),
@@ -154,6 +155,9 @@ static struct room_plan review_locked(struct node *node, struct review review,
 {
     struct ledger *ledger = &node->ledger;
     struct books books = books_locked(node);
+    const int64_t work = books.balance[ACCOUNT_WORK];
+    const int64_t faded = books.recent_work - (review.is_exact ? books.recent_work / 4 + 1 : 0);
+    ledger->recent_work = work > faded ? work : faded;
     review.is_stopping = atomic_load(&node->stopping);
     struct room_plan plan = budget_review(&books, &ledger->queues, review);
     while (plan.decided != NULL) {

@@ -52,6 +52,7 @@ struct ledger {
     struct spinlock lock; /* nothing else is taken under it */
     struct budget_queues queues;
     struct stock stock;
+    int64_t recent_work;
     pthread_mutex_t mutex; /* taken alone; helpers sleep on `answered` */
     pthread_cond_t answered;
 

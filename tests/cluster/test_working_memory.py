@@ -171,3 +171,15 @@ def test_a_costly_path_in_multi_leaves_the_worker(cache_of, before):
     replies = cache.ask(*multi([*before, ("INCR", "{a}n"), ("JSON.GET", "{a}r", '$[?(@=~"^(a+)+$")]')]))
     assert replies[len(before):] == [1, b"[]"]
     assert cache.figure("worker_overrun_steps") == 0
+
+
+@pytest.mark.parametrize("name", ["a string that doubles", "a path that matches often"])
+def test_many_refused_requests_at_once_share_the_spare_keys(cache_of, name):
+    cache = cache_of(6000)
+    cache.settle()
+    clients = [cache.node.raw(limit=120) for _ in range(20)]
+    for _ in range(4):
+        for client in clients:
+            client.send(encode(*REFUSED[name][0]))
+        assert all(str(client.reply()).startswith("OOM") for client in clients)
+    assert cache.kept() >= 0.9

@@ -400,6 +400,16 @@ START_TEST(a_spike_raises_the_overhead_only_slowly)
 }
 END_TEST
 
+START_TEST(what_work_leaves_behind_is_no_overhead)
+{
+    books.overhead_now += 10 * MB;
+    books.recent_work = 10 * MB;
+    ck_assert_int_eq(budget_average_overhead(&books, MINUTE_MS), books.overhead);
+    books.recent_work = 0;
+    ck_assert_int_eq(budget_average_overhead(&books, MINUTE_MS), books.overhead + 10 * MB);
+}
+END_TEST
+
 /* ---- random waiters ---- */
 
 #define WAITERS 40
@@ -510,6 +520,7 @@ int main(void)
     tcase_add_test(tests, working_memory_in_the_margin_stops_no_write);
     tcase_add_test(tests, growth_that_nothing_explains_evicts_only_spare_keys);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
+    tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
     suite_add_tcase(suite, tests);
