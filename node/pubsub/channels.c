@@ -12,6 +12,10 @@
 #include <xxhash.h>
 
 #define SHARDS 64u /* so that workers seldom contend */
+/* Messages keep their order, so no helper can take one. All patterns together get so many steps for
+ * a message. After that, each still gets enough for an ordinary name. */
+#define MESSAGE_STEPS (1 << 21)
+#define PATTERN_STEPS 64
 
 struct shard {
     struct spinlock lock;
@@ -208,17 +212,18 @@ void channels_remove(struct channels *channels, unsigned worker, struct subscrip
 /* ---- messages ---- */
 
 /* Lock held. */
-static void hear(const struct channels *channels, unsigned worker, struct channel *channel,
+static void hear(const struct channels *channels, unsigned worker, struct hearer hearer,
                  struct audience *audience)
 {
-    audience->count += channel->count;
+    const struct channel *channel = hearer.channel;
+    audience->count += hearer.is_unknown ? 0 : channel->count;
     for (unsigned i = 0; i < channels->worker_count; i++) {
         if (channel->first[i] != NULL) {
             audience->workers |= UINT64_C(1) << i;
         }
     }
     if (worker < channels->worker_count && channel->first[worker] != NULL) {
-        buf_append(&audience->own, &channel, sizeof(struct channel *));
+        buf_append(&audience->own, &hearer, sizeof(hearer));
     }
 }
 
@@ -227,14 +232,17 @@ static void hear_patterns(struct channels *channels, unsigned worker, struct byt
 {
     struct bytes beginnings[INTEREST_LENGTHS];
     const size_t count = channel_beginnings(name, beginnings);
+    struct meter meter = {.steps_left = MESSAGE_STEPS};
     spin_lock(&channels->pattern_lock);
     for (size_t i = 0; i < count; i++) {
         struct chained *at =
             chains_first(&channels->beginnings, hash_of(LISTEN_PATTERN, beginnings[i]));
         for (; at != NULL; at = chains_next(at)) {
             struct channel *pattern = CHAINED_IN(at, struct channel, by_beginning);
-            if (glob_match(channel_name(channels, pattern), name, false)) {
-                hear(channels, worker, pattern, audience);
+            meter.steps_left = meter.steps_left > PATTERN_STEPS ? meter.steps_left : PATTERN_STEPS;
+            if (glob_match_metered(channel_name(channels, pattern), name, false, &meter) ||
+                meter.steps_left < 0) {
+                hear(channels, worker, (struct hearer){pattern, meter.steps_left < 0}, audience);
             }
         }
     }
@@ -250,7 +258,7 @@ void channels_hear(struct channels *channels, unsigned worker, enum listen_kind 
         spin_lock(lock);
         struct channel *channel = find(channels, kind, name, hash);
         if (channel != NULL) {
-            hear(channels, worker, channel, audience);
+            hear(channels, worker, (struct hearer){channel, false}, audience);
         }
         spin_unlock(lock);
     }

@@ -61,11 +61,16 @@ struct subscription *channels_add(struct channels *channels, unsigned worker,
 /* Ends and frees a subscription. */
 void channels_remove(struct channels *channels, unsigned worker, struct subscription *subscription);
 
+struct hearer {
+    struct channel *channel;
+    bool is_unknown; /* a pattern that took too long to match: its clients may miss the message */
+};
+
 /* Who gets a message. */
 struct audience {
     size_t count;     /* subscriptions at this node */
     uint64_t workers; /* a bit for each worker that has subscribers */
-    struct buf own;   /* struct channel *: channels and patterns with clients of this worker */
+    struct buf own;   /* struct hearer: channels and patterns with clients of this worker */
 };
 /* Finds the subscribers of a message, and fills in `audience`, whose buffer must be empty. `worker`
  * is the calling thread; a helper has no clients. The channels stay valid until that worker changes

@@ -119,9 +119,9 @@ static bool skips_direct_port(const struct node *node, const struct message *mes
 }
 
 /* To the clients of this worker that have subscribed to the channel, or to a pattern. */
-static void deliver_to(struct worker *worker, const struct channel *channel,
-                       const struct message *message)
+static void deliver_to(struct worker *worker, struct hearer hearer, const struct message *message)
 {
+    const struct channel *channel = hearer.channel;
     struct pubsub *pubsub = worker->node->pubsub;
     struct buf *texts = pubsub_worker_of(worker)->texts;
     const struct bytes name = channel_name(pubsub->channels, channel);
@@ -131,6 +131,9 @@ static void deliver_to(struct worker *worker, const struct channel *channel,
         struct buf *text = &texts[connection->session.protocol == 3];
         if (skips_direct && connection->session.access == ACCESS_DIRECT) {
             continue;
+        }
+        if (hearer.is_unknown) {
+            unread_close(connection, "and its patterns take too long to match");
         }
         if (!unread_has_room(connection, message->payload.size)) {
             continue; /* before a message is made that nobody may get */
@@ -164,10 +167,10 @@ static void deliver_to_audience(struct worker *worker, const struct message *mes
         stop_without_memory(worker);
     }
     while (buf_size(own) > 0) {
-        struct channel *channel;
-        memcpy(&channel, buf_head(own), sizeof(struct channel *));
-        buf_consume(own, sizeof(struct channel *));
-        deliver_to(worker, channel, message);
+        struct hearer hearer;
+        memcpy(&hearer, buf_head(own), sizeof(hearer));
+        buf_consume(own, sizeof(hearer));
+        deliver_to(worker, hearer, message);
     }
     buf_reset(own, KEPT_BYTES);
 }

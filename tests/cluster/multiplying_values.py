@@ -216,5 +216,6 @@ def listener(verb, names):
 LISTENER = listener("SUBSCRIBE", LONG_NAME.name)
 SHARD_LISTENER = listener("SSUBSCRIBE", LONG_NAME.name)
 PATTERN_LISTENER = listener("PSUBSCRIBE", numbered(b"*:%d", 10))
+COSTLY_LISTENER = listener("PSUBSCRIBE", b"*" + b"a?" * 15_000 + b"b*")
 # It gets each message once for each of its patterns.
 GREEDY_LISTENER = listener("PSUBSCRIBE", numbered(b"[c%d]"))

@@ -51,6 +51,20 @@ def test_a_script_that_is_declared_read_only_cannot_publish(cluster):
             assert cluster[0].ask("EVAL", body, *keys) == 0
 
 
+def test_a_subscriber_whose_pattern_takes_too_long_is_closed_and_the_others_stay(new_cluster):
+    cluster = new_cluster(2)
+    name = b"a" * 400_000
+    costly = [node.raw() for node in cluster.nodes]
+    for raw in costly:
+        assert raw.command("PSUBSCRIBE", b"*" + b"a?" * 100_000 + b"b*")[2] == 1
+    with cluster[0].raw() as raw:
+        assert raw.command("PSUBSCRIBE", "a*")[2] == 1
+        cluster[0].client().publish(name, "m")
+        assert raw.reply() == [b"pmessage", b"a*", name, b"m"]
+    for raw in costly:
+        assert raw.socket.recv(1) == b""
+
+
 def test_patterns_and_shard_channels(cluster):
     with cluster[0].raw() as raw, cluster[1].raw() as shard:
         raw.send(b"PSUBSCRIBE user:* *:17 [ab]x\r\n")

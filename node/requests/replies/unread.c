@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "node/core/headroom.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/connection.h"
@@ -122,11 +123,24 @@ bool unread_note(struct connection *connection)
     return !is_over(connection);
 }
 
-/* Unlike replies, pushed messages cannot wait for memory. */
-static bool overfills_node(const struct node *node, size_t unread)
+/* Unlike replies, pushed messages cannot wait for memory, nor for eviction that lags behind. */
+static bool overfills_node(struct node *node, size_t unread, size_t size)
 {
-    return unread >= CONNECTION_TURN_BYTES && ledger_lacks_for_replies(node) &&
-           !node_may_evict(node);
+    if (unread < CONNECTION_TURN_BYTES) {
+        return false;
+    }
+    const uint64_t margin = ledger_mark(node, MARK_FULL) - ledger_mark(node, MARK_LIMIT);
+    return (ledger_lacks_for_replies(node) && !node_may_evict(node)) ||
+           (unread > margin && headroom_is_used_up(node, size));
+}
+
+void unread_close(struct connection *connection, const char *why)
+{
+    if (!atomic_exchange(&connection->session.kill_wanted, true)) {
+        unread_count(connection);
+        log_closing(connection, why);
+        node_wake_worker(connection->worker->node, connection->worker->index);
+    }
 }
 
 bool unread_has_room(struct connection *connection, size_t size)
@@ -134,18 +148,13 @@ bool unread_has_room(struct connection *connection, size_t size)
     const uint64_t hard =
         atomic_load_explicit(&limit_of(connection)->hard_bytes, memory_order_relaxed);
     const size_t unread = buf_size(&connection->out);
-    const bool is_allowed = hard == 0 || unread + size < hard;
-    if (TORC_LIKELY(is_allowed && !overfills_node(connection->worker->node, unread))) {
-        return true;
+    if (TORC_UNLIKELY(hard != 0 && unread + size >= hard)) {
+        unread_close(connection, "and the next message exceeds client-output-buffer-limit");
+    } else if (TORC_UNLIKELY(overfills_node(connection->worker->node, unread, size))) {
+        unread_close(connection, "and the node has no memory for the next message");
     }
-    if (!atomic_exchange(&connection->session.kill_wanted, true)) {
-        unread_count(connection);
-        log_closing(connection, is_allowed
-                                    ? "and the node has no memory for the next message"
-                                    : "and the next message exceeds client-output-buffer-limit");
-        node_wake_worker(connection->worker->node, connection->worker->index);
-    }
-    return false;
+    /* No message may follow one that the client has missed. */
+    return !atomic_load_explicit(&connection->session.kill_wanted, memory_order_relaxed);
 }
 
 bool unread_has_stopped(const struct connection *connection)

@@ -24,6 +24,8 @@ void unread_count(struct connection *connection);
 /* True if a message of that size may be added to the output. Otherwise the client leaves too much
  * unread, and is disconnected soon. */
 bool unread_has_room(struct connection *connection, size_t size) TORC_MUST_USE;
+/* Soon disconnects a client that is about to miss a message. `why` is for the log. */
+void unread_close(struct connection *connection, const char *why);
 /* True if the client has replies to read, and has read none for 0.1 to 0.2 s. */
 bool unread_has_stopped(const struct connection *connection);
 /* Call it before the connection is freed. */
