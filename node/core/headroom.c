@@ -488,7 +488,7 @@ static void call_with_room(struct call *call)
     call->under_pressure = true;
     /* While an EXEC is sized, a small command still runs, to announce what else it needs. */
     if (copies == 0 || !call_defer_copy(call, copies) ||
-        (call->is_sizing && copies < METER_BYTES_SMALL)) {
+        (call->is_sizing && (int64_t)copies <= small_size(call->worker))) {
         call->outcome = CALL_REPLIED;
         call_handler(call);
     }

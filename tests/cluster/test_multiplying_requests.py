@@ -221,7 +221,7 @@ def faults(outcome):
     is_as_meant = (error is not None and REFUSAL.search(error)) or (
         error is None if given.error is None else error is not None and given.error in error)
     checks = {
-        f"{outcome.keys_after} of {outcome.keys_before} keys are left":
+        f"{outcome.keys_after} of {outcome.keys_before} keys are left after {error}":
             outcome.has_written or outcome.keys_before - outcome.keys_after <= may_go,
         f"a reply of {outcome.reply_size} bytes": outcome.reply_size <= MEMORY,
         # A busy machine adds a few percent to a peak, so only peak_faults has the true limit.
