@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest f7ed233ff47adba1bc7ccb68265c7039. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 4ffe57545181d4a6b53dd1eff4944510. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest bbd798fc76facfb6ae1cf5d6b3d65b5b. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 6d5458f061d2e2fb02f51ece2b806f66. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
