@@ -247,12 +247,14 @@ static void stop_in_order(struct host *host)
     scenario_start_node(host);
 }
 
-/* Not that of node 0, which would found another cluster. */
+/* Not that of node 0, which would found another cluster. Nor that of the last voter, which an
+ * orderly stop may leave: no majority could forget it. */
 static void replace_machine(struct host *host)
 {
     const struct view *view = newest_view();
     if (host->index == 0 || losses.has_lost_a_machine || view == NULL ||
-        view_find(view, &host->node->id) < 0) {
+        view_find(view, &host->node->id) < 0 ||
+        (view->voter_count == 1 && view_is_voter(view, &host->node->id))) {
         return;
     }
     char id[NODE_ID_TEXT_SIZE];
