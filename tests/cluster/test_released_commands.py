@@ -2,7 +2,7 @@
 
 from released import of_levels, released
 
-CATEGORIES, SUBCOMMANDS = 6, 9
+ARITY, CATEGORIES, SUBCOMMANDS = 1, 6, 9
 # The categories that a command has gained since the release. CHANGELOG.md names each.
 STRICTER = {b"ft.dropindex": {b"dangerous"}}
 
@@ -22,6 +22,7 @@ def test_commands_are_described_as_in_the_release(cluster, new_cluster):
     assert len(expected) > 500
     for name, gained in STRICTER.items():
         expected[name][CATEGORIES] |= {b"@" + category for category in gained}
+    expected[b"torc.recover"][ARITY] = -2  # KEEP-OLDER names a node
     assert {name: found.get(name) for name in expected} == expected
 
     assert now.ask("ACL", "CAT") == before.ask("ACL", "CAT")
