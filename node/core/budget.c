@@ -402,6 +402,17 @@ static int64_t led_lack(const struct books *books, const struct budget_waiter *w
     return smaller(excess, evictable_here(books, need)) - margin(books, MARK_OVER);
 }
 
+/* The estimate may be a little off. That must not refuse a request whose keys are gone, at its door
+ * or while it has waited here. So half of the tolerance is kept back until then. */
+static int64_t error_allowed(const struct books *books, const struct budget_waiter *waiter)
+{
+    const int64_t error = margin(books, MARK_STREAMS) - margin(books, MARK_FULL);
+    if (waiter->need.account != ACCOUNT_COPIES || !books->may_evict || waiter->need.certain) {
+        return 0;
+    }
+    return waiter->verdict == VERDICT_MAKE_ROOM || waiter->need.may_ask ? error : error / 2;
+}
+
 static enum room_verdict judge(const struct books *books, struct pass *pass,
                                const struct budget_waiter *waiter)
 {
@@ -441,10 +452,7 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     const int64_t doubt = pass->review.is_exact ? 0 : spike(books);
     const int64_t lack = lasting(books) - doubt + added - mark(books, MARK_FULL);
     const int64_t evictable = here + (is_small ? 0 : evictable_elsewhere(books, need));
-    /* The estimate may be a little off. That must not refuse a request whose keys are gone. */
-    const int64_t error = need->account == ACCOUNT_COPIES && books->may_evict && !need->certain
-                              ? margin(books, MARK_STREAMS) - margin(books, MARK_FULL)
-                              : 0;
+    const int64_t error = error_allowed(books, waiter);
     if (lack > evictable + error) {
         return without_room(books, waiter, lack - evictable, ahead);
     }

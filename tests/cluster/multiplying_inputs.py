@@ -290,7 +290,8 @@ KEYS = [
     *each("RENAME,RENAMENX", SET, SET),
     send("RENAME", TEXT, "elsewhere", times=1, undo=["DEL elsewhere"]),
     *each("RESTORE,RESTORE-ASKING", NEW, 0, expanding_dump(SIZE)),
-    long("RESTORE", NEW, 0, expanding_dump(7 * SIZE), times=20),
+    # One is far from the largest value that a node can hold, which varies with the overhead.
+    long("RESTORE", NEW, 0, expanding_dump(3 * SIZE), times=50),
     long("KEYS", COSTLY_GLOB, needs=[LONG_NAME]),
     long("KEYS", LONG_GLOB[:200] + b"]*", times=1),
     send("KEYS *", needs=[LONG_NAME]),

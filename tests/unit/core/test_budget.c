@@ -389,6 +389,22 @@ START_TEST(growth_that_nothing_explains_evicts_only_spare_keys)
 }
 END_TEST
 
+START_TEST(a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, (struct need){.account = ACCOUNT_COPIES, .bytes = (450 + _i) * MB});
+    if (plan_at(0).evict == 0) {
+        ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
+        ck_assert_int_gt(_i, 0);
+        return;
+    }
+    evict(100 * MB);
+    books.overhead_now += 10 * MB;
+    (void)plan_at(1);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -519,6 +535,8 @@ int main(void)
     tcase_add_test(tests, working_memory_gets_what_is_free_and_evicts_nothing_then);
     tcase_add_test(tests, working_memory_in_the_margin_stops_no_write);
     tcase_add_test(tests, growth_that_nothing_explains_evicts_only_spare_keys);
+    tcase_add_loop_test(
+        tests, a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions, 0, 25);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
