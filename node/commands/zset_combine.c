@@ -14,7 +14,9 @@
 #include <stdlib.h>
 
 #define RESERVE_STEP (256u * 1024)
+#define SMALL_SHARE 64 /* of the largest allocation */
 #define MEMBER_COST 64 /* bytes that a member takes beside its name, about */
+#define COMPARED_MAX 8 /* to estimate a union, an input is compared with so many before it */
 
 enum set_operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX, AGGREGATE_COUNT };
@@ -142,7 +144,7 @@ static int by_count(const void *left, const void *right)
 struct gathering {
     const struct combination *combination;
     const struct zset_input *input; /* that is being visited */
-    struct zset_large *result;
+    struct zset_large *result;      /* NULL: only estimate its bytes */
     struct call *call;
     size_t unreserved; /* bytes of the result */
     int64_t count;     /* where that is all that is wanted */
@@ -163,6 +165,9 @@ static bool spend(struct gathering *gathering, const struct zset_input *input, s
 static int put(struct gathering *gathering, struct zset_entry entry, bool is_new)
 {
     gathering->unreserved += is_new ? entry.member.size + MEMBER_COST : 0;
+    if (gathering->result == NULL) {
+        return TORC_OK;
+    }
     if (gathering->unreserved >= RESERVE_STEP) {
         if (call_defer_memory(gathering->call, gathering->unreserved)) {
             return TORC_ENOMEM;
@@ -188,12 +193,27 @@ static bool unite_member(void *context, struct zset_entry entry)
     return gathering->error == 0;
 }
 
+static bool estimate_member(void *context, struct zset_entry entry)
+{
+    struct gathering *gathering = context;
+    const struct zset_input *input = gathering->input;
+    const struct zset_input *first = gathering->combination->inputs;
+    bool is_new = spend(gathering, input, entry.member);
+    for (ptrdiff_t back = 1; is_new && back <= COMPARED_MAX && back <= input - first; back++) {
+        double score;
+        is_new = spend(gathering, input - back, entry.member) &&
+                 !zset_input_score(input - back, entry.member, &score);
+    }
+    return gathering->error == 0 && put(gathering, entry, is_new) == TORC_OK;
+}
+
 static void unite(struct gathering *gathering)
 {
     const struct combination *combination = gathering->combination;
     for (size_t i = 0; i < combination->count && gathering->error == 0; i++) {
         gathering->input = &combination->inputs[i];
-        zset_input_visit(gathering->input, unite_member, gathering);
+        zset_input_visit(gathering->input,
+                         gathering->result == NULL ? estimate_member : unite_member, gathering);
     }
 }
 
@@ -259,9 +279,8 @@ static void reply_intersection_count(struct call *call, const struct combination
     reply_integer(call->reply, gathering.count);
 }
 
-/* 0, TORC_ETOOBIG, TORC_ENOMEM. */
-static int gather(struct call *call, const struct combination *combination,
-                  struct zset_large *result)
+static struct gathering gather(struct call *call, const struct combination *combination,
+                               struct zset_large *result)
 {
     struct gathering gathering = {.combination = combination, .result = result, .call = call};
     if (combination->operation == OPERATION_UNION) {
@@ -269,13 +288,30 @@ static int gather(struct call *call, const struct combination *combination,
     } else {
         zset_input_visit(&combination->inputs[0], pick_member, &gathering);
     }
-    return gathering.error;
+    return gathering;
+}
+
+/* As call_defer_copy, for a result that is to be stored. Estimating takes as long as computing, so
+ * a result that is certainly small is left to be working memory. */
+static bool defer_result(struct call *call, const struct combination *combination)
+{
+    const size_t count = combination->operation == OPERATION_UNION ? combination->count : 1;
+    uint64_t most = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct zset_input *input = &combination->inputs[i];
+        most += input->count == 0 ? 0 : object_memory(input->object) + input->count * MEMBER_COST;
+    }
+    if (most <= keyspace_allocation_max(call->keys) / SMALL_SHARE) {
+        return false;
+    }
+    const size_t bytes = gather(call, combination, NULL).unreserved;
+    return call_is_deferred(call) || call_defer_copy(call, bytes);
 }
 
 static void reply_result(struct call *call, const struct combination *combination)
 {
     struct zset_large *result = zset_large_create();
-    int error = result == NULL ? TORC_ENOMEM : gather(call, combination, result);
+    int error = result == NULL ? TORC_ENOMEM : gather(call, combination, result).error;
     if (error == TORC_OK && combination->purpose == PURPOSE_STORE) {
         zset_reply_stored(call, result);
         return;
@@ -300,7 +336,7 @@ static void combine_inputs(struct call *call, size_t index, struct combination *
     }
     if (combination->purpose == PURPOSE_COUNT) {
         reply_intersection_count(call, combination);
-    } else {
+    } else if (combination->purpose != PURPOSE_STORE || !defer_result(call, combination)) {
         reply_result(call, combination);
     }
 }
