@@ -410,7 +410,7 @@ static int64_t error_allowed(const struct books *books, const struct budget_wait
     if (waiter->need.account != ACCOUNT_COPIES || !books->may_evict || waiter->need.certain) {
         return 0;
     }
-    return waiter->verdict == VERDICT_MAKE_ROOM || waiter->need.may_ask ? error : error / 2;
+    return waiter->verdict == VERDICT_MAKE_ROOM || waiter->need.is_half_served ? error : error / 2;
 }
 
 static enum room_verdict judge(const struct books *books, struct pass *pass,
@@ -453,7 +453,9 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     const int64_t lack = lasting(books) - doubt + added - mark(books, MARK_FULL);
     const int64_t evictable = here + (is_small ? 0 : evictable_elsewhere(books, need));
     const int64_t error = error_allowed(books, waiter);
-    if (lack > evictable + error) {
+    /* Keys take some overhead with them. A request that is half served may count on that. */
+    const int64_t hoped = need->is_half_served && error > 0 ? evictable / 8 : 0;
+    if (lack > evictable + hoped + error) {
         return without_room(books, waiter, lack - evictable, ahead);
     }
     if (evictable <= margin(books, MARK_OVER) &&

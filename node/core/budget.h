@@ -146,15 +146,16 @@ int64_t budget_refills_lack(const struct books *books);
 
 struct need {
     enum account account;
-    int64_t bytes;  /* that the reservation is to have; 0 = only wait while the node is full */
-    int64_t peak;   /* at a door: what the request will take with its copies; 0 = `bytes` */
-    int64_t spared; /* bytes of led slots that cannot be evicted meanwhile */
-    bool is_stored; /* it will become a value in a led slot */
-    bool certain;   /* it cannot be refused: it goes on when no more room can be made */
-    bool may_ask;   /* even copied slots within their part may be evicted for it */
-    bool is_work;   /* only spare keys may be evicted for it */
-    bool is_reply;  /* it also waits until clients have read earlier replies */
-    bool is_local;  /* such a reply also waits for replies to other nodes; a link must not */
+    int64_t bytes;       /* that the reservation is to have; 0 = only wait while the node is full */
+    int64_t peak;        /* at a door: what the request will take with its copies; 0 = `bytes` */
+    int64_t spared;      /* bytes of led slots that cannot be evicted meanwhile */
+    bool is_stored;      /* it will become a value in a led slot */
+    bool certain;        /* it cannot be refused: it goes on when no more room can be made */
+    bool may_ask;        /* even copied slots within their part may be evicted for it */
+    bool is_half_served; /* keys may have been evicted for its request already */
+    bool is_work;        /* only spare keys may be evicted for it */
+    bool is_reply;       /* it also waits until clients have read earlier replies */
+    bool is_local;       /* such a reply also waits for replies to other nodes; a link must not */
 };
 
 enum room_verdict { VERDICT_WAIT, VERDICT_MAKE_ROOM, VERDICT_GRANT, VERDICT_REFUSE };

@@ -89,6 +89,8 @@ static bool await_room(struct worker *helper, struct need need)
         return true;
     }
     struct ledger_waiter waiter = {0};
+    need.is_half_served = !need.is_work && (need.may_ask || headroom->has_asked);
+    headroom->has_asked = true;
     const enum room room = ledger_reserve(helper, &headroom->reservation, &waiter, need);
     return refuse_unless(helper, room == ROOM_GRANTED,
                          need.is_work ? WORKING_MEMORY_ERROR : HEADROOM_ERROR);
@@ -194,9 +196,12 @@ void headroom_open(struct worker *helper, const struct call *call, uint64_t held
 void headroom_entitle(struct worker *thread, uint64_t size)
 {
     struct work_memory *work = &thread->headroom.work;
-    const int64_t entitled = work->of_request + VALUE_COPIES * (int64_t)size;
-    if (work->is_open && entitled > work->entitled && could_fit(thread, VALUE_COPIES * size, 0)) {
-        work->entitled = entitled;
+    /* Not all copies need to exist at once, so fewer may do for a very large value. */
+    for (int64_t copies = VALUE_COPIES; work->is_open && copies >= VALUE_COPIES - 1; copies--) {
+        const int64_t entitled = work->of_request + copies * (int64_t)size;
+        if (entitled > work->entitled && could_fit(thread, (uint64_t)copies * size, 0)) {
+            work->entitled = entitled;
+        }
     }
 }
 
@@ -264,6 +269,12 @@ static bool allow(struct worker *helper, enum meter_need need, struct need room,
     const int64_t limit = limit_of(helper);
     const int64_t held = held_by(work);
     const int64_t wanted = held + room.bytes;
+    /* The allocator rounds a large block up by as much as a quarter, which is never resident. */
+    if (held > work->expected && held - work->expected <= work->last_block / 4) {
+        work->expected = held;
+        work->last_block = 0;
+    }
+    work->last_block = room.bytes > 0 ? room.bytes : work->last_block;
     /* What was announced last may be still to come, unless this is the next announcement. */
     if (need == METER_MEMORY || need == METER_COPY) {
         work->expected = held < work->expected ? held : work->expected;

@@ -44,6 +44,7 @@ struct work_memory {
     bool is_open;
     int64_t baseline;   /* allocator_thread_bytes, less what the work had before */
     int64_t expected;   /* what it was about to have at the last check */
+    int64_t last_block; /* the size that it has announced last */
     int64_t of_request; /* its entitlement to copies of its arguments */
     int64_t entitled;   /* with copies of stored values */
     int64_t working;    /* in ACCOUNT_WORK */
@@ -64,8 +65,9 @@ struct headroom {
     struct reservation reservation; /* for the copy that is being made */
     uint64_t unasked;               /* bytes of small copies since it last asked for room */
     struct work_memory work;
-    bool can_undo; /* a script or a step runs, which fails as a whole after a refusal */
-    bool loads;    /* it loads data files, and makes room itself: see persistence/files/load.h */
+    bool has_asked; /* for room */
+    bool can_undo;  /* a script or a step runs, which fails as a whole after a refusal */
+    bool loads;     /* it loads data files, and makes room itself: see persistence/files/load.h */
     const char *refusal; /* the error with which the work must end; NULL = it may go on */
 };
 

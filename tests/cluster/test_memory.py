@@ -278,7 +278,8 @@ def copying_writes(value, near, far):
         [("MSETNX", near, "x", far, value)],
         [("EVAL", STORE % "ARGV[1]", 2, near, beside, value)],
         [("EVAL", STORE % "ARGV[1]", 2, near, far, value)],
-        [("EVAL", STORE % "string.rep('x', ARGV[1])", 2, near, beside, len(value))],
+        # What a script computes is working memory, which has less room.
+        [("EVAL", STORE % "string.rep('x', ARGV[1])", 2, near, beside, len(value) // 4)],
     ]
 
 
