@@ -70,6 +70,10 @@ def test_a_full_node_holds_several_times_the_keys(new_cluster):
     assert node.ask("DBSIZE") > 3 * PLAIN_KEYS
     assert len(present(node, range(0, 6 * PLAIN_KEYS, 10))) > 3 * PLAIN_KEYS / 10
 
+    # Until it evicts, the node stays at about 90 %. Below that mark a new value stays plain.
+    for first in range(6 * PLAIN_KEYS, 20 * PLAIN_KEYS, 2000):
+        if figure(node, "evicted_keys") == 0:
+            write(node, range(first, first + 2000))
     before = figure(node, "total_values_compressed")
     write(node, [0])
     wait_until(lambda: figure(node, "total_values_compressed") > before)
