@@ -189,21 +189,14 @@ static bool reply_for_key(struct json_call *json, size_t index)
     return reply_queries(&get);
 }
 
-/* Keys in several slots: see transactions/combine_json.h. */
-#define NEVER_FITS ((uint64_t)1 << 40)
-
-/* True if a read that the meter has stopped must go on to announce its reply. A reply that is too
- * large for a JSON command counts as one that never fits, so that no key is evicted for it. */
-static bool goes_on_sizing(struct json_call *json)
+/* True if a read that the meter has stopped must go on to announce its reply. One that is too large
+ * for a JSON command need not: json_call_spend_bytes has announced that it never fits. */
+static bool goes_on_sizing(const struct json_call *json)
 {
-    struct call *call = json->call;
-    if (call->is_sizing && json->bytes_spent > keyspace_allocation_max(call->keys)) {
-        (void)call_defer_copy(call, NEVER_FITS);
-        return false;
-    }
-    return call->is_sizing;
+    return json->call->is_sizing && json->bytes_spent <= keyspace_allocation_max(json->call->keys);
 }
 
+/* Keys in several slots: see transactions/combine_json.h. */
 void json_mget_command(struct call *call)
 {
     struct json_call json;
