@@ -9,6 +9,11 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster"))
+# The assertions of these helpers have no messages of their own, so pytest must show their values.
+pytest.register_assert_rewrite(
+    "copy_check", "import_data", "key_groups", "libtorc", "long_scripts", "memory_peak", "node_figures",
+    "other_servers", "random_hashes", "random_sets", "random_transactions", "random_zsets", "search_changes",
+    "search_requests", "slot_locks", "upgrade_steps")
 
 import gate  # noqa: E402 (found by the line above)
 import torc_cluster  # noqa: E402
@@ -98,6 +103,16 @@ def cluster(shared):
     cluster[0].client().flushall()
     yield cluster
     shared.give_back()
+
+
+@pytest.fixture
+def impatient(cluster):
+    """The shared nodes, which soon say that they are busy."""
+    for node in cluster.nodes:
+        node.client().config_set("busy-reply-threshold", 100)
+    yield cluster
+    for node in cluster.nodes:
+        node.client().config_set("busy-reply-threshold", 5000)
 
 
 @pytest.fixture

@@ -29,7 +29,8 @@ CLIENT_THREADS='engine|get_or_load|near_cache|near_table|event_loop|subscribe|co
 # Files of tests/cluster that also run against nodes with sanitizers, by their names. In the first group
 # threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.
 SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|message|event|observer|track|block).*'
-SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|review_faults|round_trips|transport|trunks'
+SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
+SANITIZED_CLIENTS+='|review_faults|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='faults|formation|once|replication'
 
 STAGES=()             # that have run
@@ -176,7 +177,7 @@ run_nodes_under_asan() {
     run_failover failover-asan debug "$ANY" "${tests[@]}"
     TORC_TEST_OPTIONS+=' --io poll'
     tests=($(cluster_files "$SANITIZED_FAULTS")
-        tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command)
+        tests/cluster/test_large_values.py::test_large_values_arrive_whole_and_in_order_in_any_command)
     run_steady nodes-asan-poll debug "$ANY" "${tests[@]}"
     run_failover failover-asan-poll debug "$ANY" "${tests[@]}"
 }

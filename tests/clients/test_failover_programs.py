@@ -6,19 +6,14 @@ Build such a driver, and name it in the environment: TORC_CLIENTS='Jedis=java Je
 
 import contextlib
 import os
-import re
-import socket
-import subprocess
-import time
 
 import pytest
 
 import counters
-from torc_cluster import PATIENCE, REPLICA_PORT, ROOT, SENTINEL_PORT, Raw, free_port_base, wait_until
+from failover_setup import LIMIT_SECONDS, build_go, find_stuck, load_balancer
+from torc_cluster import PATIENCE, REPLICA_PORT, SENTINEL_PORT, Raw, wait_until
 
 pytestmark = pytest.mark.failover
-
-MANUAL = (ROOT / "docs" / "using.md").read_text()
 MODES = ["plain", "balanced", "sentinel", "cluster"]
 LACKING_MODES = {"Celery": {"plain", "balanced", "cluster"}, "Sidekiq": {"plain", "balanced", "cluster"},
                  "GLIDE": {"sentinel"}, "Perl": {"cluster"},
@@ -26,7 +21,6 @@ LACKING_MODES = {"Celery": {"plain", "balanced", "cluster"}, "Sidekiq": {"plain"
 # As cluster clients, these libraries get no new slot table while a node is frozen.
 PATIENT_CLUSTER_CLIENTS = {"GLIDE", "redis-rb"}
 BY_HAND = dict(each.split("=", 1) for each in os.environ.get("TORC_CLIENTS", "").split(";") if each)
-LIMIT_SECONDS = 90
 DEFAULT_TIMEOUT_SECONDS = 8  # longer than most default timeouts
 
 
@@ -37,28 +31,6 @@ def programs(request, tmp_path_factory):
     if request.param == "scripts":
         return counters.PROGRAMS
     return {"redigo": build_go("redigo", tmp_path_factory.mktemp("go"))}
-
-
-def build_go(name, folder):
-    subprocess.run(["go", "build", "-o", folder / name, "main.go", f"{name}.go"], cwd=counters.FOLDER / "go",
-                   env=dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode"), check=True)
-    return [folder / name]
-
-
-@contextlib.contextmanager
-def load_balancer(nodes, folder, balanced="port"):
-    """HAProxy with the configuration of the manual, except that all clients begin at the first node."""
-    port = free_port_base(1)
-    text = re.search(r"^```haproxy\n(.*?)^```", MANUAL, re.MULTILINE | re.DOTALL)[1]
-    text = re.sub(r"\b([79]00)([1-3])\b", lambda match: str(
-        getattr(nodes[int(match[2]) - 1], balanced if match[1] == "700" else "http_port")), text)
-    (folder / "haproxy.cfg").write_text(text.replace(":6379", f":{port}").replace("leastconn", "first"))
-    with subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", folder / "haproxy.cfg"]) as process:
-        try:
-            wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
-            yield port
-        finally:
-            process.kill()
 
 
 def master_first(nodes):
@@ -75,14 +47,6 @@ def start_counting(stack, programs, mode, settings, ports, cluster):
     for counter in running:
         counter.longest_stall = 0
     return running
-
-
-def find_stuck(running, limit=LIMIT_SECONDS):
-    """Waits until each client has incremented each key once more. Returns the names of those that fail to."""
-    now = time.monotonic()
-    with contextlib.suppress(AssertionError):
-        wait_until(lambda: all(each.has_counted_since(now) or each.has_ended() for each in running), limit)
-    return {counter.name for counter in running if not counter.has_counted_since(now)}
 
 
 @pytest.mark.parametrize("fault, settings", [("kill", "defaults"), ("stop", "defaults"),

@@ -9,7 +9,7 @@ import pymemcache
 import pytest
 
 import counters
-from test_failover_programs import LIMIT_SECONDS, build_go, find_stuck, load_balancer
+from failover_setup import LIMIT_SECONDS, build_go, find_stuck, load_balancer
 from torc_cluster import MEMCACHED_PORT, PATIENCE, ROOT, Cluster
 from users import add_user
 

@@ -12,7 +12,7 @@ import pytest
 import redis
 
 from forwarder import Forwarder
-from test_programs import FOLDER, INTERPRETERS
+from interpreters import FOLDER, INTERPRETERS
 from torc_cluster import PATIENCE
 
 # With what comes before the ports.

@@ -3,16 +3,13 @@ shows that the program is right, and against three nodes, with another one behin
 
 import pathlib
 import subprocess
-import sys
 
 import pytest
 
 from differential import seeded
 from forwarder import Forwarder
+from interpreters import FOLDER, INTERPRETERS
 from torc_cluster import PATIENCE
-
-FOLDER = pathlib.Path(__file__).parent
-INTERPRETERS = {".mjs": "node", ".php": "php", ".py": sys.executable, ".rb": "ruby"}
 
 # With what follows the port.
 PROGRAMS = [

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import redis.sentinel
 
-from test_replica_port import OPTIONS, wait_listed
+from replica_port import OPTIONS, wait_listed
 from torc_cluster import PATIENCE, Cluster
 
 FOLDER = pathlib.Path(__file__).parent / "programs"

@@ -101,3 +101,8 @@ def wait_recovered(cluster, keys=(), limit=30.0, after=0):
     finally:
         for node in cluster.nodes:
             node.close_clients()  # kept connections to nodes that have been killed since
+
+
+def lacking(cluster, keys, value):
+    """Keys that do not read as `value` at node 0; those that cannot be read yet count as lacking."""
+    return [key for key in keys if cluster[0].client().get(key) != value]

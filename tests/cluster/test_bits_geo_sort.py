@@ -1,10 +1,11 @@
 """Bitmaps, HyperLogLogs, geo and SORT in a cluster: other slots, scripts, large values and limits."""
 
 import pytest
+
+from copy_check import Checked
 from differential import Wire
+from libtorc import Shell, seeds_of
 from seeds import generator
-from test_check import Checked
-from test_client import Shell, seeds_of
 from torc_cluster import Raw, wait_until
 
 BY_WEIGHT = ("ids", "BY", "weight:*", "GET", "user:*->name")

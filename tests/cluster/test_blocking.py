@@ -3,49 +3,16 @@ the slot, who waits gets a value that comes, in turn, and each value goes to one
 
 import collections
 import itertools
-import select
 import threading
 import time
 
 import pytest
 
 from differential import Wire
+from placement import led_by
 from recovery import epoch, fast_arguments, wait_recovered
-from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
-
-
-def clients_info(node):
-    return parse_info(node.ask("INFO", "clients"))
-
-
-def waiting(node):
-    """Commands that wait at a node, its clients' and those of other nodes'."""
-    return int(clients_info(node)["commands_waiting"])
-
-
-def all_waiting(cluster):
-    return sum(waiting(node) for node in cluster.running())
-
-
-class Waiters:
-    """Connections that wait. Each begins when those before it do wait."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.raws = []
-
-    def add(self, node, *words, slots=1, direct=False):
-        """`slots`: in how many the command waits."""
-        before = all_waiting(self.cluster)
-        raw = node.raw(direct=direct)
-        self.raws.append(raw)
-        raw.send(encode(*words))
-        wait_until(lambda: all_waiting(self.cluster) == before + slots, what=f"{words} waits")
-        return raw
-
-    def close(self):
-        for raw in self.raws:
-            raw.socket.close()
+from torc_cluster import Cluster, encode, slot_of, wait_until
+from waiters import Waiters, all_waiting, clients_info, replied, waiting
 
 
 @pytest.fixture
@@ -66,15 +33,6 @@ def quick():
     """Three nodes that notice faults soon."""
     with Cluster(3, fast_arguments(lease_ms=400)) as cluster:
         yield cluster
-
-
-def led_by(cluster, node, prefix="wait"):
-    table = cluster.primaries()
-    return key_for(lambda slot: table[slot] is node, prefix)
-
-
-def replied(raw):
-    return bool(select.select([raw.socket], [], [], 0)[0])
 
 
 def test_any_node_lets_wait(cluster, waiters):

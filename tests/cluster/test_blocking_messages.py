@@ -4,9 +4,9 @@ import time
 
 import pytest
 
-from test_blocking import all_waiting
-from test_round_trips import counter
+from node_figures import counter
 from torc_cluster import Cluster, encode, pairs, slot_of, wait_until
+from waiters import all_waiting
 
 KEYS = [f"queue:{number}" for number in range(90)]
 SLOTS = len({slot_of(key) for key in KEYS})

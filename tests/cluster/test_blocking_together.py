@@ -2,9 +2,9 @@
 
 import pytest
 
-from test_blocking import all_waiting
-from test_watch import transaction
+from multi_exec import transaction
 from torc_cluster import encode, slot_of, wait_until
+from waiters import all_waiting
 
 KEYS = {"one slot": ["{t}1", "{t}2"], "two slots": ["s1", "s2"]}
 

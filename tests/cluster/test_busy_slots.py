@@ -6,9 +6,8 @@ import select
 
 import pytest
 
+from long_scripts import BUSY_SCRIPT
 from torc_cluster import encode, key_for, slot_of, wait_until
-
-BUSY_SCRIPT = "redis.log(redis.LOG_WARNING, 'looping') while true do end"
 
 
 def visits(key):

@@ -2,7 +2,6 @@
 they are installed, the interactive one (shell) as the way to say anything to the library."""
 
 import contextlib
-import pathlib
 import re
 import socket
 import subprocess
@@ -11,76 +10,10 @@ import time
 
 import pytest
 
+from libtorc import ECLOSED, EINVAL, ETIMEOUT, EXAMPLES, LIBRARY, Shell, error_code, pause, seeds_of
 from torc_cluster import BUILD, PATIENCE, ROOT, key_for, listening_socket, wait_until
 
-EXAMPLES = BUILD / "client" / "examples"
-LIBRARY = BUILD / "client" / "libtorc.so"
-EINVAL, ENOTFOUND, EEXIST, ETIMEOUT, ECLOSED = -2, -6, -7, -9, -10
 ECONNECT, ERESOLVE, EPROTOCOL, EREPLY = -12, -13, -14, -17
-
-
-class Shell:
-    """The interactive example. A line in, a line out."""
-
-    def __init__(self, seeds, timeout_ms=5000, connected=True, password="-", zone="", near=()):
-        self.timeout_ms = int(timeout_ms * PATIENCE)
-        self.process = subprocess.Popen(
-            [EXAMPLES / "shell", seeds, str(self.timeout_ms), password, zone, *map(str, near)], stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace", bufsize=1)
-        self.connect_error = None if connected else self.read()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, kind, *_):
-        self.process.stdin.close()
-        errors = self.process.stderr.read()
-        code = self.process.wait(timeout=10 * PATIENCE)
-        self.process.stdout.close()
-        self.process.stderr.close()
-        assert kind or (code == 0 and not errors), f"the shell ended with {code}: {errors}"
-
-    def read(self):
-        """A line. A shell that hangs fails the test."""
-        watchdog = threading.Timer(2 * self.timeout_ms / 1000 + 20, self.process.kill)
-        watchdog.start()
-        try:
-            line = self.process.stdout.readline()
-        finally:
-            watchdog.cancel()
-        assert line, "the shell has ended, or did not answer by its deadline"
-        return line.rstrip("\n")
-
-    def say(self, line):
-        self.process.stdin.write(line + "\n")
-
-    def ask(self, line):
-        self.say(line)
-        return self.read()
-
-    def pipeline(self, *lines):
-        """(error, text, replies)"""
-        for line in (".begin", *lines, ".execute"):
-            self.say(line)
-        error, _, text = self.read().partition(" ")
-        return int(error), text, [self.read() for _ in lines]
-
-
-def seeds_of(cluster):
-    return ",".join(f"127.0.0.1:{node.port}" for node in cluster.nodes)
-
-
-def error_code(line):
-    found = re.match(r"!(-\d+) ", line)
-    return int(found.group(1)) if found else None
-
-
-def pause(node):
-    """Stops it, and waits until every thread of it has stopped."""
-    node.pause()
-    tasks = pathlib.Path(f"/proc/{node.process.pid}/task")
-    wait_until(lambda: all((task / "stat").read_text().rsplit(")", 1)[1].split()[0] == "T"
-                           for task in tasks.iterdir()), what="the node has stopped")
 
 
 @contextlib.contextmanager

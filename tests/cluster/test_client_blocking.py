@@ -7,8 +7,8 @@ import time
 import pytest
 import redis
 
-from test_client import EXAMPLES, Shell, error_code
-from test_client_shared import redis_servers
+from libtorc import EXAMPLES, Shell, error_code
+from other_servers import redis_servers
 from torc_cluster import PATIENCE, wait_until
 
 

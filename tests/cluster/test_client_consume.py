@@ -6,7 +6,7 @@ import pytest
 import redis
 from redis.crc import key_slot
 
-from test_client import EXAMPLES
+from libtorc import EXAMPLES
 from torc_cluster import PATIENCE, wait_until
 
 

@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from test_client import LIBRARY
+from libtorc import LIBRARY
 from torc_cluster import BUILD, ROOT
 
 PROJECT = """

@@ -10,37 +10,13 @@ import time
 import pytest
 import redis
 
+from libtorc import ENOTFOUND, ETIMEOUT, EXAMPLES, Near, error_code
+from other_servers import redis_cluster, redis_servers
 from seeds import generator
-from test_client import ENOTFOUND, ETIMEOUT, EXAMPLES, Shell, error_code
-from test_client_shared import redis_cluster, redis_servers
 from torc_cluster import PATIENCE, key_for, suspend, wait_until
 
-NEAR = (1_000_000, 2000)
 HIREDIS_HAS_RESP3 = not subprocess.run(["pkg-config", "--modversion", "hiredis"], stdout=subprocess.PIPE, text=True,
                                        check=True).stdout.startswith("0.")
-
-
-class Near(Shell):
-    """A shell with a near cache."""
-
-    def __init__(self, seed, near=NEAR, **options):
-        super().__init__(seed, near=near, **options)
-
-    def stats(self):
-        return dict(zip(("hits", "misses", "invalidations", "nodes"), map(int, self.ask(".near").split())))
-
-    def get(self, key):
-        return self.ask(f".get {key}")
-
-    def is_hit(self, key):
-        before = self.stats()["hits"]
-        self.get(key)
-        return self.stats()["hits"] == before + 1
-
-    def wait_for_hits(self, *keys):
-        """Until each of them is served from near. The first reading of all makes a node track."""
-        for key in keys:
-            wait_until(lambda key=key: self.is_hit(key), 10, f"{key} is kept")
 
 
 def missing(reply):

@@ -3,8 +3,8 @@
 import pytest
 import redis
 
-from test_client import Shell, error_code, pause, seeds_of
-from test_client_shared import redis_servers
+from libtorc import Shell, error_code, pause, seeds_of
+from other_servers import redis_servers
 from torc_cluster import key_for, parse_info, slot_of, wait_until
 
 PRIMARY, REPLICA, NEAREST, LEAST, ROBIN, IN_SYNC = 1, 2, 3, 4, 5, 6

@@ -1,49 +1,15 @@
 """One handle of libtorc in many threads, against clusters that fail and change: Torc, Redis Cluster made of
 Debian's redis-server, and a redis-server alone. What was acknowledged is there, and nothing twice."""
 
-import contextlib
-import signal
 import subprocess
 import time
 
 import pytest
 import redis
 
-from test_client import EEXIST, ENOTFOUND, EXAMPLES, Shell, error_code, seeds_of
-from torc_cluster import BUILD, PATIENCE, ROOT, free_port_base, wait_until
-
-LOAD = BUILD / "tests" / "programs" / "client-load"
-
-
-class Load:
-    def __init__(self, seeds, threads=6, program=LOAD):
-        self.process = subprocess.Popen([program, seeds, str(threads)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-    def wait_progress(self, read):
-        """Until the first thread has counted on with each of its keys. `read` gets a key's value."""
-        def counts():
-            return [int(read(f"load:0:{number}") or 0) for number in range(40)]
-
-        before = counts()
-        wait_until(lambda: all(now >= then + 20 for now, then in zip(counts(), before)), 60, "the load goes on")
-
-    def finish(self):
-        """[(key, acknowledged, unknown, refused)]"""
-        output, errors = self.process.communicate(timeout=40 * PATIENCE)
-        assert self.process.returncode == 0 and not errors, errors
-        return [(key, *map(int, counts)) for key, *counts in map(str.split, output.splitlines())]
-
-
-def check_counters(counters, read, refused_are_few=True):
-    total = sum(acknowledged for _, acknowledged, _, _ in counters)
-    assert total > 500
-    for key, acknowledged, unknown, _ in counters:
-        value = int(read(key) or 0)
-        assert acknowledged <= value <= acknowledged + unknown, (key, value, acknowledged, unknown)
-    if refused_are_few:
-        assert sum(refused for *_, refused in counters) < total / 20
-    return total
+from libtorc import EEXIST, ENOTFOUND, EXAMPLES, Load, Shell, check_counters, error_code, seeds_of
+from other_servers import redis_cluster, redis_servers
+from torc_cluster import BUILD, PATIENCE, ROOT, wait_until
 
 
 # ------------------------------------------------------------------------------------ Torc
@@ -124,54 +90,6 @@ def test_a_program_leaks_nothing(cluster):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=60 * PATIENCE, check=False)
         assert done.returncode == 0, done.stdout
-
-
-# ------------------------------------------------------------------------------------ Redis
-
-@contextlib.contextmanager
-def redis_servers(count, folder, *arguments):
-    """Ports of so many servers that answer."""
-    ports = [free_port_base(1) for _ in range(count)]
-    processes = []
-    try:
-        for port in ports:
-            (folder / str(port)).mkdir()
-            processes.append(subprocess.Popen(
-                ["redis-server", "--port", str(port), "--save", "", "--dir", folder / str(port), *arguments],
-                stdout=subprocess.DEVNULL))
-        for port in ports:
-            wait_until(lambda port=port: answers(port), what="redis-server answers")
-        yield ports, processes
-    finally:
-        for process in processes:
-            with contextlib.suppress(ProcessLookupError):
-                process.send_signal(signal.SIGCONT)
-            process.kill()
-            process.wait(timeout=10)
-
-
-def answers(port):
-    try:
-        return redis.Redis(port=port).ping()
-    except redis.ConnectionError:
-        return False
-
-
-@contextlib.contextmanager
-def redis_cluster(folder):
-    """Ports of three primaries that serve all slots."""
-    with redis_servers(3, folder, "--cluster-enabled", "yes", "--cluster-node-timeout", "2000",
-                       "--cluster-config-file", "nodes.conf") as (ports, _):
-        clients = [redis.Redis(port=port, decode_responses=True) for port in ports]
-        for i, client in enumerate(clients):
-            client.execute_command("CLUSTER", "ADDSLOTSRANGE", 16384 * i // 3, 16384 * (i + 1) // 3 - 1)
-            client.execute_command("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
-        for port in ports[1:]:
-            clients[0].execute_command("CLUSTER", "MEET", "127.0.0.1", port)
-        for client in clients:
-            wait_until(lambda client=client: client.cluster("INFO")["cluster_state"] == "ok", 20,
-                       "the Redis Cluster is formed")
-        yield ports, clients
 
 
 def use_everything(shell):

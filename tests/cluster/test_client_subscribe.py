@@ -5,8 +5,8 @@ import subprocess
 import pytest
 import redis
 
-from test_client import EXAMPLES
-from test_client_shared import redis_cluster, redis_servers
+from libtorc import EXAMPLES
+from other_servers import redis_cluster, redis_servers
 from torc_cluster import PATIENCE, wait_until
 
 

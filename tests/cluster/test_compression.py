@@ -11,10 +11,10 @@ import pytest
 from browser import Browser
 from differential import Wire
 from http_port import scrape
+from memory_peak import assert_within, send, send_well
 from persisted import is_ready, kill_all, ok, persisting, start, wait_ready
 from released import NEW, each_of, of_levels, released
 from ring_tool import well
-from test_memory_loading import assert_within, send, send_well
 from torc_cluster import encode, parse_info, wait_until
 
 LIMIT = 48 << 20

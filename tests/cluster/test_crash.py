@@ -11,9 +11,9 @@ from datetime import datetime, timedelta
 import pytest
 
 from first_process import FirstProcessCluster
+from libtorc import Shell, seeds_of
 from recovery import fast_arguments
 from secure_cluster import write_secrets
-from test_client import Shell, seeds_of
 from torc_cluster import PATIENCE, encode, key_for, wait_until
 
 

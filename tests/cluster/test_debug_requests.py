@@ -1,12 +1,8 @@
 """DEBUG REQUESTS says what each request at a node waits for."""
 
-from test_blocking import led_by
+from placement import led_by
+from slot_locks import requests_at
 from torc_cluster import encode, slot_of, wait_until
-
-
-def requests_at(node):
-    text = node.ask("DEBUG", "REQUESTS").decode()
-    return [dict(field.split("=") for field in line.split()) for line in text.splitlines()]
 
 
 def test_each_wait_is_shown_with_its_client(new_cluster):

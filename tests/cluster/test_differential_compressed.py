@@ -3,10 +3,10 @@
 import pytest
 
 from comparison import NODE_ARGUMENTS, Comparison
-from test_check import Checked
-from test_differential_bits_geo_sort import Bits, HyperLogLogs, Sorts, Subsequences
-from test_differential_hash import FieldExpiryCommands, HashCommands
-from test_differential_strings import StringCommands
+from copy_check import Checked
+from random_bits import Bits, HyperLogLogs, Sorts, Subsequences
+from random_hashes import FieldExpiryCommands, HashCommands
+from random_strings import StringCommands
 from torc_cluster import Cluster, parse_info, running_server
 
 

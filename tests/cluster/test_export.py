@@ -10,10 +10,11 @@ import threading
 
 import pytest
 
+from other_servers import loaded, server_program, version_of
 from ring_tool import REFUSED, UNFINISHED, USAGE, WELL, begin, end, run, well
 from seeds import generator
 from server_dumps import LATER_MS, value_of
-from torc_cluster import PATIENCE, ROOT, Raw, encode, key_for, running_server, slot_of, wait_until
+from torc_cluster import PATIENCE, encode, key_for, slot_of, wait_until
 
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 BIG = 12000  # elements of a value that is saved in pieces
@@ -49,15 +50,6 @@ def fill(raw):
 def fill_ballast(raw, count=1600):
     """More than sockets hold, so that an export stops while its client does not read."""
     ask(raw, *(("SETRANGE", f"ballast:{i}", 10000, i) for i in range(count)))
-
-
-@contextlib.contextmanager
-def loaded(program, path):
-    with running_server(program, "--dir", path.parent, "--dbfilename", path.name,
-                        "--enable-debug-command", "yes") as port, Raw(port) as raw:
-        wait_until(lambda: raw.command("PING") == b"PONG")
-        raw.url = f"redis://127.0.0.1:{port}"
-        yield raw
 
 
 def streams(raw):
@@ -106,16 +98,6 @@ def test_redis_and_import_load_all_that_the_cluster_has(cluster, control_program
                 assert streams(server) == streams(raw) and ask(raw, "FCALL kept 0") == 7
         finally:
             cluster[0].ask("FUNCTION", "FLUSH")
-
-
-def version_of(cluster, path, *options):
-    """Of an export by torc-ring. redis-cli cannot choose, and must get the same as the default."""
-    out = well(cluster, "export", path, "--replace", *options)
-    if not options:
-        subprocess.run(["redis-cli", "-p", str(cluster[-1].port), "--rdb", path.with_suffix(".cli")],
-                       check=True, capture_output=True, timeout=30 * PATIENCE)
-        assert path.with_suffix(".cli").read_bytes()[:9] == path.read_bytes()[:9]
-    return path.read_bytes()[:9].decode(), out
 
 
 def add_idle_consumer(raw, key):
@@ -173,12 +155,6 @@ def test_the_version_has_keys_that_change_before_the_survey_reaches_them(new_clu
         assert b"cmd=sync" in ask(raw, "DEBUG REQUESTS")
         ask(raw, change, "SCRIPT KILL")
         assert export.rest().startswith(b"REDIS%04d" % version)
-
-
-def server_program(*version):
-    done = subprocess.run([ROOT / "tools" / "control_redis.sh", *version], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-    return done.stdout.rstrip("\n")
 
 
 @pytest.mark.slow

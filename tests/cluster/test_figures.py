@@ -5,25 +5,8 @@ import re
 
 import pytest
 
+from node_figures import command_figures, errors, reset
 from torc_cluster import Cluster, Node, parse_info, slot_of, wait_until
-
-
-def command_figures(node, section="commandstats", prefix="cmdstat_"):
-    """name -> {figure: number}"""
-    lines = parse_info(node.ask("INFO", section)).items()
-    return {name.removeprefix(prefix): {key: float(value) for key, value in
-                                        (figure.split("=") for figure in figures.split(","))}
-            for name, figures in lines}
-
-
-def errors(node):
-    return {name: int(figures["count"])
-            for name, figures in command_figures(node, "errorstats", "errorstat_").items()}
-
-
-def reset(cluster):
-    for node in cluster.nodes:
-        assert node.ask("CONFIG", "RESETSTAT") == b"OK"
 
 
 def test_the_node_that_executes_a_command_counts_it(cluster):

@@ -4,8 +4,8 @@ import hashlib
 import shlex
 import subprocess
 
+from other_servers import ask, serving
 from secure_cluster import write_secrets
-from test_import import ask, serving
 from torc_cluster import BUILD, free_port_base, run_node, wait_until
 from users import LockedCluster, add_user, error, try_login
 

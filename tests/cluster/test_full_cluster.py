@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
+from memory_limit import wait_resident, watched
 from seeds import random_bytes
-from test_memory import wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20

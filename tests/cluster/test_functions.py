@@ -5,7 +5,7 @@ import threading
 import pytest
 import redis
 
-from test_scripts import Running, error_of, is_busy, key_of
+from long_scripts import Running, error_of, is_busy, key_of
 from torc_cluster import wait_until
 
 HEAD = "#!lua name=%s\n"

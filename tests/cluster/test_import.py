@@ -13,16 +13,16 @@ import time
 import pytest
 
 import server_dumps
+from import_data import DATABASES, LIBRARY, assert_same, await_line, fill, following, saved
+from other_servers import ask, serving
 from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, UNREACHABLE, USAGE, WELL, begin, end, run,
                        well)
 from seeds import generator
 from server_dumps import LATER_MS, value_of
-from torc_cluster import ROOT, Raw, encode, listening_socket, running_server, slot_of, wait_until
+from torc_cluster import ROOT, Raw, encode, listening_socket, slot_of, wait_until
 
 # Real servers have written these from the values of fill(); they are also the fuzzer's seeds.
 KEPT = ROOT / "tests" / "fuzz" / "corpus" / "file"
-LIBRARY = "#!lua name=moved\nredis.register_function('moved', function() return 7 end)"
-DATABASES = (0, 3)
 MASS = 3000
 
 
@@ -33,33 +33,10 @@ def target(cluster):
     cluster[0].ask("FUNCTION", "FLUSH")
 
 
-@contextlib.contextmanager
-def serving(program, *options):
-    with running_server(program, "--repl-diskless-sync-delay", 0, *options) as port, Raw(port) as raw:
-        raw.port, raw.url = port, f"redis://127.0.0.1:{port}"
-        yield raw
-
-
 @pytest.fixture
 def source(control_program):
     with serving(control_program) as raw:
         yield raw
-
-
-def ask(raw, *commands):
-    """Commands as texts, or as tuples; none may fail. Returns the last reply."""
-    raw.send(b"".join(encode(*(words.split() if isinstance(words, str) else words)) for words in commands))
-    replies = [raw.reply() for _ in commands]
-    assert not [reply for reply in replies if isinstance(reply, Exception)]
-    return replies[-1]
-
-
-def fill(raw):
-    ask(raw, ("FUNCTION", "LOAD", LIBRARY), "SELECT 3", "SET text three", "RPUSH list a 1", "SELECT 0",
-        f"SET text zero PXAT {LATER_MS}", ("SET", "long" * 30, "abc" * 50), "SET 12 -70000", "SADD set 1 b",
-        "ZADD zset 0.1 a inf b", "HSET hash f 1 g 2", f"HPEXPIREAT hash {LATER_MS} FIELDS 1 g",
-        "XADD stream 1-1 f v", "XADD stream 2-1 f w", "XGROUP CREATE stream group 0",
-        "XREADGROUP GROUP group ann COUNT 1 STREAMS stream >")
 
 
 def fill_mass(raw):
@@ -67,51 +44,11 @@ def fill_mass(raw):
         ("SADD", "many", *range(MASS), "x"))
 
 
-def contents(raw):
-    found = {}
-    for database in reversed(DATABASES):
-        ask(raw, f"SELECT {database}")
-        keys = ask(raw, "KEYS *")
-        mass = sorted(key for key in keys if key.startswith(b"key:"))
-        found[database] = mass, mass and ask(raw, ("MGET", *mass))
-        for key in set(keys) - set(mass):
-            value = value_of(raw, key, timed=True)
-            if value[0] == "stream":  # a replayed command has another time
-                value[1][2] = [(*group[:2], [entry[:2] for entry in group[2]]) for group in value[1][2]]
-            found[database, key] = value, raw.command("PEXPIRETIME", key)
-    return found
-
-
-def assert_same(source, cluster):
-    with cluster[1].raw() as raw:
-        assert contents(raw) == contents(source)
-
-
-def saved(source):
-    wait_until(lambda: source.command("SAVE") == b"OK", what="the snapshot for an earlier import has ended")
-    return pathlib.Path(ask(source, "CONFIG GET dir")[1].decode()) / "dump.rdb"
-
-
 def rows(out):
     """The last table."""
     lines = out[out.rindex("\ntype "):].splitlines()[2:]
     words = itertools.takewhile(lambda row: all(word.isdigit() for word in row[1:]), map(str.split, lines))
     return {row[0]: [int(word) for word in row[1:]] for row in words}
-
-
-def await_line(process, words):
-    assert any(words in line for line in process.stdout), process.stderr.read()
-
-
-@contextlib.contextmanager
-def following(cluster, *arguments):
-    process = begin(cluster, "import", *arguments)
-    try:
-        await_line(process, "caught up")
-        yield process
-    finally:
-        process.kill()
-        process.communicate()
 
 
 # ---- files

@@ -3,9 +3,9 @@ sources here are files, and another Torc."""
 
 import json
 
+from other_servers import rewriting
 from persisted import ok
 from ring_tool import PROBLEM, run, well
-from test_import_sources import rewriting
 from torc_cluster import encode
 
 TEXT = '{"z":[1,1500.0,-9223372036854775808],"a":"1.50e3 \\" \\u001f é","n":null}'.encode()

@@ -5,17 +5,15 @@ import os
 import pty
 import select
 import shutil
-import socket
-import socketserver
 import subprocess
-import threading
 
 import pytest
 
+from import_data import LIBRARY, assert_same, await_line, fill, saved
+from other_servers import ask, free_port, replica_of, rewriting, sentinel_of, serving
 from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, RING, UNFINISHED, UNREACHABLE, USAGE, WELL, address,
                        begin, end, run, well)
 from seeds import random_bytes
-from test_import import LIBRARY, ask, assert_same, await_line, fill, saved, serving
 from torc_cluster import REPLICA_PORT, SENTINEL_PORT, Raw, listening_socket, wait_until
 
 FLUSH = ("--flush", "--yes")
@@ -42,34 +40,6 @@ def target(cluster):
     cluster[0].ask("FUNCTION", "FLUSH")
 
 
-def free_port():
-    with listening_socket() as free:
-        return free.getsockname()[1]
-
-
-@contextlib.contextmanager
-def sentinel_of(program, folder, **masters):
-    port = free_port()
-    (folder / "sentinel.conf").write_text(f"bind 127.0.0.1\nport {port}\ndir {folder}\n" + "".join(
-        f"sentinel monitor {name} 127.0.0.1 {master.port} 1\n" for name, master in masters.items()))
-    process = subprocess.Popen([program, folder / "sentinel.conf", "--sentinel"], stdout=subprocess.DEVNULL)
-    try:
-        wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
-        with Raw(port) as raw:
-            raw.port, raw.url = port, f"redis://127.0.0.1:{port}"
-            yield raw
-    finally:
-        process.kill()
-        process.wait()
-
-
-@contextlib.contextmanager
-def replica_of(program, primary):
-    with serving(program, "--replicaof", "127.0.0.1", primary.port) as raw:
-        wait_until(lambda: b"master_link_status:up" in ask(raw, "INFO replication"), 30)
-        yield raw
-
-
 @contextlib.contextmanager
 def at_terminal(target, *arguments):
     """An import that asks its operator, and a function that types an answer."""
@@ -91,33 +61,6 @@ def cluster_node(program):
     with serving(program, "--cluster-enabled", "yes", "--cluster-port", bus) as raw:
         raw.meet = f"CLUSTER MEET 127.0.0.1 {raw.port} {bus}"
         yield raw
-
-
-@contextlib.contextmanager
-def rewriting(server, *replacements):
-    """The URL of a proxy in front of the server that replaces bytes in its replies."""
-    class Relay(socketserver.BaseRequestHandler):
-        def handle(self):
-            def send_requests():
-                with contextlib.suppress(OSError):
-                    while data := self.request.recv(65536):
-                        upstream.sendall(data)
-                    upstream.shutdown(socket.SHUT_WR)
-
-            with socket.create_connection(("127.0.0.1", server.port)) as upstream, \
-                    contextlib.suppress(OSError):
-                threading.Thread(target=send_requests, daemon=True).start()
-                while data := upstream.recv(65536):
-                    for old, new in replacements:
-                        data = data.replace(old, new)
-                    self.request.sendall(data)
-
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as proxy:
-        threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
-        try:
-            yield f"redis://127.0.0.1:{proxy.server_address[1]}"
-        finally:
-            proxy.shutdown()
 
 
 def without_keyspace(server):

@@ -5,9 +5,8 @@ import collections
 
 import pytest
 
-from test_figures import command_figures, errors, reset
-from test_observe import monitor, next_line
-from test_round_trips import keys_at_each_node
+from node_figures import command_figures, errors, monitor, next_line, reset
+from placement import keys_at_each_node
 from torc_cluster import Raw, encode, pairs, parse_info
 
 # What the tests use to ask, and what nodes send each other at any time.

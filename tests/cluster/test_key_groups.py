@@ -6,48 +6,18 @@ import itertools
 import pytest
 
 import tracking_client
+from key_groups import LIMIT, add, change, contents, remove, wait_steady
+from libtorc import Shell, seeds_of
 from ring_tool import REFUSED, run
 from seeds import random_bytes
-from test_client import Shell, seeds_of
-from torc_cluster import PATIENCE, encode, key_for, parse_info, run_node, slot_of, wait_until
+from torc_cluster import encode, key_for, parse_info, run_node, slot_of, wait_until
 
 SLOT = slot_of("jobs")
-LIMIT = 60 * PATIENCE
 ORIGIN = "0123456789abcdef" * 2
-
-
-def change(node, *words):
-    with node.raw(limit=LIMIT) as raw:
-        return raw.command("TORC.GROUP", *words)
-
-
-def wait_steady(cluster):
-    """Commands on all keys wait until each node has seen the last step."""
-    for node in cluster.running():
-        assert isinstance(node.ask("DBSIZE"), int)
-
-
-def add(cluster, *options):
-    assert change(cluster[0], "ADD", "jobs", *options, "PREFIXES", "q:", "rq:") == b"OK"
-    wait_steady(cluster)
-
-
-def remove(cluster):
-    assert change(cluster[0], "REMOVE", "jobs") == b"OK"
-    wait_steady(cluster)
 
 
 def wait_blocked(node, count):
     wait_until(lambda: parse_info(node.ask("INFO", "clients"))["blocked_clients"] == str(count))
-
-
-def contents(client):
-    readers = {b"string": client.get, b"hash": client.hgetall, b"set": client.smembers,
-               b"stream": client.xrange,
-               b"list": lambda key: client.lrange(key, 0, -1), b"zset": lambda key: client.zrange(key, 0, -1)}
-    keys = client.keys()
-    assert len(keys) == len(set(keys)) == client.dbsize()
-    return {key: (readers[client.type(key)](key), client.execute_command("PEXPIRETIME", key)) for key in keys}
 
 
 def test_keys_of_all_types_and_databases_move_in_and_out(new_cluster):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from test_transactions import exchange
+from multi_exec import exchange
 from torc_cluster import key_for
 
 

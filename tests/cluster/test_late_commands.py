@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from differential import Wire
-from test_transactions import ABORTED, exchange
+from multi_exec import ABORTED, exchange
 from torc_cluster import encode, key_for, wait_until
 
 LIBRARY = "#!lua name=late\nredis.register_function('late', function() return 7 end)"

@@ -2,61 +2,20 @@
 order."""
 
 import contextlib
-import itertools
 import select
 import threading
 
 import pytest
 
-from test_blocking import led_by
-from test_debug_requests import requests_at
+from placement import led_by
+from slot_locks import UNTIL_GO, WRITER, is_silent, running, tags_of, waiting
 from torc_cluster import encode, parse_info, wait_until
 
-# Both run until the key "go" exists. KEYS locks nothing, so others can make it.
-UNTIL_GO = "while #redis.call('keys', 'go') == 0 do end "
-WRITER = ("redis.call('mset', KEYS[1], 'half', KEYS[2], 'half') " + UNTIL_GO +
-          "redis.call('mset', KEYS[1], 'new', KEYS[2], 'new') return 1")
 READER = "local seen = redis.call('mget', KEYS[1], KEYS[2]) " + UNTIL_GO + "return seen"
-RUNS = itertools.count()
-
-
-def waiting(cluster):
-    """How many requests wait for a locked slot, or behind one that does."""
-    requests = [request for node in cluster.nodes for request in requests_at(node)]
-    return sum(request["wait"] in ("slot", "earlier") for request in requests)
 
 
 def stat(cluster, name):
     return sum(int(parse_info(node.ask("INFO", "stats"))[name]) for node in cluster.nodes)
-
-
-def locked_slots(cluster):
-    return sum(int(parse_info(node.ask("INFO"))["slots_held"]) for node in cluster.nodes)
-
-
-def is_silent(*clients):
-    return not select.select([client.socket for client in clients], [], [], 0)[0]
-
-
-def tags_of(cluster):
-    """The home slot of a transaction, and one at another node."""
-    return ["{%s}" % led_by(cluster, cluster[i], "tag") for i in (0, 1)]
-
-
-@contextlib.contextmanager
-def running(cluster, command, script, tags):
-    """The script has the keys "own" of the tags until the block ends. Its text is new each time: a node that
-    knows it may guess when "go" comes, and after a wrong guess it gives the slots up and begins again."""
-    script += f" -- {next(RUNS)}"
-    keys = [tag + "own" for tag in tags]
-    assert cluster[0].ask("MSET", keys[0], "old", keys[1], "old") == b"OK"
-    with cluster[2].raw() as client:
-        client.send(encode(command, script, 2, *keys))
-        try:
-            wait_until(lambda: locked_slots(cluster) == 2, what="the script has both slots")
-            yield client
-        finally:
-            cluster[0].ask("SET", "go", 1)
 
 
 def test_reads_of_other_keys_pass_also_while_writes_wait(cluster):

@@ -8,8 +8,7 @@ import pytest
 from bus import REQUESTS, bus_hello
 from recovery import fast_arguments
 from seeds import generator
-from test_debug_requests import requests_at
-from test_locked_slots import WRITER, is_silent, running, tags_of, waiting
+from slot_locks import WRITER, is_silent, requests_at, running, tags_of, waiting
 from torc_cluster import Raw, encode, slot_of, wait_until
 
 

@@ -10,6 +10,7 @@ import time
 import pytest
 
 import memcached_wire as wire
+from long_scripts import BUSY_SCRIPT
 from memcached_wire import Memcached, found, packet, storing
 from netns import Network
 from recovery import fast_arguments
@@ -17,10 +18,9 @@ from released import each_of, from_level, of_levels, released
 from ring_tool import well
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
-from test_busy_slots import BUSY_SCRIPT
-from test_upgrade_features import upgrade
 from torc_cluster import (MEMCACHED_PORT, Cluster, Raw, encode, free_port_base, parse_info, run_node,
                           wait_until)
+from upgrade_steps import upgrade
 from users import LockedCluster, add_user, http_get
 
 OPTIONS = ["--memcached-port", MEMCACHED_PORT]

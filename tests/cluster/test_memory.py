@@ -1,59 +1,15 @@
 """--memory holds while large values arrive: at every moment, and no more is evicted than they need."""
 
 import concurrent.futures
-import contextlib
-import threading
 
 import pytest
 
 import ring_tool
+from memory_limit import MEGABYTE, MEMORY, SMALL, all_replies, fill, wait_resident, watched
 from seeds import random_bytes
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
-MEGABYTE = 1 << 20
-MEMORY = 96 * MEGABYTE
 LARGE = random_bytes(MEGABYTE) * 24  # a quarter
-SMALL = random_bytes(1000)
-
-
-def fill(node, count, wanted=lambda slot: True):
-    keys = [key for key in (f"small:{i}" for i in range(count)) if wanted(slot_of(key))]
-    with node.raw() as raw:
-        while keys:
-            raw.send(b"".join(encode("SET", key, SMALL) for key in keys[:500]))
-            for _ in keys[:500]:
-                raw.reply()
-            del keys[:500]
-
-
-@contextlib.contextmanager
-def watched(nodes, memory=MEMORY):
-    """The largest resident size of each node while the block runs, as a part of --memory."""
-    peaks = [0.0] * len(nodes)
-    ended = threading.Event()
-
-    def look():
-        while not ended.wait(0.002):
-            for i, node in enumerate(nodes):
-                peaks[i] = max(peaks[i], node.resident_bytes() / memory)
-
-    thread = threading.Thread(target=look)
-    thread.start()
-    try:
-        yield peaks
-    finally:
-        ended.set()
-        thread.join()
-
-
-def wait_resident(nodes, part=1.05, memory=MEMORY, limit=10):
-    """Until each node is below that part of --memory. It asks them nothing before, so they may rest."""
-    try:
-        wait_until(lambda: all(node.resident_bytes() < part * memory for node in nodes), limit)
-    except AssertionError:
-        figures = [f"{node.resident_bytes() / memory:.3f} {parse_info(node.ask('INFO', 'memory'))}"
-                   for node in nodes]
-        pytest.fail("\n".join([f"not all nodes are below {part} of --memory:", *figures]))
 
 
 @pytest.fixture
@@ -124,11 +80,6 @@ def test_a_union_waits_for_room(full_node, verb):
     with watched([full_node]) as peaks:
         assert client.execute_command(*verb, "{a}0", "{a}1") == members
     assert peaks[0] <= 1.10
-
-
-def all_replies(node, commands):
-    with node.raw(limit=60) as raw:
-        return [raw.command(*words) for words in commands]
 
 
 def last_reply(node, commands):

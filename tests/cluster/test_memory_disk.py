@@ -9,9 +9,9 @@ import threading
 
 import pytest
 
+from memory_limit import MEGABYTE, MEMORY, fill, wait_resident, watched
 from persisted import MODES, info, kill_all, ok, persisting, probe, start_all
 from seeds import random_bytes
-from test_memory import MEGABYTE, MEMORY, fill, wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
 
 VALUE = random_bytes(50_000)

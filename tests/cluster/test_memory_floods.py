@@ -7,8 +7,8 @@ import pytest
 
 import persisted
 import ring_tool
+from memory_limit import MEGABYTE
 from seeds import generator
-from test_memory import MEGABYTE
 from torc_cluster import encode, parse_info, wait_until
 
 MEMORY = 128 * MEGABYTE

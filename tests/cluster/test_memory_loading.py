@@ -1,37 +1,19 @@
 """A node that loads its data files stays within --memory. It evicts about what it must, and whole keys only.
 If it may not evict enough, it stops and keeps its files."""
 
-import pathlib
 import re
 
 import pytest
 
+from memory_peak import LIMIT, MIB, assert_within, peak, send, send_well
 from persisted import MODES, is_ready, kill_all, ok, persisting, start, stop_all
 from released import NEW, each_of, from_level, released
 from ring_tool import run
-from torc_cluster import encode, parse_info, wait_until
+from torc_cluster import parse_info, wait_until
 
 pytestmark = pytest.mark.failover
-
-MIB = 1 << 20
-LIMIT = 64 * MIB
 PART = 5000  # bytes; a value has two parts
 ENDS = {"crash": kill_all, "stop": stop_all}
-
-
-def send(node, commands):
-    """Returns the replies. `commands` may be long."""
-    commands, replies = list(commands), []
-    with node.raw(limit=60) as raw:
-        for first in range(0, len(commands), 200):
-            batch = commands[first:first + 200]
-            raw.send(b"".join(encode(*words) for words in batch))
-            replies += [raw.reply() for _ in batch]
-    return replies
-
-
-def send_well(node, commands):
-    assert [reply for reply in send(node, commands) if isinstance(reply, Exception)][:1] == []
 
 
 def write(node, names):
@@ -71,16 +53,6 @@ def restart(cluster, end, *limits):
     for node, limit in zip(cluster.nodes, limits, strict=True):
         set_limit(node, limit)
     start_all(cluster)
-
-
-def peak(node):
-    """The highest resident size; 0 once the process has ended."""
-    found = re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())
-    return int(found[1]) * 1024 if found else 0
-
-
-def assert_within(node, limit=LIMIT):
-    assert peak(node) <= 1.1 * limit, f"{100 * peak(node) / limit:.0f} % of --memory"
 
 
 def used(node):

@@ -2,8 +2,7 @@
 
 import pytest
 
-from test_memory import MEGABYTE, all_replies
-from test_memory_pressure import writes
+from memory_limit import MEGABYTE, all_replies, writes
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEMORY = 128 * MEGABYTE

@@ -5,15 +5,10 @@ import contextlib
 
 import pytest
 
-from test_memory import MEGABYTE, MEMORY, wait_resident, watched
+from memory_limit import MEGABYTE, MEMORY, wait_resident, watched, writes
 from torc_cluster import encode, key_for, wait_until
 
 OPTIONS = ["--memory", MEMORY, "--threads", 2]
-
-
-def writes(name, size, count):
-    request = encode("SET", f"{name}:000000", b"x" * size).replace(b"000000", b"%06d")
-    return b"".join(request % i for i in range(count))
 
 
 def fill(node):

@@ -1,11 +1,11 @@
 """SLOWLOG, LATENCY, MONITOR, and the other commands with which operators look at a cluster."""
 
-import contextlib
 import re
 
 import pytest
 import redis
 
+from node_figures import monitor, next_line
 from torc_cluster import PATIENCE, Raw, encode, key_for, pairs, wait_until
 
 # Takes at least so many microseconds. os.clock also counts what other threads do meanwhile.
@@ -45,18 +45,6 @@ def logged(node, name, direct=False):
 def repeat(raw, count, *words):
     raw.send(encode(*words) * count)
     return [raw.reply() for _ in range(count)]
-
-
-@contextlib.contextmanager
-def monitor(port):
-    with Raw(port) as raw:
-        assert raw.command("MONITOR") == b"OK"
-        yield raw
-
-
-def next_line(raw):
-    """(database, address, command)"""
-    return re.fullmatch(r"\d{10}\.\d{6} \[(\d+) (\S+)\] (.*)", raw.reply().decode("ascii")).groups()
 
 
 def address_of(raw):

@@ -10,10 +10,10 @@ import time
 
 import pytest
 
-from test_blocking import all_waiting
-from test_watch import transaction
+from multi_exec import transaction
 from torc_cluster import Cluster, encode, pairs, slot_of, wait_until
 from tracking_client import ALL, Client, resp3
+from waiters import all_waiting
 
 KEY, SPARE, NEAR = "{t}key", "{t}spare", "{t}near"  # in one slot; nothing changes SPARE
 FAR = "far"  # in another slot

@@ -1,29 +1,15 @@
 """TORC.ONCE: a write that its client names is carried out once however often it is sent: at the owner, at
 any other node, after the owner was killed, and after its slot has moved."""
 
-import secrets
-
 import pytest
 import redis
 
+from libtorc import Writer
 from recovery import epoch, fast_arguments, wait_recovered
 from torc_cluster import key_for, slot_of, wait_until
 
 CLIENTS_MAX = 256  # of which a slot remembers what became of their writes
 AGE_MAX_MS = 60000
-
-
-class Writer:
-    """One origin. Each write is sent as often as a test wants."""
-
-    def __init__(self):
-        self.origin = secrets.token_hex(16)
-        self.id = 0
-
-    def name(self, *command, settled=None, age=0, new=True):
-        self.id += new
-        settled = self.id if settled is None else settled
-        return ("TORC.ONCE", self.origin, self.id, settled, age, *command)
 
 
 @pytest.fixture

@@ -6,17 +6,16 @@ import json
 
 import pytest
 
+from other_servers import replica_of, sentinel_of, serving
 from recovery import fast_arguments
 from released import each_of, of_levels, released
+from replica_port import OPTIONS, ask, listed_ports, wait_listed
 from secure_cluster import Keys, TlsCluster, connect, http_get
-from test_import import serving
-from test_import_sources import replica_of, sentinel_of
-from test_sentinel_port import fields, master_of
-from test_upgrade_features import transaction, upgrade
-from torc_cluster import (REPLICA_PORT, SENTINEL_PORT, Cluster, Raw, encode, free_port_base, key_for,
-                          parse_info, slot_of, wait_until)
+from sentinel_port import fields, master_of
+from torc_cluster import (SENTINEL_PORT, Cluster, Raw, encode, free_port_base, key_for, parse_info, slot_of,
+                          wait_until)
+from upgrade_steps import transaction, upgrade
 
-OPTIONS = ["--sentinel-port", SENTINEL_PORT, "--replica-port", REPLICA_PORT]
 READONLY = "READONLY You can't write against a read only replica."
 SET_KEY = "return redis.call('SET', KEYS[1], 1)"
 LIBRARY = """#!lua name=both
@@ -25,24 +24,9 @@ redis.register_function{function_name='get', flags={'no-writes'},
                         callback=function(keys) return redis.call('GET', keys[1]) end}"""
 
 
-def ask(port, *words):
-    with Raw(port) as raw:
-        return raw.command(*words)
-
-
 def change_setting(node, *words):
     """A node that has just started replies TRYAGAIN until it has the cluster's settings."""
     wait_until(lambda: node.ask(*words) == b"OK")
-
-
-def listed_ports(node):
-    replicas = ask(node.sentinel_port, "SENTINEL", "REPLICAS", "any")
-    return sorted(int(fields(replica)["port"]) for replica in replicas)
-
-
-def wait_listed(cluster):
-    ports = [node.replica_port for node in cluster.running()]
-    wait_until(lambda: all(listed_ports(node) == ports for node in cluster.running()), 20)
 
 
 @pytest.fixture(scope="module")

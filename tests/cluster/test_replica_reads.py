@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from test_blocking import led_by
+from placement import led_by
 from torc_cluster import encode, parse_info, slot_of, wait_until
 
 

@@ -5,9 +5,8 @@ import time
 
 import pytest
 
-from test_blocking import led_by
-from test_debug_requests import requests_at
-from test_locked_slots import is_silent
+from placement import led_by
+from slot_locks import is_silent, requests_at
 from torc_cluster import PATIENCE, encode, random_keys, slot_of, wait_until
 
 

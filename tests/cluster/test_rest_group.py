@@ -10,10 +10,10 @@ import redis
 from redis.sentinel import Sentinel
 
 import ring_tool
+from key_groups import LIMIT, change, contents, wait_steady
+from libtorc import Shell, seeds_of
 from persisted import contents as saved_contents, fill, kill_all, ok, persisting, start_all
 from released import each_of, of_levels, released
-from test_client import Shell, seeds_of
-from test_key_groups import LIMIT, change, contents, wait_steady
 from torc_cluster import SENTINEL_PORT, Raw, parse_info, slot_of, wait_until
 
 SLOT = slot_of("main")

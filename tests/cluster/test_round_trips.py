@@ -5,9 +5,10 @@ import contextlib
 
 import pytest
 
+from node_figures import counter
+from placement import keys_at_each_node, led_by
 from seeds import generator
-from test_blocking import led_by
-from torc_cluster import Cluster, encode, parse_info, slot_of, wait_until
+from torc_cluster import Cluster, encode, slot_of, wait_until
 
 TAKE_JOB = """redis.call('INCR', KEYS[2])
               local job = redis.call('RPOP', KEYS[1])
@@ -22,10 +23,6 @@ def nodes():
         yield cluster
 
 
-def counter(node, name):
-    return int(parse_info(node.ask("INFO", "everything"))[name])
-
-
 def requests_for(node, raw, request, replies):
     """The last reply, and how many requests the node has sent to others meanwhile. A slow node repeats
     decisions, so only the least of several such counts is exact."""
@@ -33,10 +30,6 @@ def requests_for(node, raw, request, replies):
     raw.send(request)
     last = [raw.reply() for _ in range(replies)][-1]
     return last, counter(node, "commands_proxied") - before
-
-
-def keys_at_each_node(cluster, prefix):
-    return [led_by(cluster, node, f"{prefix}{node.index}") for node in cluster.nodes]
 
 
 def tag_at(cluster, node):

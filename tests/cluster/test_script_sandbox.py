@@ -5,7 +5,7 @@ import hashlib
 import pytest
 
 from differential import Wire
-from test_scripts import Running, error_of, impatient, is_busy, key_of  # noqa: F401
+from long_scripts import Running, error_of, is_busy, key_of
 from torc_cluster import wait_until
 
 
@@ -39,7 +39,7 @@ def test_the_metamethods_of_an_error_are_part_of_the_script(cluster):
     "local a = ('a'):rep(1e7) local b = a .. 'b' while a < b do end",
     slow_to_compile(400),
 ], ids=["error", "table", "coroutines", "comparisons", "compiling"])
-def test_work_without_instructions_can_be_killed(impatient, script):  # noqa: F811
+def test_work_without_instructions_can_be_killed(impatient, script):
     key = key_of(impatient, impatient[1], "loop")
     client = impatient[0].client()
     running = Running(impatient[2], script, 1, key)

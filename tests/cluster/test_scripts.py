@@ -6,6 +6,7 @@ import threading
 import pytest
 import redis
 
+from long_scripts import Running, error_of, is_busy, key_of
 from torc_cluster import encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 
@@ -20,38 +21,6 @@ redis.call('rpush', KEYS[1], 'first')
 for i = 1, 3000000 do end
 return redis.call('rpush', KEYS[1], 'last')
 """
-
-
-def key_of(cluster, node, prefix="key"):
-    primaries = cluster.primaries()
-    return key_for(lambda slot: primaries[slot] is node, prefix)
-
-
-def error_of(function, *arguments):
-    with pytest.raises(redis.ResponseError) as caught:
-        function(*arguments)
-    return str(caught.value)
-
-
-class Running:
-    """A script that a client of its own waits for."""
-
-    def __init__(self, node, script, *words):
-        self.result = None
-        self.client = node.client(socket_timeout=60)
-        self.thread = threading.Thread(target=self._run, args=(script, *words))
-        self.thread.start()
-
-    def _run(self, *words):
-        try:
-            self.result = self.client.eval(*words)
-        except redis.RedisError as error:
-            self.result = error
-
-    def wait(self):
-        self.thread.join(60)
-        assert not self.thread.is_alive()
-        return self.result
 
 
 def test_every_node_executes_a_script_for_any_key(cluster):
@@ -221,24 +190,6 @@ def test_a_long_script_in_a_transaction_is_executed_once(cluster):
     pipeline.rpush(key, "before").eval(LONG, 1, key).rpush(key, "after")
     assert pipeline.execute() == [1, 3, 4]
     assert cluster[2].client().lrange(key, 0, -1) == [b"before", b"first", b"last", b"after"]
-
-
-@pytest.fixture
-def impatient(cluster):
-    """The shared nodes, which soon say that they are busy."""
-    for node in cluster.nodes:
-        node.client().config_set("busy-reply-threshold", 100)
-    yield cluster
-    for node in cluster.nodes:
-        node.client().config_set("busy-reply-threshold", 5000)
-
-
-def is_busy(client, key):
-    try:
-        client.touch(key)  # a replica would answer GET
-        return False
-    except redis.ResponseError as error:
-        return "Redis is busy running a script" in str(error)
 
 
 @pytest.mark.parametrize("script", [

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from test_key_groups import LIMIT, add, remove
+from key_groups import LIMIT, add, remove
 from torc_cluster import wait_until
 
 UNDECLARED = "return {redis.call('incr', ARGV[1]), redis.call('incr', ARGV[2])}"

@@ -13,9 +13,9 @@ import pytest
 import redis
 
 import search_model as model
+from search_changes import ROUNDS, Changes, Client, is_value
 from search_random import TAGS, Chooser, Definition, Query
 from seeds import generator
-from test_search_model import ROUNDS, Changes, Client, is_value
 from torc_cluster import Cluster, pairs
 
 SCHEMAS = 2  # in a round, for each type of key

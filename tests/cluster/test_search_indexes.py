@@ -6,13 +6,14 @@ import struct
 import threading
 
 import pytest
+
 from http_port import scrape
 from persisted import kill_all, ok, persisting, start_all
 from recovery import fast_arguments, wait_recovered
 from ring_tool import well
-from torc_cluster import encode, key_for, pairs, parse_info, wait_until
+from search_requests import MEGABYTE, figures, found, pipeline
+from torc_cluster import encode, key_for, pairs, wait_until
 
-MEGABYTE = 1 << 20
 SCHEMA = ("PREFIX", 1, "doc:", "SCHEMA", "colour", "TAG", "size", "NUMERIC")
 DIMENSIONS = 256
 
@@ -26,15 +27,6 @@ def vector(number):
     return struct.pack("<2f", number, number % 7) * (DIMENSIONS // 2)
 
 
-def pipeline(node, commands):
-    commands, replies = list(commands), []
-    with node.raw(limit=60) as raw:
-        for first in range(0, len(commands), 500):
-            raw.send(b"".join(encode(*words) for words in commands[first:first + 500]))
-            replies += [raw.reply() for _ in commands[first:first + 500]]
-    return replies
-
-
 def fill(node, count, colour="red"):
     keys = [f"doc:{i}" for i in range(count)]
     pipeline(node, (("HSET", key, "colour", colour, "size", i) for i, key in enumerate(keys)))
@@ -43,17 +35,6 @@ def fill(node, count, colour="red"):
 
 def add_vectors(node, numbers):
     assert set(pipeline(node, (("HSET", f"doc:{i}", "v", vector(i)) for i in numbers))) == {1}
-
-
-def found(node, query="*", index="shop", database=0):
-    words = ("FT.SEARCH", index, query, "NOCONTENT", "LIMIT", 0, 100_000)
-    reply = pipeline(node, [("SELECT", database), words])[1]
-    assert not isinstance(reply, Exception) and reply[0] == len(reply) - 1, reply
-    return sorted(key.decode() for key in reply[1:])
-
-
-def figures(node, section="search"):
-    return parse_info(node.ask("INFO", section, direct=True))
 
 
 def total(cluster, name):

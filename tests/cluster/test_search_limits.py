@@ -3,9 +3,10 @@
 import json
 
 import pytest
+
 from persisted import ok, start_all, stop_all
 from released import NEW, of_levels, released
-from test_search_indexes import MEGABYTE, figures, found, pipeline
+from search_requests import MEGABYTE, figures, found, pipeline
 from torc_cluster import pairs, wait_until
 
 MEMORY = 64 * MEGABYTE

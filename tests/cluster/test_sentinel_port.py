@@ -6,13 +6,12 @@ from unittest import mock
 
 import pytest
 
+from other_servers import sentinel_of, serving
 from secure_cluster import Keys, TlsCluster, connect
-from test_import import serving
-from test_import_sources import sentinel_of
+from sentinel_port import ADDRESS, ask, fields, master_of
 from torc_cluster import PATIENCE, SENTINEL_PORT, Cluster, Raw, encode, parse_info, wait_until
 
 OPTIONS = ["--sentinel-port", SENTINEL_PORT]
-ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
 
 
 @pytest.fixture(scope="module")
@@ -21,20 +20,6 @@ def nodes():
         # Gossip has the Sentinel ports, and may be behind the view.
         wait_until(lambda: all(len(ask(node, "SENTINEL", "SENTINELS", "any")) == 2 for node in cluster.nodes))
         yield cluster
-
-
-def ask(node, *words):
-    with Raw(node.sentinel_port) as raw:
-        return raw.command(*words)
-
-
-def fields(reply):
-    return {name.decode(): value.decode() for name, value in zip(reply[::2], reply[1::2])}
-
-
-def master_of(cluster):
-    port = int(wait_until(lambda: ask(cluster.running()[0], *ADDRESS, "any"))[1])
-    return next(node for node in cluster.nodes if node.port == port)
 
 
 def test_all_nodes_name_the_same_master_under_any_name(nodes):

@@ -12,15 +12,16 @@ import pytest
 import redis
 
 from differential import Wire, seeded
+from multi_exec import ACCOUNTS
+from placement import led_by
+from random_transactions import TransactionCommands, compare_transactions
 from recovery import fast_arguments
 from seeds import generator
-from test_blocking import Waiters, all_waiting, led_by
-from test_locked_slots import locked_slots
-from test_transactions import TransactionCommands, compare_transactions
+from slot_locks import locked_slots
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
+from waiters import Waiters, all_waiting
 
 TRANSACTIONS = 150
-ACCOUNTS = [f"account:{number}" for number in range(8)]
 
 
 class Spread(Wire):

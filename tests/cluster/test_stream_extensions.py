@@ -6,12 +6,12 @@ import pathlib
 
 import pytest
 
+from import_data import following
+from other_servers import ask, loaded, server_program, serving, version_of
 from persisted import MODES, kill_all, ok, persisting, start_all
 from ring_tool import WELL, end, well
-from test_blocking import Waiters, all_waiting
-from test_export import loaded, server_program, version_of
-from test_import import ask, following, serving
 from torc_cluster import encode, pairs, wait_until
+from waiters import Waiters, all_waiting
 
 RETRIES = ("XADD s IDMP p a * f 1", "XADD s IDMPAUTO p * f 2 g 2", "XADD s IDMP q a * f 3")
 

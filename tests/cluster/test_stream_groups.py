@@ -8,9 +8,10 @@ import threading
 import pytest
 import redis
 
+from placement import led_by
 from recovery import epoch, fast_arguments, wait_recovered
-from test_blocking import Waiters, led_by, replied
 from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
+from waiters import Waiters, replied
 
 NO_GROUP = "NOGROUP"
 OLD_ENTRIES = 4000

@@ -5,10 +5,11 @@ import threading
 import pytest
 import redis
 
+from copy_check import Checked
+from placement import led_by
 from recovery import fast_arguments
-from test_blocking import Waiters, all_waiting, led_by
-from test_check import Checked
 from torc_cluster import Cluster, encode, key_for, wait_until
+from waiters import Waiters, all_waiting
 
 ENTRIES = 600  # of each stream
 

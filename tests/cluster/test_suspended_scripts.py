@@ -4,7 +4,8 @@ import contextlib
 
 import pytest
 
-from test_round_trips import counter, keys_at_each_node
+from node_figures import counter
+from placement import keys_at_each_node
 from torc_cluster import PATIENCE, Cluster, encode, pairs, raise_file_limit, slot_of, wait_until
 
 OPEN_SCRIPTS_MAX = 256  # of a worker

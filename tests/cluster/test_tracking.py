@@ -6,10 +6,9 @@ import threading
 
 import pytest
 
+from libtorc import Near, pause
 from recovery import epoch, fast_arguments, wait_recovered
 from seeds import generator
-from test_client import pause
-from test_client_near import Near
 from torc_cluster import Cluster, Raw, encode, key_for, parse_info, slot_of, wait_until
 from tracking_client import ALL, CHANNEL, Client, NearCache, redirected, resp3, subscriber, wait_told
 

@@ -12,10 +12,10 @@ import time
 import pytest
 import redis
 
+from multi_exec import ACCOUNTS
 from netns import NetCluster, Network
 from recovery import fast_arguments, wait_recovered
 from seeds import SEED, generator
-from test_several_slots import ACCOUNTS
 from torc_cluster import encode, wait_until
 
 ROUNDS = int(os.environ.get("TORC_ROUNDS", "3"))

@@ -14,21 +14,21 @@ import subprocess
 
 import pytest
 
+from fault_rounds import SERVED_SECONDS, Rounds
 from history import History, endpoints
+from libtorc import Writer
+from random_hashes import HashCommands
+from random_lists import ListCommands
+from random_sets import SetCommands
+from random_zsets import SortedSetCommands
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS, FIRST, LATER, NEW, each_of, released
 from ring_tool import address
 from seeds import SEED, generator
-from test_blocking import Waiters, all_waiting
-from test_differential_hash import HashCommands
-from test_differential_list import ListCommands
-from test_differential_set import SetCommands
-from test_differential_zset import SortedSetCommands
-from test_no_loss import SERVED_SECONDS, Rounds
-from test_once_client import Writer
 from torc_cluster import PATIENCE, ROOT, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, Clients, explained
+from waiters import Waiters, all_waiting
 
 ROUNDS = 9  # of random faults
 COMMANDS = 150  # random ones of each type, for each pair of a primary and a replica

@@ -11,9 +11,10 @@ from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, per
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level, released
 from server_dumps import recorded, value_of
-from torc_cluster import MEMCACHED_PORT, PATIENCE, encode, key_for, slot_of, wait_until
+from torc_cluster import MEMCACHED_PORT, PATIENCE, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
+from upgrade_steps import transaction, upgrade
 
 pytestmark = pytest.mark.failover
 
@@ -25,13 +26,6 @@ LIBRARY_OF_VALKEY = "#!lua name=other\nserver.register_function('other', functio
 @pytest.fixture
 def old(request):
     return released(request.param)
-
-
-def transaction(raw, *commands):
-    """The reply to EXEC."""
-    requests = [("MULTI",), *commands, ("EXEC",)]
-    raw.send(b"".join(encode(*words) for words in requests))
-    return [raw.reply() for _ in requests][-1]
 
 
 def ways_to_count(raw, keys):
@@ -110,15 +104,6 @@ def expect_features(cluster):
             expect_messages(node, other, keys)
             expect_invalidations(node, other, keys)
     assert NEW.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
-
-
-def upgrade(cluster, node):
-    before = epoch(cluster, node)
-    assert node.terminate(EXIT_SECONDS) == 0
-    node.program = NEW.node
-    node.start().wait_answers()
-    wait_recovered(cluster, after=before)
-    cluster.wait_formed()
 
 
 def timeouts(cluster):

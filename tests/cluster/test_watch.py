@@ -3,14 +3,8 @@ every way to change a watched key."""
 
 import pytest
 
-from torc_cluster import encode, wait_until
-
-
-def transaction(raw, *commands):
-    """The reply to EXEC."""
-    requests = [("MULTI",), *commands, ("EXEC",)]
-    raw.send(b"".join(encode(*words) for words in requests))
-    return [raw.reply() for _ in requests][-1]
+from multi_exec import transaction
+from torc_cluster import wait_until
 
 
 def test_the_last_item_is_sold_once(cluster):

@@ -8,10 +8,9 @@ from redis.cluster import ClusterNode, RedisCluster
 
 from collections_load import CollectionsClient
 from history import History, endpoints
+from libtorc import Load, check_counters, seeds_of
 from recovery import epoch, wait_recovered
 from released import NEW
-from test_client import seeds_of
-from test_client_shared import Load, check_counters
 from torc_cluster import PATIENCE
 
 EXIT_SECONDS = 30

@@ -1,0 +1,63 @@
+"""Fills nodes, and watches that they stay within --memory."""
+
+import contextlib
+import threading
+
+import pytest
+
+from seeds import random_bytes
+from torc_cluster import encode, parse_info, slot_of, wait_until
+
+MEGABYTE = 1 << 20
+MEMORY = 96 * MEGABYTE
+SMALL = random_bytes(1000)
+
+
+def fill(node, count, wanted=lambda slot: True):
+    keys = [key for key in (f"small:{i}" for i in range(count)) if wanted(slot_of(key))]
+    with node.raw() as raw:
+        while keys:
+            raw.send(b"".join(encode("SET", key, SMALL) for key in keys[:500]))
+            for _ in keys[:500]:
+                raw.reply()
+            del keys[:500]
+
+
+@contextlib.contextmanager
+def watched(nodes, memory=MEMORY):
+    """The largest resident size of each node while the block runs, as a part of --memory."""
+    peaks = [0.0] * len(nodes)
+    ended = threading.Event()
+
+    def look():
+        while not ended.wait(0.002):
+            for i, node in enumerate(nodes):
+                peaks[i] = max(peaks[i], node.resident_bytes() / memory)
+
+    thread = threading.Thread(target=look)
+    thread.start()
+    try:
+        yield peaks
+    finally:
+        ended.set()
+        thread.join()
+
+
+def wait_resident(nodes, part=1.05, memory=MEMORY, limit=10):
+    """Until each node is below that part of --memory. It asks them nothing before, so they may rest."""
+    try:
+        wait_until(lambda: all(node.resident_bytes() < part * memory for node in nodes), limit)
+    except AssertionError:
+        figures = [f"{node.resident_bytes() / memory:.3f} {parse_info(node.ask('INFO', 'memory'))}"
+                   for node in nodes]
+        pytest.fail("\n".join([f"not all nodes are below {part} of --memory:", *figures]))
+
+
+def all_replies(node, commands):
+    with node.raw(limit=60) as raw:
+        return [raw.command(*words) for words in commands]
+
+
+def writes(name, size, count):
+    request = encode("SET", f"{name}:000000", b"x" * size).replace(b"000000", b"%06d")
+    return b"".join(request % i for i in range(count))
