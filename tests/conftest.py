@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster"))
+sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster" / "support"))
 # The assertions of these helpers have no messages of their own, so pytest must show their values.
 pytest.register_assert_rewrite(
     "copy_check", "import_data", "key_groups", "libtorc", "long_scripts", "memory_peak", "node_figures",
@@ -49,7 +49,7 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if gate.has(item.nodeid, item.get_closest_marker("failover") is not None):
             item.add_marker("gate")
-        if (item.path.parent.name == "cluster" and "shared" in item.fixturenames
+        if (item.path.parents[1].name == "cluster" and "shared" in item.fixturenames
                 and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")
                 and not item.get_closest_marker("failover")):
             item.add_marker("quick")

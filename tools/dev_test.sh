@@ -30,8 +30,8 @@ CLIENT_THREADS='engine|get_or_load|near_cache|near_table|event_loop|subscribe|co
 # threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.
 SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|message|event|observer|track|block).*'
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
-SANITIZED_CLIENTS+='|review_faults|unconfirmed_replies|unwritable_state'
-SANITIZED_FAULTS='faults|formation|once|replication'
+SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
+SANITIZED_FAULTS='node_faults|formation|once|replication'
 
 STAGES=()             # that have run
 declare -A IDLE_JOBS  # the process of each, by its name
@@ -89,10 +89,10 @@ run_failover() {
     JOBS=$FAILOVER_JOBS stage "$1" run_pytest "$2" -m "($3) and failover" "${@:4}"
 }
 
-# cluster_files REGEX: the files tests/cluster/test_NAME.py whose NAME matches. Not the comparisons with Redis
+# cluster_files REGEX: the files tests/cluster/*/test_NAME.py whose NAME matches. Not the comparisons with Redis
 # and the tests of libtorc's parts: they spend their time outside the node.
 cluster_files() {
-    printf '%s\n' tests/cluster/test_*.py | grep -E "/test_($1)\.py$" | grep -vE '/test_(differential|client)_'
+    printf '%s\n' tests/cluster/*/test_*.py | grep -E "/test_($1)\.py$" | grep -vE '/test_(differential|client)_'
 }
 
 begin_results() {
@@ -171,13 +171,13 @@ run_nodes_under_asan() {
     local sized='a_loop_of_commands_ends_when_memory_is_full or past_the_limit_an_error'
     sized+=' or keys_with_their_entries or a_full_cache or share_of_indexed_keys or an_index_that_does_not_fit'
     local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
-        tests/cluster/test_{differential_compressed,differential_memcached,json_model,search_*}.py
+        tests/cluster/*/test_{differential_compressed,differential_memcached,json_model,search_*}.py
         -k "not ($sized)")
     run_steady nodes-asan debug "$ANY" "${tests[@]}"
     run_failover failover-asan debug "$ANY" "${tests[@]}"
     TORC_TEST_OPTIONS+=' --io poll'
     tests=($(cluster_files "$SANITIZED_FAULTS")
-        tests/cluster/test_large_values.py::test_large_values_arrive_whole_and_in_order_in_any_command)
+        tests/cluster/requests/test_large_values.py::test_large_values_arrive_whole_and_in_order_in_any_command)
     run_steady nodes-asan-poll debug "$ANY" "${tests[@]}"
     run_failover failover-asan-poll debug "$ANY" "${tests[@]}"
 }

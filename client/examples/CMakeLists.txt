@@ -1,4 +1,4 @@
-# Compiled with every build, run by tests/cluster/test_client.py against real nodes.
+# Compiled with every build, run by tests/cluster/libtorc/test_client.py against real nodes.
 file(GLOB examples CONFIGURE_DEPENDS *.c)
 foreach(source ${examples})
   get_filename_component(name ${source} NAME_WE)

@@ -23,7 +23,7 @@ from torc_cluster import BUILD, MEMCACHED_PORT, PATIENCE, ROOT, SENTINEL_PORT, f
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
-PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/test_runbook.py runs it
+PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/control/test_runbook.py runs it
 MODULES = ROOT / "tests" / "clients" / "node_modules"
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)

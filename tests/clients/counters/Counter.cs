@@ -1,4 +1,4 @@
-// StackExchange.Redis, which keeps its default timeouts. The protocol is in tests/cluster/counters.py.
+// StackExchange.Redis, which keeps its default timeouts. The protocol is in tests/cluster/support/counters.py.
 using System;
 using StackExchange.Redis;
 

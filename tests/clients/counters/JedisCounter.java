@@ -1,4 +1,4 @@
-// Jedis. The protocol is in tests/cluster/counters.py.
+// Jedis. The protocol is in tests/cluster/support/counters.py.
 import java.util.*;
 import redis.clients.jedis.*;
 

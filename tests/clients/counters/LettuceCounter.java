@@ -1,4 +1,4 @@
-// Lettuce. The protocol is in tests/cluster/counters.py.
+// Lettuce. The protocol is in tests/cluster/support/counters.py.
 import io.lettuce.core.*;
 import io.lettuce.core.api.sync.RedisStringCommands;
 import io.lettuce.core.cluster.*;

@@ -1,4 +1,4 @@
-// ioredis, node-redis and Valkey GLIDE. The protocol is in tests/cluster/counters.py.
+// ioredis, node-redis and Valkey GLIDE. The protocol is in tests/cluster/support/counters.py.
 import readline from 'node:readline';
 
 const [client, mode, settings, ...words] = process.argv.slice(2);

@@ -1,5 +1,5 @@
 <?php
-// phpredis and Predis. The protocol is in tests/cluster/counters.py.
+// phpredis and Predis. The protocol is in tests/cluster/support/counters.py.
 [, $client, $mode, $settings] = $argv;
 $addresses = array_slice($argv, 4);
 $hasTimeouts = $settings === 'timeouts';

@@ -1,4 +1,4 @@
-# Perl's Redis. The protocol is in tests/cluster/counters.py.
+# Perl's Redis. The protocol is in tests/cluster/support/counters.py.
 use strict;
 use warnings;
 use Redis;

@@ -1,4 +1,4 @@
-"""redis-py, and Celery, which adds a job instead. The protocol is in tests/cluster/counters.py."""
+"""redis-py, and Celery, which adds a job instead. The protocol is in tests/cluster/support/counters.py."""
 
 import sys
 

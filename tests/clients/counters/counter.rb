@@ -1,4 +1,4 @@
-# redis-rb 4 or 5, and Sidekiq, which adds a job instead. The protocol is in tests/cluster/counters.py.
+# redis-rb 4 or 5, and Sidekiq, which adds a job instead. The protocol is in tests/cluster/support/counters.py.
 require "redis"
 
 client, mode, settings, *words = ARGV

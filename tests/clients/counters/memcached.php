@@ -1,5 +1,5 @@
 <?php
-// PHP's extension memcached. The protocol is in tests/cluster/counters.py.
+// PHP's extension memcached. The protocol is in tests/cluster/support/counters.py.
 $cache = new Memcached();
 $cache->setOptions([
     Memcached::OPT_BINARY_PROTOCOL => $argv[2] === 'binary',

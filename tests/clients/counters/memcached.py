@@ -1,4 +1,4 @@
-"""pymemcache, pylibmc, and Django's cache. The protocol is in tests/cluster/counters.py."""
+"""pymemcache, pylibmc, and Django's cache. The protocol is in tests/cluster/support/counters.py."""
 
 import sys
 

@@ -1,5 +1,5 @@
 # Dalli. Its text protocol is the meta protocol, which it has from version 3.2. The protocol of this driver is in
-# tests/cluster/counters.py.
+# tests/cluster/support/counters.py.
 require "dalli"
 
 _, protocol, _, *servers = ARGV

@@ -117,7 +117,7 @@ def test_every_option_of_redis_is_taken(servers):
 
 
 def test_no_command_of_the_reported_version_is_missing(cluster):
-    text = (pathlib.Path(__file__).parents[2] / "tools" / "redis_names.txt").read_text()
+    text = (pathlib.Path(__file__).parents[3] / "tools" / "redis_names.txt").read_text()
     names = {line.lower().replace(" ", "|") for line in text.splitlines() if line[:1].isupper()}
     assert len(names) > 360 and text.startswith("# What Redis 7.4 has")
     assert names - {name.decode() for name in cluster[0].ask("COMMAND", "LIST")} == set()

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from data_samples import STATE_FOLDER
 from disks import SmallDisk
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
@@ -54,7 +55,7 @@ def refuses(folder, path):
 def test_a_state_file_of_a_release_opens(new_cluster, commit):
     """The node is still the one that wrote the file. The torc-node of that released commit wrote it in a
     cluster of three (--cluster-name kept, --zone rack-1), after the two others had been removed."""
-    written = pathlib.Path(__file__).parent / "state_files" / f"{commit}.state"
+    written = STATE_FOLDER / f"{commit}.state"
     data = written.read_bytes()
     name, last_epoch = data[6:26].hex(), int.from_bytes(data[40:48], "little")
     cluster = new_cluster(1, ["--cluster-name", "kept"])

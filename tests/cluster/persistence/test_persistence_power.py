@@ -2,7 +2,7 @@
 
 TORC_POWER_CUTS=N sets the rounds for each mode (2); TORC_SEED=N repeats their choices:
 
-    TORC_POWER_CUTS=50 /usr/bin/python3 -m pytest -q tests/cluster/test_persistence_power.py
+    TORC_POWER_CUTS=50 /usr/bin/python3 -m pytest -q tests/cluster/persistence/test_persistence_power.py
 """
 
 import os

@@ -5,7 +5,7 @@ longer than a lease, two faults near each other. The seed is printed with a fail
 repeats it (the choice of faults, not their timing). TORC_SOAK_SECONDS=N makes each of the three clusters
 go on with rounds for N seconds:
 
-    TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/test_no_loss.py -k random
+    TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/replicas/test_no_loss.py -k random
 """
 
 import threading

@@ -1,7 +1,7 @@
 """Files that released nodes have written, which every later version must open. After a release, add its
 commit to tools/released_commits.txt, and run
 
-    /usr/bin/python3 tests/cluster/data_samples.py COMMIT
+    /usr/bin/python3 tests/cluster/support/data_samples.py COMMIT
 
 data_files/COMMIT.tar.xz has the state directory of one node for each mode of persistence and each way to
 end. Each has a checkpoint, a recovery, later writes and settings; `contents.txt` lists the node's keys.

@@ -3,7 +3,7 @@
 import fnmatch
 import pathlib
 
-LINES = (pathlib.Path(__file__).parents[1] / "gate.txt").read_text().splitlines()
+LINES = (pathlib.Path(__file__).parents[2] / "gate.txt").read_text().splitlines()
 ADDED, LEFT_OUT = ([line[2:] for line in LINES if line.startswith(sign)] for sign in ("+ ", "- "))
 
 

@@ -1,7 +1,7 @@
 """Dumps that real servers have written from our own values, in every encoding, with what each server then
 said of the value. To record those of a server in recorded/dumps/:
 
-    python3 tests/cluster/server_dumps.py PATH/redis-server
+    python3 tests/cluster/support/server_dumps.py PATH/redis-server
 """
 
 import json

@@ -24,7 +24,7 @@ from redis.crc import key_slot
 
 from seeds import generator
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("TORC_BUILD", ROOT / "build"))
 NODE = BUILD / "node" / "torc-node"
 BENCH = BUILD / "bench" / "torc-bench"

@@ -4,7 +4,7 @@ test_upgrade_features.py has what the first release lacks.
 
 TORC_SOAK_SECONDS=N makes the random faults go on for N seconds; TORC_SEED=N repeats the choice:
 
-    TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/test_upgrade.py -k random
+    TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/upgrade/test_upgrade.py -k random
 """
 
 import functools

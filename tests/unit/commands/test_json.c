@@ -1,5 +1,5 @@
-/* The replies, errors and effects of the JSON commands. tests/cluster/test_json_model.py checks
- * random commands against a model. */
+/* The replies, errors and effects of the JSON commands. tests/cluster/commands/test_json_model.py
+ * checks random commands against a model. */
 #include "tests/unit/commands/support/harness.h"
 
 #include <check.h>

@@ -1,4 +1,5 @@
-// Clients in Go. The protocol is in tests/cluster/counters.py. Build this file together with the file of a client.
+// Clients in Go. The protocol is in tests/cluster/support/counters.py.
+// Build this file together with the file of a client.
 package main
 
 import (
