@@ -20,7 +20,7 @@ x-node: &node
     - --join=torc-1:7001,torc-2:7001,torc-3:7001
     - --bootstrap=yes
     - --sentinel-port=26379
-    # - --replica-port=11001 # for clients that read from replicas: see docs/using.md
+    # - --replica-port=11001 # for clients that read from replicas: see docs/reads.md
     # - --memcached-port=11211 # for memcached clients: see docs/memcached.md
     - --secret-file=/etc/torc/secrets/secret
     - --requirepass-file=/etc/torc/secrets/password

@@ -1,4 +1,4 @@
-# Prometheus alert rules for Torc. docs/operations.md, "Alerts", says what to do for each.
+# Prometheus alert rules for Torc. docs/alerts.md says what to do for each.
 #
 # Scrape each cluster as a job of its own. Rules on redis_* metrics join with a torc_* metric, so that
 # they ignore Redis servers in the same Prometheus.

@@ -79,7 +79,7 @@ def test_every_metric_that_is_named_anywhere_exists(secured):
 
 def test_every_alert_has_a_row_in_the_runbook():
     (group,) = yaml.safe_load((DEPLOY / "alerts.yml").read_text())["groups"]
-    rows = re.findall(r"^\| `(Torc\w+)` \|", (ROOT / "docs" / "operations.md").read_text(), re.MULTILINE)
+    rows = re.findall(r"^\| `(Torc\w+)` \|", (ROOT / "docs" / "alerts.md").read_text(), re.MULTILINE)
     assert [rule["alert"] for rule in group["rules"]] == rows
 
 

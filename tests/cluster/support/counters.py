@@ -4,7 +4,7 @@ Each program in tests/clients/counters is a driver for the libraries of one lang
 
     PROGRAM CLIENT plain|sentinel|cluster defaults|timeouts HOST:PORT...
 
-With `timeouts` the driver sets the timeouts that docs/using.md advises. Each line of its input is a key. The
+With `timeouts` the driver sets the timeouts that docs/connect.md advises. Each line of its input is a key. The
 driver increments that key, and prints one line: the new count, or the library's error. Only the library may
 try again. A driver for a job queue adds a job to the list with that key, and prints the list's length.
 

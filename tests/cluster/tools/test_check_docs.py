@@ -62,7 +62,7 @@ def sources(*patterns):
 
 def test_the_listed_errors_are_those_of_the_node():
     node = sources("node/**/*.[ch]")
-    errors = [error for row in rows("using.md", "Errors that clients see")
+    errors = [error for row in rows("errors.md", "Errors that clients see")
               for error in re.findall(r"`-?([^`]+)`", row[0])]
     assert errors
     assert [part for error in errors for part in error.split("…") if part.strip() not in node] == []
@@ -72,7 +72,7 @@ def test_the_listed_limits_are_those_of_the_code():
     # The last definition counts: those before it are for the build with tiny limits.
     defined = dict(re.findall(r"^#define (\w+) \(?([\du* ]+?)\)? *(?:/\*.*)?$", sources("base/limits.h"),
                               re.MULTILINE))
-    listed = dict(rows("using.md", "Limits"))
+    listed = dict(rows("errors.md", "Limits"))
     for row, name in {
         "one argument of a command, one string": "REQUEST_BULK_SIZE_MAX",
         "elements that SRANDMEMBER, HRANDFIELD and ZRANDMEMBER draw with repetition": "DRAW_COUNT_MAX",
@@ -89,7 +89,8 @@ def test_the_listed_limits_are_those_of_the_code():
 
 def test_the_listed_log_lines_are_those_of_the_node():
     node = sources("node/**/*.[ch]")
-    lines = [line for row in rows("operations.md", "Log lines") for line in re.findall(r"`([^`]+)`", row[0])]
+    lines = [line for row in rows("troubleshooting.md", "Log lines")
+             for line in re.findall(r"`([^`]+)`", row[0])]
     assert lines
     assert [part for line in lines for part in line.split("…") if part.strip() not in node] == []
 
@@ -114,7 +115,7 @@ def test_the_listed_commands_of_our_own_are_for_clients(cluster):
 
 
 def test_the_lines_for_each_client_are_those_that_the_drivers_run():
-    table = (ROOT / "docs" / "using.md").read_text().split("### Set up your client")[1].split("\n### ")[0]
+    table = (ROOT / "docs" / "connect.md").read_text().split("# Set up your client")[1].split("\n#")[0]
     lines = [line for row in table.splitlines() if row.startswith("|") for line in re.findall("`(.+?)`", row)]
     files = (ROOT / "tests" / "clients" / "counters").rglob("*.*")
     drivers = "".join(file.read_text() for file in files)
