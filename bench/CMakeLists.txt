@@ -2,12 +2,12 @@
 find_library(LIBEV_LIBRARY ev REQUIRED)
 
 add_library(torc_bench_core STATIC address.c options.c reply.c report.c report_json.c request.c
-            slot_map.c stats.c trace.c trace_csv.c values.c zipf.c)
+            schedule.c slot_map.c stats.c timeline.c trace.c trace_csv.c values.c zipf.c)
 target_link_libraries(torc_bench_core PUBLIC torc_client_secure torc_expander torc_resp PkgConfig::HIREDIS
                       PkgConfig::JANSSON PkgConfig::XXHASH m)
 add_library(torc_bench ALIAS torc_bench_core)
 
-add_executable(torc-bench answer.c connection.c issue.c main.c run.c topology.c worker.c)
+add_executable(torc-bench answer.c connection.c issue.c main.c patience.c run.c topology.c worker.c)
 target_compile_definitions(torc-bench PRIVATE TORC_VERSION="${PROJECT_VERSION}")
 target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XXHASH
                       ${LIBEV_LIBRARY} Threads::Threads)

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "bench/issue.h"
+#include "bench/patience.h"
 #include "bench/worker.h"
 
 #include <stdio.h>
@@ -65,6 +66,9 @@ static void count_success(struct worker *worker, struct client *client,
     uint64_t now_ns = worker->context.now_ns;
     histogram_record(&stats->latency[operation->kind],
                      now_ns > operation->start_ns ? now_ns - operation->start_ns : 0);
+    if (client->busy) {
+        patience_count(worker, operation->start_ns, (struct tally){.in_time = 1});
+    }
     if (operation->kind != OPERATION_GET) {
         return;
     }
@@ -127,7 +131,8 @@ static void on_lost(struct connection *connection, const struct operation *opera
     client->outstanding--;
     worker->outstanding--;
     address_format(&connection->address, address);
-    (void)snprintf(text, sizeof(text), "(connection lost): %.90s", address);
+    (void)snprintf(text, sizeof(text), "(%s): %.90s",
+                   connection->abandoned ? "timed out" : "connection lost", address);
     stats_error(&worker->stats, text, worker->context.now_ns);
 }
 

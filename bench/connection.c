@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <math.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -16,7 +17,7 @@
 
 #define CONNECT_TIMEOUT_S 2.0
 #define HANDSHAKE_TIMEOUT_S 20.0    /* thousands of clients begin theirs at once */
-#define SILENCE_TIMEOUT_MS 5000     /* sent bytes that the peer's kernel does not confirm */
+#define SILENCE_TIMEOUT_S 5.0       /* sent bytes that the peer's kernel does not confirm */
 #define OUTPUT_KEEP_SIZE (1u << 20) /* capacity kept after a connection broke */
 #define RING_CAPACITY_MIN 16
 
@@ -91,22 +92,36 @@ static void close_socket(struct connection *connection)
     connection->state = CONNECTION_CLOSED;
 }
 
-/* Everything that waits is lost, then the owner hears of it. */
-static void break_down(struct connection *connection, const char *reason)
+/* Closes the socket, and loses everything that waits. */
+static void lose_all(struct connection *connection)
 {
-    const struct connection_events *events = connection->context->events;
-    bool was_up = connection->state == CONNECTION_UP;
     close_socket(connection);
     buf_reset(&connection->out, OUTPUT_KEEP_SIZE);
     connection->earlier.kind = REPLY_VALUE;
-    if (reply_reader_reset(&connection->reader) != TORC_OK) {
-        reason = "out of memory";
-    }
+    reply_reader_deinit(&connection->reader); /* connection_open makes a new one */
     while (connection->count > 0) {
         struct operation operation = ring_pop(connection);
-        events->lost(connection, &operation);
+        connection->context->events->lost(connection, &operation);
     }
-    events->down(connection, reason, was_up);
+}
+
+static void break_down(struct connection *connection, const char *reason)
+{
+    bool was_up = connection->state == CONNECTION_UP;
+    lose_all(connection);
+    connection->context->events->down(connection, reason, was_up);
+}
+
+void connection_abandon(struct connection *connection)
+{
+    connection->abandoned = true;
+    lose_all(connection);
+}
+
+/* A limit of the connection must not end an operation before its client's timeout does. */
+static double at_least_timeout(const struct connection *connection, double seconds)
+{
+    return fmax(seconds, 2 * connection->context->timeout_ms / 1e3);
 }
 
 /* After a failed send, receive or handshake. */
@@ -215,7 +230,7 @@ static void on_connected(struct connection *connection)
         return;
     }
     connection->state = CONNECTION_HANDSHAKE;
-    set_timer(connection, HANDSHAKE_TIMEOUT_S);
+    set_timer(connection, at_least_timeout(connection, HANDSHAKE_TIMEOUT_S));
     advance_handshake(connection);
 }
 
@@ -428,7 +443,7 @@ static const char *start_connect(struct connection *connection)
     const char *failure = NULL;
     int fd = socket(chosen->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const int one = 1;
-    const unsigned silence_ms = SILENCE_TIMEOUT_MS;
+    const unsigned silence_ms = (unsigned)(1e3 * at_least_timeout(connection, SILENCE_TIMEOUT_S));
     if (fd < 0 || (connect(fd, chosen->ai_addr, chosen->ai_addrlen) != 0 && errno != EINPROGRESS)) {
         failure = error_text(errno);
         if (fd >= 0) {
@@ -452,6 +467,7 @@ void connection_open(struct connection *connection)
     } else {
         connection->failure = start_connect(connection);
     }
+    connection->abandoned = false;
     connection->attempts++;
     if (connection->failure != NULL) {
         set_timer(connection, 0.0);
@@ -461,7 +477,7 @@ void connection_open(struct connection *connection)
     ev_io_set(&connection->readable, connection->fd, EV_READ);
     ev_io_set(&connection->writable, connection->fd, EV_WRITE);
     ev_io_start(connection->context->loop, &connection->writable);
-    set_timer(connection, CONNECT_TIMEOUT_S);
+    set_timer(connection, at_least_timeout(connection, CONNECT_TIMEOUT_S));
 }
 
 void connection_retry_after(struct connection *connection, double seconds)

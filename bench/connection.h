@@ -58,8 +58,9 @@ struct connection_context {
     struct stats *stats; /* bytes_in and bytes_out are counted here */
     char *read_buffer;
     size_t read_size;
-    size_t feed_size; /* bytes given to the reply reader at a time */
-    uint64_t now_ns;  /* time of the event being handled */
+    size_t feed_size;    /* bytes given to the reply reader at a time */
+    unsigned timeout_ms; /* of the clients: no limit of a connection is shorter */
+    uint64_t now_ns;     /* time of the event being handled */
 };
 
 enum connection_state {
@@ -77,6 +78,7 @@ struct connection {
     enum connection_state state;
     unsigned attempts; /* since it was last up */
     bool ever_up;
+    bool abandoned;         /* closed by connection_abandon, and not opened since */
     bool dirty;             /* owner's mark: has something to flush */
     int fd;                 /* -1 when closed */
     struct client_tls *tls; /* NULL = plain */
@@ -103,6 +105,8 @@ void connection_destroy(struct connection *connection);
 /* Begins to connect to connection->address. Only when CLOSED. What comes of it is told by up or
  * down, never before this returns. */
 void connection_open(struct connection *connection);
+/* Closes it because its client gives up: events.lost for every operation, but no events.down. */
+void connection_abandon(struct connection *connection);
 /* events.retry after that time. Only when CLOSED. */
 void connection_retry_after(struct connection *connection, double seconds);
 

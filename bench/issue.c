@@ -1,6 +1,7 @@
 #include "bench/issue.h"
 
 #include "base/error.h"
+#include "bench/patience.h"
 #include "ring/slot.h"
 
 #include <assert.h>
@@ -11,7 +12,8 @@
 
 #define LOAD_BATCH_MAX 64
 #define LOAD_BATCH_BYTES (256u * 1024)
-#define NS_PER_S 1e9
+#define CONNECTS_AT_LEISURE 16
+#define NS_PER_MS UINT64_C(1000000)
 
 static const char asking[] = "*1\r\n$6\r\nASKING\r\n";
 
@@ -34,7 +36,9 @@ static struct connection *route(struct client *client, const struct operation *o
 {
     struct worker *worker = client->worker;
     if (worker->run->options->mode == MODE_ANY) {
-        return client->connections[0];
+        return client->connection_capacity > 0
+                   ? client->connections[0]
+                   : worker_connection(client, &worker->run->seeds.items[client->seed], 0);
     }
     uint16_t server = worker->map.owners[slot_of_operation(worker->run, operation)];
     if (server == SLOT_MAP_NONE) {
@@ -112,6 +116,9 @@ static void stage(struct client *client, struct connection *connection,
     if (connection_push(connection, operation) != TORC_OK) {
         run_fail(worker->run, "out of memory");
         return;
+    }
+    if (connection->abandoned) {
+        connection_open(connection);
     }
     append_request(worker, &connection->out, operation);
     client->outstanding++;
@@ -195,6 +202,9 @@ static void issue_closed(struct worker *worker, struct client *client)
         worker->budget--;
         issue_operation(client, &operation);
     }
+    if (worker->run->options->timeout_ms > 0 && client->outstanding > 0) {
+        patience_start(client, worker->context.now_ns);
+    }
 }
 
 /* Wakes the worker at that time. */
@@ -213,7 +223,7 @@ static void arm_schedule(struct worker *worker, uint64_t due_ns)
 /* When the n-th operation of the whole run is due. */
 static uint64_t due_at(const struct worker *worker, uint64_t n)
 {
-    return worker->start_ns + (uint64_t)((double)n * NS_PER_S / worker->run->options->rate);
+    return worker->start_ns + schedule_due_ns(&worker->run->options->schedule, n);
 }
 
 static uint64_t next_due(const struct worker *worker)
@@ -238,23 +248,53 @@ static struct client *client_with_room(struct worker *worker)
     return NULL;
 }
 
-static void issue_scheduled(struct worker *worker)
+/* Operations that have waited a whole timeout for their turn are never sent. */
+static void skip_overdue(struct worker *worker)
 {
+    const uint64_t timeout_ns = worker->run->options->timeout_ms * NS_PER_MS;
+    if (worker->context.now_ns > worker->start_ns + timeout_ns) {
+        const uint64_t count = issue_behind(worker, worker->context.now_ns - timeout_ns);
+        worker->stats.behind += count;
+        worker->issued += count;
+        worker->budget -= count;
+    }
+}
+
+/* At most `connects` operations go to closed clients. */
+static void issue_scheduled(struct worker *worker, unsigned connects)
+{
+    const bool impatient = worker->run->options->timeout_ms > 0;
+    if (impatient && !worker->stopping) {
+        skip_overdue(worker);
+    }
     while (!worker->stopping && worker->budget > 0) {
         uint64_t due_ns = next_due(worker);
         if (due_ns > worker->context.now_ns) {
             arm_schedule(worker, due_ns);
             return;
         }
-        struct client *client = client_with_room(worker);
+        struct client *client =
+            impatient ? patience_take_client(worker, connects > 0) : client_with_room(worker);
         if (client == NULL) {
+            if (worker->closed != NULL) {
+                ev_idle_start(worker->loop, &worker->leisure);
+            }
             return;
         }
+        connects -= connects > 0;
         struct operation operation = draw(worker, due_ns);
         worker->budget--;
         worker->issued++;
         issue_operation(client, &operation);
+        if (impatient) {
+            patience_start(client, due_ns);
+        }
     }
+}
+
+void issue_at_leisure(struct worker *worker)
+{
+    issue_scheduled(worker, CONNECTS_AT_LEISURE);
 }
 
 uint64_t issue_behind(const struct worker *worker, uint64_t now_ns)
@@ -263,7 +303,7 @@ uint64_t issue_behind(const struct worker *worker, uint64_t now_ns)
     if (run->options->rate <= 0.0 || run->trace.count > 0) {
         return 0;
     }
-    double due = (double)(now_ns - worker->start_ns) / NS_PER_S * run->options->rate /
+    double due = schedule_count(&run->options->schedule, now_ns - worker->start_ns) /
                  (double)run->options->threads;
     uint64_t missing = due > (double)worker->issued ? (uint64_t)due - worker->issued : 0;
     return missing < worker->budget ? missing : worker->budget;
@@ -313,7 +353,7 @@ void issue(struct worker *worker, struct client *client)
         return;
     }
     if (worker->phase == PHASE_RUN && run->options->rate > 0.0) {
-        issue_scheduled(worker);
+        issue_scheduled(worker, 0);
         return;
     }
     if (worker->phase == PHASE_CONNECT) {

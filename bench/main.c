@@ -10,6 +10,7 @@
 #include "bench/worker.h"
 
 #include <errno.h>
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -26,7 +27,8 @@
 
 #define PROGRESS_NS UINT64_C(1000000000)
 #define MAP_REFRESH_MIN_NS UINT64_C(100000000)
-#define FILES_SPARE 64 /* descriptors besides the clients' connections */
+#define FILES_SPARE 64     /* descriptors besides the clients' connections */
+#define FILES_PER_WORKER 3 /* of its loop and its schedule */
 
 /* Main thread. */
 struct session {
@@ -42,6 +44,7 @@ struct session {
     struct stats *total;
     struct stats *interval;
     struct histogram *scratch;
+    struct timeline timeline;
 };
 
 static void complain(const char *text)
@@ -205,16 +208,31 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Many clients need many descriptors; take what the hard limit allows. */
-static void raise_file_limit(const struct run *run)
+/* Many clients need many descriptors; take what the hard limit allows. Returns how many clients
+ * fit, at most `clients`. */
+static size_t raise_file_limit(const struct run *run, size_t clients)
 {
     struct rlimit limit;
     size_t servers = run->options->mode == MODE_DIRECT ? run->map.server_count : 1;
-    rlim_t needed = (rlim_t)run->options->clients * servers + FILES_SPARE;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < needed) {
-        limit.rlim_cur = needed < limit.rlim_max ? needed : limit.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    rlim_t spare = FILES_SPARE + (rlim_t)run->options->threads * FILES_PER_WORKER;
+    rlim_t needed = (rlim_t)clients * servers + spare;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) {
+        return clients;
     }
+    limit.rlim_cur = needed < limit.rlim_max ? needed : limit.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
+    return limit.rlim_cur > spare ? (limit.rlim_cur - spare) / servers : 0;
+}
+
+/* An open loop with a timeout adds clients. It needs one for each operation of a timeout, and as
+ * many again to catch up when torc-bench itself was late. */
+static size_t count_clients(const struct run *run)
+{
+    const struct bench_options *options = run->options;
+    const double added = ceil(2 * options->rate * options->timeout_ms / 1e3);
+    const size_t fit =
+        raise_file_limit(run, (size_t)fmin(options->clients + added, OPTIONS_CLIENTS_MAX));
+    return fit > options->clients ? fit : options->clients;
 }
 
 /* False: the complaint is made. */
@@ -323,6 +341,11 @@ static int run_workers(struct session *session)
     for (unsigned i = 0; i < threads; i++) {
         worker_join(&session->workers[i]);
     }
+    for (unsigned i = 0; i < threads; i++) {
+        if (timeline_merge(&session->timeline, &session->workers[i].timeline) != TORC_OK) {
+            run_fail(run, "out of memory");
+        }
+    }
     if (run->failure[0] != '\0') {
         complain(run->failure);
         result = TORC_ECONNECT;
@@ -340,6 +363,7 @@ static struct report make_report(const struct session *session)
     struct report report = {
         .options = run->options,
         .stats = session->total,
+        .timeline = &session->timeline,
         .version = TORC_VERSION,
         .trace_requests = run->trace.count,
         .servers =
@@ -400,7 +424,7 @@ static int run_bench(struct session *session)
         status = prepare_servers(run);
     }
     if (status == EXIT_GOOD) {
-        raise_file_limit(run);
+        run->clients_max = count_clients(run);
         status = run_workers(session);
     }
     if (status == EXIT_GOOD) {
@@ -458,6 +482,7 @@ int main(int argc, char **argv)
     values_deinit(&run->values);
     (void)close(run->wake_fd);
 done:
+    timeline_deinit(&session.timeline);
     free(session.scratch);
     free(session.interval);
     free(session.total);

@@ -27,6 +27,7 @@ enum option_code {
     OPTION_COMMAND,
     OPTION_DIST,
     OPTION_RATE,
+    OPTION_TIMEOUT,
     OPTION_SECONDS,
     OPTION_REQUESTS,
     OPTION_SEED,
@@ -82,7 +83,11 @@ const char *options_help(void)
            "Run\n"
            "      --rate OPS           open loop: send OPS operations a second on a schedule\n"
            "                           and count latency from the scheduled time\n"
-           "                           (default: closed loop, as fast as answers come)\n"
+           "                           (default: closed loop, as fast as answers come).\n"
+           "                           OPS:S,OPS changes the rate after S seconds\n"
+           "      --timeout MS         give an operation up after MS milliseconds, and close\n"
+           "                           its connection. With --rate, an operation takes an\n"
+           "                           idle connection or opens another one\n"
            "      --seconds S          length of the run (10; a trace runs to its end;\n"
            "                           0: only load)\n"
            "      --requests N         end after N operations\n"
@@ -231,11 +236,33 @@ static int take_servers(const struct parse *parse)
     return TORC_OK;
 }
 
+/* OPS:S,OPS:S,OPS. Cuts `text` into pieces. */
+static int parse_schedule(struct schedule *schedule, char *text)
+{
+    for (schedule->count = 0; text != NULL; schedule->count++) {
+        char *seconds = strsep(&text, ",");
+        const char *rate = strsep(&seconds, ":");
+        struct schedule_step *step = &schedule->steps[schedule->count];
+        if (schedule->count == SCHEDULE_STEPS_MAX || (seconds == NULL) != (text == NULL) ||
+            parse_real(&step->rate, rate, 0.001, 1e9) != TORC_OK ||
+            (seconds != NULL && parse_real(&step->seconds, seconds, 0.001, 1e7) != TORC_OK)) {
+            return TORC_EINVAL;
+        }
+    }
+    return TORC_OK;
+}
+
 static int take_rate(const struct parse *parse)
 {
-    if (parse_real(&parse->options->rate, optarg, 0.001, 1e9) != TORC_OK) {
-        return FAIL(parse->error, "--rate: '%s' is not a number from 0.001 to 1000000000", optarg);
+    char text[OPTIONS_ERROR_SIZE];
+    if ((size_t)snprintf(text, sizeof(text), "%s", optarg) >= sizeof(text) ||
+        parse_schedule(&parse->options->schedule, text) != TORC_OK) {
+        return FAIL(parse->error,
+                    "--rate: '%s' is not a number from 0.001 to 1000000000, or up to %d of them as "
+                    "OPS:SECONDS,OPS",
+                    optarg, SCHEDULE_STEPS_MAX);
     }
+    parse->options->rate = schedule_peak_rate(&parse->options->schedule);
     return TORC_OK;
 }
 
@@ -279,6 +306,8 @@ static int take_option(struct parse *parse, int code)
     case OPTION_COMMAND: return take_command(parse);
     case OPTION_DIST: return take_dist(parse);
     case OPTION_RATE: return take_rate(parse);
+    case OPTION_TIMEOUT:
+        return take_unsigned(parse, "--timeout", &options->timeout_ms, OPTIONS_TIMEOUT_MS_MAX);
     case OPTION_SECONDS: return take_seconds(parse);
     case OPTION_REQUESTS:
         return take_whole(parse, "--requests", &options->requests, 1, UINT64_C(1) << 48);
@@ -317,6 +346,10 @@ static int settle(const struct parse *parse)
     bool trace = options->trace_path != NULL;
     if (options->command_count > 0 && (trace || parse->ratio_said || options->mode != MODE_ANY)) {
         return FAIL(parse->error, "--command: not with --ratio, --trace or --mode direct");
+    }
+    if (options->timeout_ms > 0 && (trace || (options->rate > 0.0 && options->pipeline > 1))) {
+        return FAIL(parse->error, "--timeout: not with --trace, or with both --rate and "
+                                  "--pipeline; several --command make a batch");
     }
     if (!parse->load_said) {
         options->load = !trace && options->ratio_get > 0;
@@ -358,6 +391,7 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         {"command", required_argument, NULL, OPTION_COMMAND},
         {"dist", required_argument, NULL, OPTION_DIST},
         {"rate", required_argument, NULL, OPTION_RATE},
+        {"timeout", required_argument, NULL, OPTION_TIMEOUT},
         {"seconds", required_argument, NULL, OPTION_SECONDS},
         {"requests", required_argument, NULL, OPTION_REQUESTS},
         {"seed", required_argument, NULL, OPTION_SEED},

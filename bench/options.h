@@ -7,6 +7,7 @@
 #include "base/attributes.h"
 #include "bench/address.h"
 #include "bench/request.h"
+#include "bench/schedule.h"
 #include "client/secure/login_options.h"
 
 #include <stdbool.h>
@@ -17,6 +18,7 @@
 #define OPTIONS_CLIENTS_MAX 100000
 #define OPTIONS_THREADS_MAX 256
 #define OPTIONS_PIPELINE_MAX 10000
+#define OPTIONS_TIMEOUT_MS_MAX 3600000
 
 enum bench_mode {
     MODE_ANY,    /* every key through whichever seed the connection goes to */
@@ -38,7 +40,9 @@ struct bench_options {
     const char *commands[REQUEST_COMMANDS_MAX]; /* an operation instead of these; from argv */
     unsigned command_count;
     double zipf_exponent;     /* 0 = uniform */
-    double rate;              /* operations per second of all clients; 0 = closed loop */
+    struct schedule schedule; /* of all clients together */
+    double rate;              /* its highest, in operations a second; 0 = closed loop */
+    unsigned timeout_ms;      /* after which a client gives up; 0 = never */
     double seconds;           /* 0 = no limit, or only load */
     uint64_t requests;        /* 0 = no limit */
     uint64_t seed;            /* of all random choices */

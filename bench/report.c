@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#define TIMELINE_ROWS_MAX 60 /* a longer one is only in the JSON */
+
 static double per_second(uint64_t count, uint64_t elapsed_ns)
 {
     return elapsed_ns > 0 ? (double)count * 1e9 / (double)elapsed_ns : 0.0;
@@ -34,7 +36,8 @@ static void print_head(const struct report *report, FILE *out)
     (void)fprintf(out, "clients     %u on %u thread%s, pipeline %u, ", options->clients,
                   options->threads, plural(options->threads), options->pipeline);
     if (options->rate > 0.0) {
-        (void)fprintf(out, "open loop at %.0f ops/s\n", options->rate);
+        (void)fprintf(out, "open loop at %s%.0f ops/s\n",
+                      options->schedule.count > 1 ? "up to " : "", options->rate);
     } else {
         (void)fprintf(out, "closed loop\n");
     }
@@ -109,6 +112,19 @@ static void print_latencies(const struct stats *stats, FILE *out)
     }
 }
 
+static void print_timeline(const struct timeline *timeline, FILE *out)
+{
+    if (timeline_seconds(timeline) > TIMELINE_ROWS_MAX) {
+        return;
+    }
+    (void)fprintf(out, "\nsecond %11s %9s\n", "sent", "in time");
+    for (size_t second = 0; second < timeline_seconds(timeline); second++) {
+        const struct tally tally = timeline_at(timeline, second);
+        (void)fprintf(out, "%-6zu %11" PRIu64 " %9" PRIu64 "\n", second + 1, tally.sent,
+                      tally.in_time);
+    }
+}
+
 void report_print(const struct report *report, FILE *out)
 {
     const struct stats *stats = report->stats;
@@ -124,6 +140,11 @@ void report_print(const struct report *report, FILE *out)
                       report->interrupted ? " (interrupted)" : "");
         (void)fprintf(out, "ops/s       %.0f\n", per_second(operations, report->elapsed_ns));
     }
+    if (report->options->timeout_ms > 0) {
+        const struct tally total = timeline_total(report->timeline);
+        (void)fprintf(out, "in time     %" PRIu64 " of %" PRIu64 " sent, with a timeout of %u ms\n",
+                      total.in_time, total.sent, report->options->timeout_ms);
+    }
     uint64_t gets = stats->hits + stats->misses;
     if (gets > 0) {
         (void)fprintf(out, "hit ratio   %.4f (%" PRIu64 " of %" PRIu64 " GETs)\n",
@@ -138,6 +159,9 @@ void report_print(const struct report *report, FILE *out)
                       (double)(report->cpu_user_ns + report->cpu_system_ns) / count,
                       (double)report->cpu_user_ns / count, (double)report->cpu_system_ns / count);
         print_latencies(stats, out);
+    }
+    if (report->options->timeout_ms > 0) {
+        print_timeline(report->timeline, out);
     }
 }
 

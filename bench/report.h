@@ -6,6 +6,7 @@
 
 #include "bench/options.h"
 #include "bench/stats.h"
+#include "bench/timeline.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -15,9 +16,10 @@
 struct report {
     const struct bench_options *options;
     const struct stats *stats;
-    const char *version;  /* of torc-bench */
-    uint64_t elapsed_ns;  /* of the measured part */
-    uint64_t cpu_user_ns; /* of torc-bench's worker threads in that part */
+    const struct timeline *timeline; /* only read with a timeout */
+    const char *version;             /* of torc-bench */
+    uint64_t elapsed_ns;             /* of the measured part */
+    uint64_t cpu_user_ns;            /* of torc-bench's worker threads in that part */
     uint64_t cpu_system_ns;
     uint64_t load_ns;      /* how long the loading took; 0 = nothing loaded */
     size_t trace_requests; /* in the trace; 0 = no trace */

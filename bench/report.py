@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 def rounded(value: float, digits: int = 3) -> str:
     """With so many significant digits, but with all of them before the point."""
-    decimals = max(0, digits - 1 - math.floor(math.log10(abs(value)))) if value else 0
+    decimals = max(0, digits - 1 - math.floor(math.log10(abs(value)))) if 0 < abs(value) < math.inf else 0
     return f"{value:,.{decimals}f}".replace(",", " ")
 
 

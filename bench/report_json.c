@@ -60,6 +60,7 @@ static json_t *options_json(const struct report *report)
     put_whole(&writer, "pipeline", options->pipeline);
     put_whole(&writer, "value_bytes", options->size);
     put_real(&writer, "rate", options->rate);
+    put_whole(&writer, "timeout_ms", options->timeout_ms);
     put_whole(&writer, "seed", options->seed);
     if (options->trace_path != NULL) {
         put(&writer, "trace", json_string(options->trace_path));
@@ -99,6 +100,19 @@ static json_t *errors_json(const struct stats *stats)
     return writer_end(&writer);
 }
 
+static json_t *timeline_json(const struct timeline *timeline)
+{
+    struct writer seconds = {.object = json_array()};
+    for (size_t second = 0; second < timeline_seconds(timeline); second++) {
+        const struct tally tally = timeline_at(timeline, second);
+        struct writer writer = writer_begin();
+        put_whole(&writer, "sent", tally.sent);
+        put_whole(&writer, "in_time", tally.in_time);
+        seconds.failed |= json_array_append_new(seconds.object, writer_end(&writer)) != 0;
+    }
+    return writer_end(&seconds);
+}
+
 json_t *report_json(const struct report *report)
 {
     const struct stats *stats = report->stats;
@@ -135,5 +149,8 @@ json_t *report_json(const struct report *report)
             latency_json(&stats->latency[kind]));
     }
     put(&writer, "latency", writer_end(&latency));
+    if (report->options->timeout_ms > 0) {
+        put(&writer, "timeline", timeline_json(report->timeline));
+    }
     return writer_end(&writer);
 }

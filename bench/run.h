@@ -10,6 +10,7 @@
 #include "bench/request.h"
 #include "bench/slot_map.h"
 #include "bench/stats.h"
+#include "bench/timeline.h"
 #include "bench/trace.h"
 #include "bench/zipf.h"
 #include "client/secure/credentials.h"
@@ -31,6 +32,7 @@ struct run {
     struct trace trace;        /* count 0 = none */
     size_t trace_limit;        /* requests of it to replay */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */
+    size_t clients_max;        /* options->clients, and those that an open loop may add */
     struct address_list seeds; /* those that answered; numeric without TLS */
     pthread_barrier_t barrier; /* workers only, between the phases */
     int wake_fd;               /* eventfd: wakes the main thread */

@@ -121,12 +121,12 @@ class Target:
         return subprocess.Popen(list(map(str, line)), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                 stderr=subprocess.PIPE, text=True)
 
-    def bench(self, *words: object) -> Figures:
+    def bench(self, *words: object, may_fail: bool = False) -> Figures:
         """Runs torc-bench. "cpu_us" is added: what the servers took for an operation."""
         before = self.cpu_ns()
         with self._start_bench(words) as load:
             try:
-                figures = figures_of(load)
+                figures = figures_of(load, may_fail)
             finally:
                 load.kill()
         return figures | {"cpu_us": (self.cpu_ns() - before) / 1e3 / max(1, figures["operations"])}
@@ -160,10 +160,10 @@ class Target:
                           "--clients", 4, "--pipeline", 64)
 
 
-def figures_of(load: Process) -> Figures:
-    """Waits for torc-bench. No operation may have failed."""
+def figures_of(load: Process, may_fail: bool = False) -> Figures:
+    """Waits for torc-bench. No operation may have failed, unless `may_fail`."""
     out, errors = load.communicate()
-    if load.returncode != 0:
+    if load.returncode not in (0, int(may_fail)):
         raise Failed(f"torc-bench: {json.loads(out)['first_error'] if out else errors.strip()[-500:]}")
     return dict(json.loads(out))
 

@@ -4,6 +4,7 @@
 #include "bench/answer.h"
 #include "bench/clock.h"
 #include "bench/issue.h"
+#include "bench/patience.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +36,9 @@ static void end_phase_when_done(struct worker *worker)
 
 void worker_proceed(struct worker *worker, struct client *client)
 {
+    if (client != NULL) {
+        patience_settle(client);
+    }
     issue(worker, client);
     flush_dirty(worker);
     end_phase_when_done(worker);
@@ -109,7 +113,7 @@ static void begin_stop(struct worker *worker)
         worker->end_ns = worker->context.now_ns;
     }
     ev_timer_stop(worker->loop, &worker->deadline);
-    ev_timer_set(&worker->deadline, DRAIN_S, 0.0);
+    ev_timer_set(&worker->deadline, DRAIN_S + worker->run->options->timeout_ms / 1e3, 0.0);
     ev_timer_start(worker->loop, &worker->deadline);
     end_phase_when_done(worker);
 }
@@ -164,6 +168,16 @@ static void on_schedule(struct ev_loop *loop, ev_io *watcher, int revents)
     worker_proceed(worker, NULL);
 }
 
+static void on_leisure(struct ev_loop *loop, ev_idle *watcher, int revents)
+{
+    struct worker *worker = watcher->data;
+    (void)revents;
+    ev_idle_stop(loop, watcher);
+    worker->context.now_ns = clock_now_ns();
+    issue_at_leisure(worker);
+    worker_proceed(worker, NULL);
+}
+
 static void connect_all(struct worker *worker)
 {
     const struct run *run = worker->run;
@@ -176,7 +190,6 @@ static void connect_all(struct worker *worker)
     for (size_t i = 0; i < worker->client_count; i++) {
         struct client *client = &worker->clients[i];
         if (run->options->mode == MODE_ANY) {
-            client->seed = client->index % run->seeds.count;
             worker->connecting++;
             (void)worker_connection(client, &run->seeds.items[client->seed], 0);
             continue;
@@ -221,6 +234,9 @@ static void run_measured(struct worker *worker)
         ev_now_update(worker->loop);
         ev_timer_set(&worker->deadline, options->seconds, 0.0);
         ev_timer_start(worker->loop, &worker->deadline);
+    }
+    if (options->timeout_ms > 0) {
+        patience_init(worker);
     }
     (void)getrusage(RUSAGE_THREAD, &before);
     worker->start_ns = clock_now_ns();
@@ -270,6 +286,9 @@ static void init_watchers(struct worker *worker)
     ev_timer_init(&worker->publish, on_publish, 1.0, 1.0);
     ev_init(&worker->deadline, on_deadline);
     ev_io_init(&worker->schedule, on_schedule, worker->schedule_fd, EV_READ);
+    ev_idle_init(&worker->leisure, on_leisure);
+    ev_set_priority(&worker->leisure, EV_MINPRI);
+    worker->leisure.data = worker;
     worker->wake.data = worker;
     worker->publish.data = worker;
     worker->deadline.data = worker;
@@ -287,13 +306,15 @@ static int init_clients(struct worker *worker)
     const struct bench_options *options = worker->run->options;
     size_t threads = options->threads;
     worker->client_count = (options->clients - worker->index + threads - 1) / threads;
-    worker->clients = calloc(worker->client_count, sizeof(worker->clients[0]));
+    worker->client_capacity = (worker->run->clients_max - worker->index + threads - 1) / threads;
+    worker->clients = calloc(worker->client_capacity, sizeof(worker->clients[0]));
     if (worker->clients == NULL) {
         return TORC_ENOMEM;
     }
-    for (size_t i = 0; i < worker->client_count; i++) {
+    for (size_t i = 0; i < worker->client_capacity; i++) {
         worker->clients[i].worker = worker;
         worker->clients[i].index = i * threads + worker->index;
+        worker->clients[i].seed = worker->clients[i].index % worker->run->seeds.count;
         worker->clients[i].load_next = worker->clients[i].index;
     }
     worker->budget = UINT64_MAX;
@@ -323,6 +344,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
         .stats = &worker->stats,
         .read_buffer = malloc(READ_SIZE),
         .read_size = READ_SIZE,
+        .timeout_ms = options->timeout_ms,
         .feed_size = feed < FEED_SIZE_MIN ? FEED_SIZE_MIN : feed,
     };
     if (worker->loop == NULL || worker->context.read_buffer == NULL ||
@@ -343,7 +365,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
 
 void worker_deinit(struct worker *worker)
 {
-    for (size_t i = 0; worker->clients != NULL && i < worker->client_count; i++) {
+    for (size_t i = 0; worker->clients != NULL && i < worker->client_capacity; i++) {
         struct client *client = &worker->clients[i];
         for (size_t j = 0; j < client->connection_capacity; j++) {
             connection_destroy(client->connections[j]);
@@ -352,6 +374,7 @@ void worker_deinit(struct worker *worker)
     }
     free(worker->clients);
     free(worker->dirty);
+    timeline_deinit(&worker->timeline);
     free(worker->context.read_buffer);
     slot_map_deinit(&worker->map);
     if (worker->schedule_fd >= 0) {

@@ -27,6 +27,11 @@ struct client {
     size_t connection_capacity;
     unsigned outstanding; /* operations without a reply */
     uint64_t load_next;   /* next key to load; then every clients-th */
+
+    /* bench/patience.c */
+    bool busy; /* its time runs */
+    ev_timer patience;
+    struct client *below; /* on the worker's stack of idle or closed clients */
 };
 
 struct worker {
@@ -37,6 +42,7 @@ struct worker {
     uint64_t load_ns;
     uint64_t cpu_user_ns; /* of this thread in the measured part */
     uint64_t cpu_system_ns;
+    struct timeline timeline;
 
     /* Worker thread. */
     struct run *run;
@@ -55,7 +61,10 @@ struct worker {
     struct slot_map map;
     uint64_t map_generation;
     struct client *clients;
-    size_t client_count;
+    size_t client_count; /* that connect before the run */
+    size_t client_capacity;
+    struct client *idle, *closed; /* open loop with a timeout: see bench/patience.h */
+    ev_idle leisure;           /* active while an operation waits for a closed client to connect */
     size_t rotation;           /* open loop: client to try next */
     struct connection **dirty; /* connections with something to flush */
     size_t dirty_count;

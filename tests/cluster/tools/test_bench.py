@@ -1,5 +1,6 @@
 """torc-bench against real nodes, and each verb of ./dev bench in its tiny form."""
 
+import concurrent.futures
 import json
 import lzma
 import os
@@ -8,7 +9,7 @@ import sys
 
 import pytest
 
-from torc_cluster import BENCH, PATIENCE, ROOT, Raw, free_port_base
+from torc_cluster import BENCH, PATIENCE, ROOT, Raw, free_port_base, parse_info, wait_until
 
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
 
@@ -77,6 +78,38 @@ def test_an_error_of_any_command_fails_its_operation_alone(cluster, tmp_path):
                           "--command", "INCR __key__", "--command", "PING", "--command", "PING", code=1)
     assert report["operations"] == int(cluster[0].ask("GET", "key:1"))
     assert report["errors"] == {"ERR": 500 - report["operations"]}
+
+
+@pytest.mark.parametrize("words", [["--pipeline", 2], ["--rate", 200]])
+def test_an_operation_that_is_given_up_closes_its_connection(cluster, tmp_path, words):
+    def connections():
+        return int(parse_info(cluster[0].kept_raw().command("INFO", "stats"))["total_connections_received"])
+
+    before = connections()
+    report, text = run_bench(cluster, tmp_path, "--command", "BLPOP never 0", "--no-load", "--clients", 1,
+                             "--requests", 12, "--timeout", 100, *words, code=1)
+    sent = sum(second["sent"] for second in report["timeline"])
+    assert report["errors"] == {"(timed out)": sent} and sent + report["behind"] == 12, text
+    assert report["operations"] == 0 and f"in time     0 of {sent} sent" in text
+    wait_until(lambda: connections() - before >= sent / report["options"]["pipeline"])
+
+
+def test_an_operation_that_finds_no_idle_connection_opens_one(cluster, tmp_path):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        run = pool.submit(run_bench, cluster, tmp_path, "--command", "BLPOP jobs 0", "--no-load",
+                          "--clients", 2, "--threads", 2, "--requests", 20, "--rate", "10:1,1000",
+                          "--timeout", 50_000)
+        wait_until(lambda: parse_info(cluster[0].ask("INFO", "clients"))["blocked_clients"] == "20")
+        cluster[0].ask("RPUSH", "jobs", *range(20))
+        report, _ = run.result()
+    assert report["timeline"] == 2 * [{"sent": 10, "in_time": 10}]
+
+
+@pytest.mark.parametrize("mode", ["any", "direct"])
+def test_a_timeout_that_is_not_reached_changes_nothing(cluster, tmp_path, mode):
+    report, text = run_bench(cluster, tmp_path, "--mode", mode, "--keys", 100, "--requests", 500,
+                             "--clients", 1, "--rate", 20_000, "--timeout", 50_000)
+    assert report["timeline"] == [{"sent": 500, "in_time": 500}] and report["hit_ratio"] == 1, text
 
 
 @pytest.mark.parametrize("words", [["GET __same__"], [""], ["PING", "--mode", "direct"],
@@ -149,6 +182,13 @@ def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, 
                                             ("failover", [4 * [2], [4], [1]])])
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
+
+
+def test_a_comparison_under_overload_has_all_its_figures(tables, control_program):
+    surges, storms = tables("overload", "--server", control_program,
+                            "--only", "LINSERT, 2 times, TLS", "at once")
+    assert [len(row) for row in surges.values()] == [7, 8] and shape([storms]) == [[4, 4]]
+    assert all(row["offered"] > 0 for row in surges.values())
 
 
 def test_a_comparison_with_memcached(tables):

@@ -137,6 +137,14 @@ START_TEST(complaints_name_option_and_values)
     refuse("-s h:1 --dist zipf:11", "--dist", "0.01 to 10");
     refuse("-s h:1 --rate 0", "--rate", "0.001");
     refuse("-s h:1 --rate inf", "--rate", "0.001");
+    refuse("-s h:1 --rate 5:1", "--rate", "OPS:SECONDS,OPS");
+    refuse("-s h:1 --rate 5,6", "--rate", "OPS:SECONDS,OPS");
+    refuse("-s h:1 --rate 5:0,6", "--rate", "OPS:SECONDS,OPS");
+    refuse("-s h:1 --rate 1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1",
+           "--rate", "up to 16");
+    refuse("-s h:1 --timeout 0", "--timeout", "from 1");
+    refuse("-s h:1 --timeout 9 --trace f", "--timeout", "--trace");
+    refuse("-s h:1 --timeout 9 --rate 1 --pipeline 2", "--timeout", "--pipeline");
     refuse("-s h:1 --seconds -1", "--seconds", "from 0");
     refuse("-s h:1 --seconds 0 --no-load", "--seconds", "--load");
     refuse("-s h:1 --trace f --load", "--load", "--trace");
@@ -145,6 +153,20 @@ START_TEST(complaints_name_option_and_values)
     refuse("-s h:1 --frob", "--frob", "--help");
     refuse("-s h:1 --seconds", "--seconds", "needs a value");
     refuse("-s h:1 extra", "'extra'", "--help");
+}
+END_TEST
+
+START_TEST(the_rate_changes_in_steps)
+{
+    const uint64_t ms = 1000000;
+    const struct bench_options options = take("-s h:1 --rate 10:2,1000:0.5,4");
+    ck_assert_double_eq_tol(options.rate, 1000.0, 1e-9);
+    const uint64_t due_ms[][2] = {{0, 0}, {19, 1900}, {20, 2000}, {519, 2499}, {521, 2750}};
+    for (size_t i = 0; i < sizeof(due_ms) / sizeof(due_ms[0]); i++) {
+        ck_assert_uint_eq(schedule_due_ns(&options.schedule, due_ms[i][0]), due_ms[i][1] * ms);
+        ck_assert_double_eq_tol(schedule_count(&options.schedule, due_ms[i][1] * ms),
+                                (double)due_ms[i][0], 1e-6);
+    }
 }
 END_TEST
 
@@ -184,6 +206,7 @@ int main(void)
     tcase_add_test(tcase, defaults_that_hang_on_others);
     tcase_add_test(tcase, help_and_version_need_nothing_else);
     tcase_add_test(tcase, complaints_name_option_and_values);
+    tcase_add_test(tcase, the_rate_changes_in_steps);
     tcase_add_test(tcase, long_prefix_is_refused);
     tcase_add_test(tcase, help_fits_the_terminal_and_names_every_option);
     suite_add_tcase(suite, tcase);
