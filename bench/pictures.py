@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the pictures of the README in docs/pictures/: ./dev bench pictures.
+"""Makes the pictures of the manual in docs/pictures/: ./dev bench pictures.
 
 chart.svg draws the tables at the top of docs/benchmarks.md, and measures nothing itself. dashboard.png shows
 three nodes under a load of torc-bench.

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Bytes that a node takes besides the data: see "Memory" in docs/benchmarks.md. */
+/* Bytes that a node takes besides the data: see the bytes per key in docs/benchmarks.md. */
 #define KEY_COST 20
 #define EXPIRY_COST 8
 #define CONTAINER_COST 32

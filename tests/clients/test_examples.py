@@ -5,6 +5,9 @@ Examples are the indented blocks, which are shell commands, and the fenced ones,
 cluster that the page has to itself. What cannot be run here is named in a comment before the block:
 
     <!-- not run: COMMAND [and COMMAND], which REASON -->
+
+A command that ends with the comment `# prints TEXT` or `# exits with N` must do so. After `./dev up`, the
+examples of a page use those nodes.
 """
 
 import os
@@ -138,6 +141,7 @@ class Reader:
         for name in ("dev", "bench"):
             (folder / name).symlink_to(ROOT / name)
         (folder / "build").symlink_to(BUILD)
+        (folder / ".dev").symlink_to("dev-state")
         self.environment = dict(
             os.environ, TORC_DEV_PORT=str(self.base), TORC_DEV_DIR=str(folder / "dev-state"),
             NODE_PATH=str(MODULES), CMAKE_PREFIX_PATH=str(folder / "installed"),
@@ -170,7 +174,7 @@ class Reader:
         code = code.replace("10.0.0.8", f"127.0.0.1 -p {self.redis_port}")
         code = re.sub(r"--bind 0\.0\.0\.0 --announce 10\.0\.0\.(\d)",
                       lambda match: f"--port {self.base + int(match[1])}", code)
-        return re.sub(r"\b(7|8|9|10|12|17)00[1-3]\b", local, code)
+        return re.sub(r"\b(7|8|9|10|12|17)00[1-4]\b", local, code)
 
     def run(self, *command, stdin=subprocess.DEVNULL, cwd=None):
         done = subprocess.run([str(word) for word in command], cwd=cwd or self.folder, env=self.environment,
@@ -194,9 +198,12 @@ class Reader:
             self.start_nodes(code)
             return
         code = self.prepare(code)
-        code = self.translate(code, own="./dev up\n" in re.sub(" +#.*", "", code))
+        code = self.translate(code, own="./dev up" in code or (self.folder / "dev-state").exists())
+        code = re.sub(r"^(.*?) +# prints (.*)$", r'test "$(\1)" = "\2"', code, flags=re.MULTILINE)
+        code = re.sub(r"^(.*?) +# exits with (\d)$", r"\1 && s=0 || s=$?; test $s = \2", code,
+                      flags=re.MULTILINE)
         keyboard, terminal = pty.openpty()  # of which torc-ring asks whether to go on
-        os.write(keyboard, b"yes\n")
+        os.write(keyboard, b"yes\n" * len(commands))
         folder = ROOT if "cmake --preset" in code else self.folder
         said = self.run("bash", "-ec", FUNCTIONS + code, stdin=terminal, cwd=folder)
         os.close(keyboard)
@@ -302,7 +309,7 @@ def reader(tmp_path, new_cluster, installed_redis, build_folder):
 
 
 @pytest.mark.failover
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_the_examples_of(page, reader):
     for example in examples(page):
         try:

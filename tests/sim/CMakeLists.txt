@@ -20,7 +20,7 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/gossip_lost_pings COMMAND sim_test_gossip_faults --seeds 1 --from 365)
 endif()
 
-# Prints figures for docs/benchmarks.md: ninja gossip_table && ./tests/sim/gossip_table
+# Prints figures for docs/internals/measurements.md: ninja gossip_table && ./tests/sim/gossip_table
 add_executable(gossip_table EXCLUDE_FROM_ALL gossip_table.c)
 target_link_libraries(gossip_table PRIVATE torc_sim_gossip)
 
@@ -30,7 +30,7 @@ target_link_libraries(store_trace PRIVATE torc_store torc_bench_core)
 add_test(NAME sim/store_trace
          COMMAND store_trace ${PROJECT_SOURCE_DIR}/bench/traces/web12.keys.xz --check)
 
-# Fragmentation after churn; the figures of docs/benchmarks.md.
+# Fragmentation after churn; the figures of docs/internals/measurements.md.
 add_executable(store_churn EXCLUDE_FROM_ALL store_churn.c)
 target_link_libraries(store_churn PRIVATE torc_store m)
 find_library(JEMALLOC_LIBRARY jemalloc)

@@ -1,5 +1,5 @@
 /*
- * Prints how gossip behaves as the cluster grows: a table for docs/benchmarks.md. Not a test.
+ * Prints how gossip behaves as the cluster grows: for docs/internals/measurements.md. Not a test.
  *   gossip_table [NODES...]      default 10 100 1000
  */
 #include "tests/sim/gossip_network.h"

@@ -2,7 +2,7 @@
  * Resident memory of the store after churn: rounds of random overwrites, deletions and insertions
  * of values whose sizes drift from 32 to 2000 bytes. Prints, every few rounds, what lives and what
  * is resident above the empty process; with which allocator is said by what it is linked with, and
- * by LD_PRELOAD. The figures are in docs/benchmarks.md.
+ * by LD_PRELOAD. The figures are in docs/internals/measurements.md.
  *
  *      store_churn [ROUNDS] [MEBIBYTES] [compact]       compact: after each round, as a node does
  */
