@@ -1,9 +1,13 @@
 #include "node/commands/expired_fields.h"
 
-#include "node/commands/stream_idempotence.h"
+#include "node/resp/number.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_producers.h"
 
 #include <assert.h>
 #include <string.h>
+
+#define FORGET_AT_ONCE 128 /* expired messages; about 50 microseconds */
 
 struct removal {
     struct call *call;
@@ -31,11 +35,35 @@ static struct object *find_rest(const struct call *call, struct bytes key, uint6
     return object;
 }
 
+/* Forgets a bounded number of the stream's expired messages, and records the effect. */
+static void forget_messages(struct call *call, struct bytes key, uint64_t hash,
+                            const struct stream *stream)
+{
+    const struct producers *producers = stream->producers;
+    struct sent_message message;
+    struct stream_id last;
+    size_t count = 0;
+    bool more = producers != NULL && producers_seek(producers, STREAM_ID_MIN, &message);
+    for (; more && count < FORGET_AT_ONCE &&
+           object_expired_at(producers_expiry_ms(producers, message.id), call->now_ms);
+         count++) {
+        last = message.id;
+        more = producers_next(producers, &message);
+    }
+    if (count > 0) {
+        char id[STREAM_ID_TEXT_SIZE];
+        const struct bytes argv[] = {
+            BYTES_LITERAL("torc.forget"), key, {id, stream_id_format(id, last)}};
+        keyspace_stream_forget(call->keys, key, hash, last);
+        call_effect_without_event(call, 3, argv);
+    }
+}
+
 struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash)
 {
     struct object *object = keyspace_find(call->keys, key, hash);
     if (object_type(object) == OBJECT_STREAM) {
-        idempotence_forget_expired(call, key, hash, object_stream(object));
+        forget_messages(call, key, hash, object_stream(object));
         return object;
     }
     struct removal removal = {call, key};

@@ -9,8 +9,6 @@
 
 #include <inttypes.h>
 
-#define FORGET_AT_ONCE 128 /* expired messages; about 50 microseconds */
-
 /* The stream of the first key. NULL after an error was replied. */
 static const struct stream *require_stream(struct call *call)
 {
@@ -107,31 +105,6 @@ void idempotence_tell(struct call *call, const struct stream *stream,
                                  {duration, format_uint64(duration, limits.duration_s)},
                                  {count, format_uint64(count, limits.count_max)}};
     call_effect_without_event(call, sizeof(argv) / sizeof(argv[0]), argv);
-}
-
-/* ---- expiry ---- */
-
-void idempotence_forget_expired(struct call *call, struct bytes key, uint64_t hash,
-                                const struct stream *stream)
-{
-    const struct producers *producers = stream->producers;
-    struct sent_message message;
-    struct stream_id last;
-    size_t count = 0;
-    bool more = producers != NULL && producers_seek(producers, STREAM_ID_MIN, &message);
-    for (; more && count < FORGET_AT_ONCE &&
-           object_expired_at(producers_expiry_ms(producers, message.id), call->now_ms);
-         count++) {
-        last = message.id;
-        more = producers_next(producers, &message);
-    }
-    if (count > 0) {
-        char id[STREAM_ID_TEXT_SIZE];
-        const struct bytes argv[] = {
-            BYTES_LITERAL("torc.forget"), key, {id, stream_id_format(id, last)}};
-        keyspace_stream_forget(call->keys, key, hash, last);
-        call_effect_without_event(call, 3, argv);
-    }
 }
 
 /* ---- XCFGSET ---- */

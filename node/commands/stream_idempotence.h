@@ -1,5 +1,5 @@
 /*
- * Idempotent producers, as commands see them: the options of XADD, and the expiry of messages. See
+ * Idempotent producers, as commands see them: the options of XADD and XCFGSET. See
  * store/types/stream/stream_producers.h. Only the primary decides that a message is a retry or has
  * expired; replicas get each change as an effect.
  */
@@ -36,9 +36,5 @@ bool idempotence_remember(struct call *call, const struct sent_message *message)
 /* Records the effect of idempotence_remember. */
 void idempotence_tell(struct call *call, const struct stream *stream,
                       const struct sent_message *message);
-
-/* Forgets a bounded number of the stream's expired messages, and records the effect. */
-void idempotence_forget_expired(struct call *call, struct bytes key, uint64_t hash,
-                                const struct stream *stream);
 
 #endif
