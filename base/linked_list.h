@@ -12,8 +12,8 @@
  * makes appending O(1). The owner of the list guards it. The macros evaluate their arguments more
  * than once.
  */
-#ifndef TORC_BASE_LIST_H
-#define TORC_BASE_LIST_H
+#ifndef TORC_BASE_LINKED_LIST_H
+#define TORC_BASE_LINKED_LIST_H
 
 #include <stddef.h>
 

@@ -56,8 +56,8 @@ add_room(admin torc_sentinel torc_pubsub torc_scripts torc_search PkgConfig::MIC
 
 # GET and SET pass through these files.
 set(hot_sources
-  commands/call.c commands/common.c commands/string_get.c commands/string_set.c core/headroom.c
-  core/prefetch.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
+  commands/call.c commands/common.c commands/string/string_get.c commands/string/string_set.c core/headroom.c
+  core/slots/prefetch.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
   requests/machine/forward.c requests/machine/request.c store/keys/keyspace.c store/table/object.c)
 # A canary in each function that takes the address of a local variable would cost them 3 %. Here only
 # functions with an array of characters get one.
@@ -79,7 +79,7 @@ add_custom_command(OUTPUT dashboard_files.c DEPENDS ${page_files} ${embed_page} 
 target_sources(torc_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.c)
 
 # All of the node but main, so that tests can link it.
-file(GLOB rows CONFIGURE_DEPENDS table/*.c)
+file(GLOB rows CONFIGURE_DEPENDS command_table/*.c)
 add_library(torc_table OBJECT ${rows})
 add_library(torc_node STATIC loop.c process.c $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(torc_node PUBLIC torc_admin torc_scripts torc_transactions torc_pubsub torc_observe

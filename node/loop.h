@@ -16,7 +16,8 @@
 #include "node/requests/client/client_index.h"
 #include "node/tracking/remote_reads.h"
 
-/* The listeners and filters of the modules: see core/listener.h and core/filter.h. */
+/* The listeners and filters of the modules: see core/hooks/key_listener.h and
+ * core/hooks/session_filter.h. */
 extern const struct key_listener *const node_listeners[];
 extern const struct session_filter *const node_filters[];
 

@@ -5,7 +5,7 @@
  * stream until a view ends it, that is, a view in which the peer is absent, down, at another
  * incarnation, or no longer up.
  */
-#include "replication/stream.h"
+#include "replication/replication_stream.h"
 
 #include "base/error.h"
 

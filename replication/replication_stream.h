@@ -9,8 +9,8 @@
  * Pure: the owner locks it and moves the bytes. The replica *skips* an operation that it does not
  * take; a skipped position never counts as acknowledged.
  */
-#ifndef TORC_REPLICATION_STREAM_H
-#define TORC_REPLICATION_STREAM_H
+#ifndef TORC_REPLICATION_REPLICATION_STREAM_H
+#define TORC_REPLICATION_REPLICATION_STREAM_H
 
 #include "base/attributes.h"
 #include "replication/backlog.h"

@@ -6,8 +6,8 @@
  *
  * Levels 0 to 3 are released, and frozen. A new feature gets a value in the enum and a row with
  * level 4 in the table. Describe the feature in
- * docs/internals/protocol.md, "Feature levels". A command has its level in its row in node/table,
- * and a type of value in its struct value_type.
+ * docs/internals/protocol.md, "Feature levels". A command has its level in its row in
+ * node/command_table, and a type of value in its struct value_type.
  *
  * Only this module compares levels: tools/check_levels.py refuses any other comparison.
  * Pure functions, for any thread.

@@ -15,7 +15,7 @@ NODE = ("node/os node/resp node/store node/index node/config node/security node/
         "node/compression node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe+node/groups+node/search node/export node/persistence node/control node/rescue "
-        "node/sentinel node/admin node/table node")
+        "node/sentinel node/admin node/command_table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
 # joined by + may not use each other.
@@ -40,6 +40,9 @@ ROOMS = {
     "replication": ". disk",
     "node/store": ". algorithms compression table keys eviction+rdb types " + VALUE_TYPES,
     "node/index": ". vectors schema query entries results aggregate",
+    "node/commands": ". describe+shared key+string+hash+list+set+zset+stream+json+bloom+item",
+    "node/core": "stats+sessions . slots hooks",
+    "node/transactions": "batch plan blocking commit multi",
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",

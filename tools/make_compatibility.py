@@ -3,7 +3,7 @@
 
 usage: make_compatibility.py [--check]    --check: writes nothing; ends with 1 if the page is out of date
 
-The commands of Torc come from node/table/, its configuration names from node/config/, those of Redis
+The commands of Torc come from node/command_table/, its configuration names from node/config/, those of Redis
 from tools/redis_names.txt, and what differs on purpose from tools/compatibility_notes.txt.
 """
 
@@ -85,7 +85,7 @@ def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
 
 def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
-    paths = sorted((ROOT / "node" / "table").glob("*.c"))
+    paths = sorted((ROOT / "node" / "command_table").glob("*.c"))
     source = "".join(path.read_text(encoding="utf-8") for path in paths)
     internal = ["COMMAND_INTERNAL", *re.findall(r"^#define (\w+) .*COMMAND_INTERNAL", source, re.MULTILINE)]
     commands = {}

@@ -1,7 +1,7 @@
 #include "client/engine/near_table.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "client/engine/read_order.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "client/engine/clock.h"
 #include "client/engine/dispatch.h"
 #include "client/engine/engine.h"

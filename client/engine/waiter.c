@@ -1,6 +1,6 @@
 #include "client/engine/waiter.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
 #include "client/engine/handle.h"

@@ -6,7 +6,7 @@
 #define TORC_NODE_ACCESS_ACCESS_FILTER_H
 
 #include "node/access/permit.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 
 extern const struct session_filter access_filter;
 

@@ -1,6 +1,6 @@
 #include "node/access/denial_log.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include <stdlib.h>
 

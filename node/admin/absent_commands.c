@@ -2,10 +2,10 @@
  * servers. A question gets its true answer. A request that cannot be met is refused with the
  * reason, so that no backup script believes that it has succeeded. */
 #include "node/commands/call.h"
+#include "node/commands/describe/modules.h"
 #include "node/commands/handlers.h"
-#include "node/commands/modules.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
 

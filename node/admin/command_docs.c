@@ -3,11 +3,11 @@
 #include "node/commands/call.h"
 
 #include "node/commands/categories.h"
-#include "node/commands/command_info.h"
 #include "node/commands/common.h"
+#include "node/commands/describe/command_info.h"
+#include "node/commands/describe/modules.h"
 #include "node/commands/handlers.h"
 #include "node/commands/key_access.h"
-#include "node/commands/modules.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
 

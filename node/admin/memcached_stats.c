@@ -7,7 +7,7 @@
 #include "node/config/version.h"
 #include "node/core/totals.h"
 #include "node/core/worker.h"
-#include "node/memcached/codec.h"
+#include "node/memcached/memcached_codec.h"
 #include "node/requests/commands/delayed_flush.h"
 
 #include <inttypes.h>

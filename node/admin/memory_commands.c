@@ -1,4 +1,4 @@
-/* MEMORY STATS, DOCTOR and MALLOC-STATS. What a key takes is in commands/inspect.c. */
+/* MEMORY STATS, DOCTOR and MALLOC-STATS. What a key takes is in commands/key/inspect.c. */
 #include "node/admin/memory_report.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"

@@ -10,7 +10,7 @@
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
 #include "node/core/ledger.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/bus/parts.h"
-#include "node/core/client_label.h"
+#include "node/core/sessions/client_label.h"
 
 #include <assert.h>
 

@@ -125,10 +125,11 @@ int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 struct key_terms {
     uint16_t database;
     bool no_touch;
-    uint64_t groups_version;   /* of the key groups by which all its keys were routed; or 0 */
-    uint64_t repeat_epoch;     /* see request_repeat_epoch */
-    uint16_t switches_seen;    /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
-    struct bytes client_label; /* see core/client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
+    uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
+    uint64_t repeat_epoch;   /* see request_repeat_epoch */
+    uint16_t switches_seen;  /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
+    struct bytes
+        client_label; /* see core/sessions/client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
 };
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/bus/parts.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"

@@ -1,7 +1,7 @@
 #include "node/bus/trunk.h"
 
 #include "base/codec.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "node/bus/trunks.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/bus/trunk.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"

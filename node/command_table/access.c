@@ -1,6 +1,6 @@
 /* Rows of the command table: users and rate limits. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 #define O_N_USERS "O(N) where N is the number of users."
 #define O_N_RULES "O(N) where N is the number of the user's rules."

@@ -1,6 +1,6 @@
 /* Rows of the command table: bitmaps. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command bitmap_rows[] = {
     {"bitcount", -2, READ, ROUTE_SLOT, ONE_KEY, GROUP_BITMAP, bitcount_command,

@@ -1,6 +1,6 @@
 /* Rows of the command table: the cluster, and Torc's own commands. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 static const struct command torc_check_subcommands[] = {
     {"torc.check|start", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_check_start_command,

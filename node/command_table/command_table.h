@@ -3,8 +3,8 @@
  * positions are those of Redis, so that clients which ask COMMAND can route and parse as they do
  * with Redis. To look a command up, use command.h. Constant; any thread.
  */
-#ifndef TORC_NODE_TABLE_COMMAND_TABLE_H
-#define TORC_NODE_TABLE_COMMAND_TABLE_H
+#ifndef TORC_NODE_COMMAND_TABLE_COMMAND_TABLE_H
+#define TORC_NODE_COMMAND_TABLE_COMMAND_TABLE_H
 
 #include "node/commands/command.h"
 

@@ -1,6 +1,6 @@
 /* Rows of the command table: exports. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command export_rows[] = {
     {"replconf", -1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, replconf_command,

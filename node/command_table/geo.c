@@ -1,6 +1,6 @@
 /* Rows of the command table: geospatial indexes. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 #define O_AREA                                                                                     \
     "O(log(N)+M) where N is the size of the sorted set and M the number of members in the "        \

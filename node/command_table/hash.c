@@ -1,6 +1,6 @@
 /* Rows of the command table: hashes. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command hash_rows[] = {
     {"hdel", -3, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_HASH, hdel_command,

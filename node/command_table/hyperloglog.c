@@ -1,6 +1,6 @@
 /* Rows of the command table: HyperLogLogs. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command hyperloglog_rows[] = {
     {"pfadd", -2, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_HYPERLOGLOG, pfadd_command,

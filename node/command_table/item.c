@@ -1,6 +1,6 @@
 /* Rows of the command table: the commands into which the memcached port translates. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 /* A failover must not forget that a client has won, also with --acks primary. */
 #define MAY_WIN COMMAND_ALL_ACKS

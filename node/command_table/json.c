@@ -1,6 +1,6 @@
 /* Rows of the command table: JSON documents. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 #define O_PATH "O(P) where P is the number of values that the path visits."
 #define O_VALUES                                                                                   \

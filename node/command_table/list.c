@@ -1,6 +1,6 @@
 /* Rows of the command table: lists. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command list_rows[] = {
     {"blmove", 6, GROW | BLOCKING, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, blmove_command,

@@ -1,6 +1,6 @@
 /* Rows of the command table: what the memcached port sends, besides the commands on items. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command memcached_rows[] = {
     {"item.flush", 2, WRITE, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, item_flush_command,

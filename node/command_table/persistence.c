@@ -1,6 +1,6 @@
 /* Rows of the command table: persistence. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command persistence_rows[] = {
     {"bgrewriteaof", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, bgrewriteaof_command,

@@ -1,9 +1,9 @@
 /* What the rows of the command table have in common. Only for the files of this folder. */
-#ifndef TORC_NODE_TABLE_ROWS_H
-#define TORC_NODE_TABLE_ROWS_H
+#ifndef TORC_NODE_COMMAND_TABLE_ROW_SHORTHANDS_H
+#define TORC_NODE_COMMAND_TABLE_ROW_SHORTHANDS_H
 
 #include "node/commands/categories.h"
-#include "node/commands/command_info.h"
+#include "node/commands/describe/command_info.h"
 #include "node/commands/key_access.h"
 #include "node/requests/fanout/reply_merge.h"
 

@@ -1,6 +1,6 @@
 /* Rows of the command table: scripts. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 static const struct command function_subcommands[] = {
     {"function|delete", 3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_delete_command,

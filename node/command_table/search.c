@@ -1,6 +1,6 @@
 /* Rows of the command table: search. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 #define O_INDEXES "O(N) where N is the number of indexes."
 #define O_BUILD "O(1); building the index takes O(N) where N is the number of keys."

@@ -1,6 +1,6 @@
 /* Rows of the command table: what clients ask at the Sentinel port. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 static const struct command sentinel_subcommands[] = {
     {"sentinel|ckquorum", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,

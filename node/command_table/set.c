@@ -1,6 +1,6 @@
 /* Rows of the command table: sets. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command set_rows[] = {
     {"sadd", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_SET, sadd_command,

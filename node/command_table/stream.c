@@ -1,6 +1,6 @@
 /* Rows of the command table: streams. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 #define O_IDS_IN_GROUPS "O(M*log(N)) for M ids and N entries; with DELREF or ACKED, for each group."
 

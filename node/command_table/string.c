@@ -1,6 +1,6 @@
 /* Rows of the command table: strings. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command string_rows[] = {
     {"append", 3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, append_command,

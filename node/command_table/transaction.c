@@ -1,6 +1,6 @@
 /* Rows of the command table: transactions. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command transaction_rows[] = {
     {"discard", 1, FAST | LOADING | IN_MULTI, ROUTE_LOCAL, NO_KEY, GROUP_TRANSACTIONS,

@@ -1,7 +1,7 @@
 /* Rows of the command table: Redis's commands for modules and replication, features that Torc does
  * not have in that form. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 /* The client port accepts REPLICAOF NO ONE, but at the replica port OK would promise writes. */
 #define STAYS_REPLICA "ERR the replica port is always a replica; write to the client port"

@@ -1,6 +1,6 @@
 /* Rows of the command table: sorted sets. */
+#include "node/command_table/row_shorthands.h"
 #include "node/commands/handlers.h"
-#include "node/table/rows.h"
 
 const struct command zset_rows[] = {
     {"bzmpop", -5, WRITE | BLOCKING | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_BEHIND_TIMEOUT,

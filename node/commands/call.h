@@ -44,7 +44,7 @@ enum call_outcome {
     CALL_TAKES_LONG,  /* a helper thread must run the command: see call_defer */
     CALL_NEEDS_SLOTS, /* a script wants a key of another slot, and was undone */
     CALL_WAITS,       /* a transaction has locked a slot: the handler is called again */
-    CALL_BACKLOGGED,  /* the handler was not called: see requests/execute/backlog.h */
+    CALL_BACKLOGGED,  /* the handler was not called: see requests/execute/write_backlog.h */
     CALL_REWRITTEN,   /* another command is executed in its place: see requests/execute/rewrite.h */
     CALL_REPLIES_LATER, /* see requests/replies/async_reply.h */
 };
@@ -78,7 +78,8 @@ struct large_value {
 /*
  * The clock of a transaction over several slots, in microseconds of wall time. Its commands all see
  * the time `now_us`, wherever and whenever they are executed. Their results would have been the
- * same at any time before `same_until_us`; transactions/coordinator.h says what that is used for.
+ * same at any time before `same_until_us`; transactions/commit/coordinator.h says what that is used
+ * for.
  */
 struct transaction_clock {
     uint64_t now_us;

@@ -122,11 +122,11 @@ enum command_scope {
     SCOPE_SLOT,        /* in the slots of its keys; anywhere if it has none */
     SCOPE_NODE,        /* on the script's node; in MULTI, after the commit */
     SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
-    SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
+    SCOPE_ALL_NODES,   /* see transactions/plan/all_nodes.h */
 };
 
 /* What a command without a scope changes, or what a command with a scope depends on. In MULTI the
- * second must not overtake the first: see transactions/local_commands.c. */
+ * second must not overtake the first: see transactions/multi/local_commands.c. */
 enum command_state {
     STATE_NONE,
     STATE_KEYSPACE, /* which keys the client sees; every command depends on it */

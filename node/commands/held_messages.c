@@ -1,4 +1,4 @@
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 
 #include <stdlib.h>
 

@@ -4,8 +4,8 @@
  * messages travel with the reply to the client's node, which publishes them and then replies
  * (pubsub/publish.h).
  */
-#ifndef TORC_NODE_COMMANDS_MESSAGES_H
-#define TORC_NODE_COMMANDS_MESSAGES_H
+#ifndef TORC_NODE_COMMANDS_HELD_MESSAGES_H
+#define TORC_NODE_COMMANDS_HELD_MESSAGES_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

@@ -3,8 +3,8 @@
 #include "node/commands/call.h"
 #include "node/commands/categories.h"
 #include "node/commands/command.h"
+#include "node/commands/held_messages.h"
 #include "node/commands/key_watch.h"
-#include "node/commands/messages.h"
 #include "node/store/keys/databases.h"
 
 #include <string.h>

@@ -20,7 +20,7 @@ struct key_watch;
 
 struct key_events {
     uint32_t classes;     /* that are wanted: enum event_class */
-    struct buf *messages; /* where they go: see messages.h */
+    struct buf *messages; /* where they go: see held_messages.h */
     /* The command whose result is being written back with RESTORE or DEL; events are named after
      * it. NULL: events are named after the command that is executed. */
     const struct command *origin;

@@ -1,8 +1,8 @@
 /*
  * A log of the keys that a call has read and changed, in order, each with its database. Listeners
- * (core/listener.h) learn about a command only from this log. Changes are derived from the
- * command's effects, so a key that the command names but leaves unchanged is not logged as changed.
- * One thread.
+ * (core/hooks/key_listener.h) learn about a command only from this log. Changes are derived from
+ * the command's effects, so a key that the command names but leaves unchanged is not logged as
+ * changed. One thread.
  */
 #ifndef TORC_NODE_COMMANDS_KEY_LOG_H
 #define TORC_NODE_COMMANDS_KEY_LOG_H

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "node/config/config_ports.h"
-#include "node/control/membership/join.h"
+#include "node/control/membership/join_cluster.h"
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"

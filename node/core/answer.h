@@ -19,7 +19,7 @@ struct worker;
 /* Zeroed = empty. May be moved with answer_move. */
 struct answer {
     struct buf bytes;
-    struct buf messages; /* that the commands have published: see commands/messages.h */
+    struct buf messages; /* that the commands have published: see commands/held_messages.h */
     unsigned count;      /* number of replies; if the answer fails, so many errors replace them */
     bool guarded;        /* at least one reply needs the lease */
     /* No client waits for this answer, so its effects may be sent to the replicas with later

@@ -1,6 +1,6 @@
 #include "node/core/call_tally.h"
 
-#include "node/core/shown_command.h"
+#include "node/core/sessions/shown_command.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 

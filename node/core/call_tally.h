@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "node/core/command_stats.h"
+#include "node/core/stats/command_stats.h"
 
 #include <stdbool.h>
 #include <stddef.h>

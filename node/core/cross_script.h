@@ -1,6 +1,6 @@
 /*
  * The state of a script whose keys are in several slots, shared by its transaction
- * (transactions/script_steps.h) and its execution (scripts/cross_execution.h). script_calls.h
+ * (transactions/plan/script_steps.h) and its execution (scripts/cross_execution.h). script_calls.h
  * explains *rounds* and *misled*. One thread at a time, but not always the same.
  *
  * The transaction sets worker->cross_script, and calls the handler of the script's command. The

@@ -1,6 +1,6 @@
 #include "node/core/event_queue.h"
 
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 
 void event_queue_add(struct worker *thread)

@@ -1,6 +1,6 @@
 #include "node/core/ledger.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"

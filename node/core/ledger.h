@@ -61,10 +61,11 @@ struct ledger {
     /* What scripts and transactions have stored beyond their entitlement. They may yet be undone,
      * so it counts in ACCOUNT_WORK, and not as keys. */
     _Atomic int64_t uncommitted;
-    _Atomic uint64_t refused_transaction; /* the last that was: see transactions/slot_commands.c */
-    _Atomic uint32_t queued;              /* bit n: somebody waits in the queue of account n */
-    _Atomic uint32_t waiters;             /* in all queues */
-    _Atomic uint64_t histories;           /* part of the overhead: see replicas/histories.h */
+    _Atomic uint64_t
+        refused_transaction;    /* the last that was: see transactions/commit/slot_commands.c */
+    _Atomic uint32_t queued;    /* bit n: somebody waits in the queue of account n */
+    _Atomic uint32_t waiters;   /* in all queues */
+    _Atomic uint64_t histories; /* part of the overhead: see replicas/histories.h */
 
     /* The process, as last measured. */
     _Atomic int64_t resident, grown;  /* `grown`: bytes that were added since */

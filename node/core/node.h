@@ -9,14 +9,14 @@
 #include "node/config/config.h"
 #include "node/core/disk.h"
 #include "node/core/event_queue.h"
-#include "node/core/handover_stats.h"
 #include "node/core/helpers.h"
 #include "node/core/ledger.h"
 #include "node/core/script_run.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/slot.h"
+#include "node/core/stats/handover_stats.h"
+#include "node/core/stats/worker_stats.h"
 #include "node/core/totals.h"
-#include "node/core/worker_stats.h"
 #include "node/os/mailbox.h"
 #include "node/store/eviction/evictor.h"
 #include "node/store/store.h"
@@ -110,17 +110,17 @@ struct node {
     struct control *control;
     struct persistence_driver *persistence; /* see persistence/persistence.h */
     struct ev_loop *control_loop;
-    const struct key_listener *const *listeners; /* ends with NULL: see listener.h */
-    const struct session_filter *const *filters; /* ends with NULL: see filter.h */
+    const struct key_listener *const *listeners; /* ends with NULL: see key_listener.h */
+    const struct session_filter *const *filters; /* ends with NULL: see session_filter.h */
     /* Executes a request whose keys are in several slots; request_returned follows. False:
-     * there is no memory. See transactions/coordinator.h. */
+     * there is no memory. See transactions/commit/coordinator.h. */
     bool (*coordinate)(struct request *request);
     /* True if this EVAL, EVALSHA or FCALL, as a client sends it, can use only the keys that it
      * declares and cannot publish. False in doubt, and for a script that this node does not know.
      * See scripts/confinement.h. */
     bool (*script_is_confined)(struct worker *worker, const struct command *command,
                                const struct bytes *argv, size_t argc);
-    /* See transactions/only_reads.h. */
+    /* See transactions/batch/only_reads.h. */
     bool (*only_reads)(const struct command_table *table, const struct bytes *argv, size_t argc);
     /* EVAL_RO for an EVAL whose script has the flag `no-writes`, and likewise for EVALSHA and
      * FCALL. Otherwise the command itself. `script` is its first argument. */

@@ -1,6 +1,6 @@
 #include "node/core/script_run.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/os/clock.h"
 #include "node/resp/reply.h"
 

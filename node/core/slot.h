@@ -27,7 +27,7 @@ struct slot_snapshot;
 struct tracked;
 struct waiters;
 
-/* Bits of slot->listened, one for each listener: see listener.h. */
+/* Bits of slot->listened, one for each listener: see key_listener.h. */
 enum slot_listening {
     LISTENS_WAITERS = 1 << 0, /* clients wait for values of its keys */
     LISTENS_TRACKED = 1 << 1, /* clients cache keys that they have read */
@@ -119,7 +119,8 @@ static inline struct keyspace *slot_keys(const struct slot *slot)
 }
 
 /* Slot lock held. Records that somebody may have seen the slot as of `now_us`. No transaction may
- * then use the slot with an earlier time, if the time matters: see transactions/coordinator.h. */
+ * then use the slot with an earlier time, if the time matters: see
+ * transactions/commit/coordinator.h. */
 static inline void slot_advance_clock(struct slot *slot, uint64_t now_us)
 {
     slot->clock_us = now_us > slot->clock_us ? now_us : slot->clock_us;

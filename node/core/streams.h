@@ -15,7 +15,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "node/os/spinlock.h"
-#include "replication/stream.h"
+#include "replication/replication_stream.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -6,8 +6,8 @@
 #ifndef TORC_NODE_CORE_TOTALS_H
 #define TORC_NODE_CORE_TOTALS_H
 
-#include "node/core/command_stats.h"
-#include "node/core/worker_stats.h"
+#include "node/core/stats/command_stats.h"
+#include "node/core/stats/worker_stats.h"
 
 #include <pthread.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 #include "node/core/worker.h"
 
 #include "node/commands/call.h"
+#include "node/commands/held_messages.h"
 #include "node/commands/key_watch.h"
-#include "node/commands/messages.h"
 #include "node/os/clock.h"
 
 #include <string.h>

@@ -11,16 +11,16 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "node/commands/key_events.h"
-#include "node/core/activity.h"
 #include "node/core/answer.h"
 #include "node/core/call_tally.h"
-#include "node/core/command_stats.h"
 #include "node/core/headroom.h"
 #include "node/core/node.h"
+#include "node/core/stats/activity.h"
+#include "node/core/stats/command_stats.h"
 #include "node/core/streams.h"
 #include "node/os/mailbox.h"
 #include "node/os/transport.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 #include "node/store/eviction/evictor.h"
 
 #include <ev.h>
@@ -127,7 +127,8 @@ struct worker_transactions {
     struct queued_pop *due_pops;       /* those that waits_go_on is to start */
     uint64_t last_attempt;             /* numbers the attempts of this worker's transactions */
     /* While a helper executes a step for its own coordinator: the argument that the slot may
-     * borrow until the transaction ends. Size 0 at other times. See transactions/long_work.c. */
+     * borrow until the transaction ends. Size 0 at other times. See
+     * transactions/commit/long_work.c. */
     struct bytes lent;
     struct awaited_release awaited; /* set by a step whose outcome is CALL_WAITS */
     bool pops_first; /* the last pop from several slots found a value at its first key */

@@ -11,7 +11,7 @@
 #ifndef TORC_NODE_EXPORT_EXPORT_H
 #define TORC_NODE_EXPORT_EXPORT_H
 
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 
 struct call;
 

@@ -10,7 +10,7 @@
  * No client has changed these keys, so the commands raise no keyspace events.
  */
 #include "node/commands/handlers.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/number.h"

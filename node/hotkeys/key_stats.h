@@ -1,7 +1,7 @@
 /*
  * What a node learns about single keys while it serves: hot keys, big keys, and the HOTKEYS
- * session. The samples are the calls that core/command_stats.h times, about one in 128, so all
- * other calls pay nothing. While a session is active, every call is timed.
+ * session. The samples are the calls that core/stats/command_stats.h times, about one in 128, so
+ * all other calls pay nothing. While a session is active, every call is timed.
  */
 #ifndef TORC_NODE_HOTKEYS_KEY_STATS_H
 #define TORC_NODE_HOTKEYS_KEY_STATS_H
@@ -19,7 +19,8 @@ struct key_stats {
     struct hot_keys hot;
     struct big_keys big;
     struct profile profile;
-    struct group_advice advice; /* has samples of its own: see transactions/crossing_sample.h */
+    struct group_advice
+        advice; /* has samples of its own: see transactions/plan/crossing_sample.h */
 };
 
 struct timed_call {

@@ -1,6 +1,6 @@
 /* memcached's binary protocol. Only for the files of this folder. */
-#ifndef TORC_NODE_MEMCACHED_BINARY_H
-#define TORC_NODE_MEMCACHED_BINARY_H
+#ifndef TORC_NODE_MEMCACHED_BINARY_PROTOCOL_H
+#define TORC_NODE_MEMCACHED_BINARY_PROTOCOL_H
 
 #include "node/memcached/reply.h"
 #include "node/memcached/translator.h"
@@ -78,7 +78,7 @@ enum binary_status {
 
 #define BINARY_AUTH_ERROR "Auth failure."
 
-/* As text_read_request and text_write_reply in text.h. */
+/* As text_read_request and text_write_reply in text_protocol.h. */
 size_t binary_read_request(struct translator *self, struct bytes input);
 bool binary_write_reply(struct translator *self, const struct pending *pending,
                         const struct node_reply *reply);

@@ -1,5 +1,5 @@
 /* Translates the node's replies into those of the binary protocol. */
-#include "node/memcached/binary.h"
+#include "node/memcached/binary_protocol.h"
 
 #include <endian.h>
 

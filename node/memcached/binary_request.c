@@ -1,5 +1,5 @@
 /* Parses the requests of the binary protocol. */
-#include "node/memcached/binary.h"
+#include "node/memcached/binary_protocol.h"
 
 #include <endian.h>
 

@@ -1,4 +1,4 @@
-#include "node/memcached/words.h"
+#include "node/memcached/line_words.h"
 
 void line_split(struct line *line, struct bytes name, struct bytes rest)
 {

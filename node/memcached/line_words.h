@@ -1,6 +1,6 @@
 /* Reads the words of a line of memcached's text protocol: names, numbers and base64 keys. Pure. */
-#ifndef TORC_NODE_MEMCACHED_WORDS_H
-#define TORC_NODE_MEMCACHED_WORDS_H
+#ifndef TORC_NODE_MEMCACHED_LINE_WORDS_H
+#define TORC_NODE_MEMCACHED_LINE_WORDS_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -1,8 +1,8 @@
-#include "node/memcached/codec.h"
+#include "node/memcached/memcached_codec.h"
 
 #include "base/codec.h"
-#include "node/memcached/binary.h"
-#include "node/memcached/text.h"
+#include "node/memcached/binary_protocol.h"
+#include "node/memcached/text_protocol.h"
 
 #include <errno.h>
 #include <stdlib.h>

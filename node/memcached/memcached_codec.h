@@ -12,8 +12,8 @@
  * Values stream through in both directions, so the codec never holds a large one. Sources:
  * memcached's doc/protocol.txt and doc/protocol-binary.txt.
  */
-#ifndef TORC_NODE_MEMCACHED_CODEC_H
-#define TORC_NODE_MEMCACHED_CODEC_H
+#ifndef TORC_NODE_MEMCACHED_MEMCACHED_CODEC_H
+#define TORC_NODE_MEMCACHED_MEMCACHED_CODEC_H
 
 #include "base/limits.h"
 #include "node/os/transport.h"

@@ -1,5 +1,5 @@
 /* Parses the meta commands of the text protocol: mg, ms, md, ma and me. */
-#include "node/memcached/text.h"
+#include "node/memcached/text_protocol.h"
 
 #define OPAQUE_SIZE_MAX 32 /* with its letter */
 #define BAD_TOKEN "CLIENT_ERROR bad token in command line format"
@@ -15,7 +15,7 @@ struct meta {
     char mode;             /* the argument of M */
     bool has_long_opaque;
     char decoded_key[MEMCACHED_KEY_SIZE_MAX];
-    char returns[LINE_WORDS_MAX + OPAQUE_SIZE_MAX + 1 + sizeof(uint64_t)]; /* see text.h */
+    char returns[LINE_WORDS_MAX + OPAQUE_SIZE_MAX + 1 + sizeof(uint64_t)]; /* see text_protocol.h */
 };
 
 static bool has(const struct meta *meta, char flag)

@@ -1,8 +1,8 @@
-/* A reply of the node, as codec.c hands it to the protocol that translates it. */
+/* A reply of the node, as memcached_codec.c hands it to the protocol that translates it. */
 #ifndef TORC_NODE_MEMCACHED_REPLY_H
 #define TORC_NODE_MEMCACHED_REPLY_H
 
-#include "node/commands/item_format.h"
+#include "node/commands/item/item_format.h"
 #include "node/resp/element.h"
 
 /* Room for all that precedes the value in a translated reply, and for a number as the value. */

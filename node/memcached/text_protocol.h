@@ -1,10 +1,10 @@
 /* memcached's text protocol, with its meta commands. Only for the files of this folder. */
-#ifndef TORC_NODE_MEMCACHED_TEXT_H
-#define TORC_NODE_MEMCACHED_TEXT_H
+#ifndef TORC_NODE_MEMCACHED_TEXT_PROTOCOL_H
+#define TORC_NODE_MEMCACHED_TEXT_PROTOCOL_H
 
+#include "node/memcached/line_words.h"
 #include "node/memcached/reply.h"
 #include "node/memcached/translator.h"
-#include "node/memcached/words.h"
 
 #define TEXT_BAD_FORMAT "CLIENT_ERROR bad command line format"
 

@@ -1,5 +1,5 @@
 /* Translates the node's replies into those of the text protocol and its meta commands. */
-#include "node/memcached/text.h"
+#include "node/memcached/text_protocol.h"
 
 #include <inttypes.h>
 

@@ -1,8 +1,8 @@
 /* Parses the lines of the text protocol. meta_request.c has the meta commands. */
-#include "node/memcached/text.h"
+#include "node/memcached/text_protocol.h"
 
-#include "node/commands/repeated_keys.h"
-#include "node/resp/request.h"
+#include "node/commands/describe/repeated_keys.h"
+#include "node/resp/request_parser.h"
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
 #define COMMAND_KEYS_MAX 128

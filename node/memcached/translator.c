@@ -1,6 +1,6 @@
 #include "node/memcached/translator.h"
 
-#include "node/memcached/binary.h"
+#include "node/memcached/binary_protocol.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>

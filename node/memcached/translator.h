@@ -1,6 +1,6 @@
 /*
  * The state of one memcached connection, and the functions by which the parsers send commands to
- * the node. Only for the files of this folder: see codec.h.
+ * the node. Only for the files of this folder: see memcached_codec.h.
  *
  * Every request of the client becomes at least one command, even if its reply is known at once.
  * The node can then stop a client that does not read, and refuse one that may not connect.
@@ -8,9 +8,9 @@
 #ifndef TORC_NODE_MEMCACHED_TRANSLATOR_H
 #define TORC_NODE_MEMCACHED_TRANSLATOR_H
 
-#include "node/commands/item_format.h"
-#include "node/memcached/codec.h"
+#include "node/commands/item/item_format.h"
 #include "node/memcached/counters.h"
+#include "node/memcached/memcached_codec.h"
 #include "node/memcached/pending.h"
 #include "node/resp/number.h"
 

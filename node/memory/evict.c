@@ -1,6 +1,6 @@
 #include "node/memory/evict.h"
 
-#include "node/core/rare_warning.h"
+#include "node/core/stats/rare_warning.h"
 #include "node/core/worker.h"
 #include "node/memory/maintenance.h"
 #include "node/replicas/snapshot.h"

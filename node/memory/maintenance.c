@@ -2,11 +2,11 @@
 
 #include "node/commands/call.h"
 #include "node/commands/expired_fields.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/piece.h"

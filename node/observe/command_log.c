@@ -1,6 +1,6 @@
 #include "node/observe/command_log.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/resp/element.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/core/shown_command.h"
+#include "node/core/sessions/shown_command.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/requests/client/dispatch.h"

@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "node/commands/call.h"
-#include "node/core/client_label.h"
-#include "node/core/shown_command.h"
+#include "node/core/sessions/client_label.h"
+#include "node/core/sessions/shown_command.h"
 #include "node/core/worker.h"
 #include "node/observe/monitored.h"
 #include "node/os/clock.h"

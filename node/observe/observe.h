@@ -8,7 +8,7 @@
 
 #include "base/attributes.h"
 #include "node/config/config.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/observe/command_log.h"
 #include "node/observe/monitor_feed.h"
 #include "node/observe/spikes.h"

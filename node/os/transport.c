@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include <assert.h>
 #include <errno.h>

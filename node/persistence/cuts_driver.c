@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence_state.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 
 #include <string.h>
 

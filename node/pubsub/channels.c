@@ -1,6 +1,6 @@
 #include "node/pubsub/channels.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/os/spinlock.h"
 #include "node/resp/glob.h"
 

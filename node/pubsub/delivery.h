@@ -6,7 +6,7 @@
 #ifndef TORC_NODE_PUBSUB_DELIVERY_H
 #define TORC_NODE_PUBSUB_DELIVERY_H
 
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/os/mailbox.h"
 
 #include <stddef.h>

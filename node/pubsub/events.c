@@ -1,7 +1,7 @@
 #include "node/pubsub/events.h"
 
-#include "base/list.h"
-#include "node/commands/messages.h"
+#include "base/linked_list.h"
+#include "node/commands/held_messages.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 

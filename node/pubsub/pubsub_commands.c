@@ -3,7 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/name_filter.h"
+#include "node/commands/shared/name_filter.h"
 #include "node/core/node.h"
 #include "node/pubsub/pubsub.h"
 #include "node/resp/reply.h"

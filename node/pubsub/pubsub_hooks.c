@@ -3,7 +3,7 @@
 #include "node/pubsub/pubsub_hooks.h"
 
 #include "node/commands/command.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/pubsub/subscriptions.h"
 #include "node/requests/client/dispatch.h"
 #include "node/requests/machine/connection.h"

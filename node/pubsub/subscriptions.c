@@ -1,7 +1,7 @@
 #include "node/pubsub/subscriptions.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/access/login.h"
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"

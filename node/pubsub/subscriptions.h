@@ -6,7 +6,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "ring/interest.h"
 
 #include <stddef.h>

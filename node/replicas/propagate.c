@@ -1,7 +1,7 @@
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 
 #include "node/commands/call.h"
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
 

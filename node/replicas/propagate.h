@@ -3,8 +3,8 @@
  * acknowledgements that its reply must wait for. This is not pub/sub. The caller holds the slot's
  * lock, and this node serves the slot.
  */
-#ifndef TORC_NODE_REPLICAS_PUBLISH_H
-#define TORC_NODE_REPLICAS_PUBLISH_H
+#ifndef TORC_NODE_REPLICAS_PROPAGATE_H
+#define TORC_NODE_REPLICAS_PROPAGATE_H
 
 #include "base/bytes.h"
 #include "node/core/slot.h"

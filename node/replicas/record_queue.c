@@ -1,7 +1,7 @@
 #include "node/replicas/record_queue.h"
 
 #include "base/codec.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_type.h"
 

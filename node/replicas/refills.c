@@ -2,7 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/core/peers.h"
-#include "node/core/slot_turns.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"

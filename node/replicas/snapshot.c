@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/os/clock.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/replicas/record_queue.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/piece.h"

@@ -1,4 +1,4 @@
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include "base/error.h"
 #include "base/limits.h"

@@ -10,8 +10,8 @@
  * depends on how the input was cut into pieces. HTTP and TLS are errors from their first line or
  * byte on, because somebody else may have chosen the lines inside them.
  */
-#ifndef TORC_NODE_RESP_REQUEST_H
-#define TORC_NODE_RESP_REQUEST_H
+#ifndef TORC_NODE_RESP_REQUEST_PARSER_H
+#define TORC_NODE_RESP_REQUEST_PARSER_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -1,7 +1,7 @@
 #include "node/scripts/called_script.h"
 
 #include "base/limits.h"
-#include "node/commands/command_info.h"
+#include "node/commands/describe/command_info.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/min_replicas.h"

@@ -2,7 +2,7 @@
 
 #include "base/limits.h"
 #include "node/commands/command.h"
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/cross_script.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"

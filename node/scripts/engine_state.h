@@ -49,7 +49,7 @@ struct spare_block {
 struct engine {
     lua_State *lua;
 
-    /* budget.c */
+    /* script_limits.c */
     const struct engine_host *host; /* of the script that runs; else NULL */
     lua_State *running;             /* `lua`, or a coroutine; NULL without a script */
     struct spare_block *spare[SPARE_LISTS];

@@ -16,7 +16,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"

@@ -1,4 +1,4 @@
-#include "node/scripts/pattern.h"
+#include "node/scripts/lua_pattern.h"
 
 #include "node/scripts/engine_state.h"
 

@@ -3,8 +3,8 @@
  * interrupted, and some patterns run practically for ever. This matcher counts its work
  * (engine_state.h). It runs within a script, so errors are Lua errors.
  */
-#ifndef TORC_NODE_SCRIPTS_PATTERN_H
-#define TORC_NODE_SCRIPTS_PATTERN_H
+#ifndef TORC_NODE_SCRIPTS_LUA_PATTERN_H
+#define TORC_NODE_SCRIPTS_LUA_PATTERN_H
 
 #include "base/bytes.h"
 

@@ -1,8 +1,8 @@
 /* The functions of Lua's string library that look for patterns or make long strings. */
 #include "base/limits.h"
 #include "node/scripts/engine_state.h"
+#include "node/scripts/lua_pattern.h"
 #include "node/scripts/output.h"
-#include "node/scripts/pattern.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /*
- * The budget (budget.c) assumes that one Lua instruction makes at most one pass over a table or
- * string. Three operations can take quadratic time instead, and no hook interrupts them. The linker
- * redirects them here:
+ * The budget (script_limits.c) assumes that one Lua instruction makes at most one pass over a table
+ * or string. Three operations can take quadratic time instead, and no hook interrupts them. The
+ * linker redirects them here:
  *
  * - Resizing a table looks up every key again, and each lookup is a pass if the keys collide.
  * - A loop of lua_next in C looks up every key too.

@@ -1,7 +1,7 @@
 /* Feeds the indexes while no query asks for it, and frees those that were dropped. */
 #include "node/search/search.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/search/catalog.h"

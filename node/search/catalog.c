@@ -1,7 +1,7 @@
 #include "node/search/catalog.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/index/entries/index.h"

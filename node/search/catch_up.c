@@ -1,7 +1,7 @@
 #include "node/search/catch_up.h"
 
 #include "base/error.h"
-#include "node/core/slot_turns.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/search/feed.h"
 #include "node/search/search_state.h"

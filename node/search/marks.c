@@ -1,11 +1,11 @@
 #include "node/search/marks.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/memory/evict.h"
-#include "node/requests/execute/backlog.h"
+#include "node/requests/execute/write_backlog.h"
 #include "node/search/search_state.h"
 #include "node/store/keys/databases.h"
 

@@ -5,7 +5,7 @@
  * as it is. Any thread; each function takes search.lock, unless its name ends in _locked.
  *
  * The backlog has two bounds. With some thousand marks the index is *crowded*, and clients' writes
- * to its keys wait (requests/execute/backlog.h). Effects at a replica and transactions
+ * to its keys wait (requests/execute/write_backlog.h). Effects at a replica and transactions
  * over slots cannot wait, so beyond a size in bytes their whole slots are marked instead. A deleted
  * key is marked even then, since its mark takes less memory than its entry frees. With many such
  * marks, eviction waits (memory/evict.h).

@@ -11,7 +11,7 @@
 #include "node/index/query/query.h"
 #include "node/index/results/metered_sort.h"
 #include "node/index/schema/document.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/search/catalog.h"
 #include "node/search/marks.h"

@@ -1,7 +1,7 @@
 #include "node/search/served_slots.h"
 
 #include "node/core/worker.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/search/search_state.h"
 

@@ -1,7 +1,7 @@
 #include "node/security/handshaker.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/os/clock.h"
 #include "node/os/mailbox.h"
 #include "node/os/net.h"

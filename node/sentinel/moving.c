@@ -6,7 +6,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
-#include "node/transactions/transaction.h"
+#include "node/transactions/multi/transaction.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #define TORC_NODE_SENTINEL_REPLICA_PORT_H
 
 #include "node/commands/call.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 
 /* Any thread. What ROLE replies, and the first lines of INFO replication, at any port except the
  * Sentinel port. */

@@ -1,7 +1,7 @@
 /*
  * The Sentinel port. A client that knows nothing of clusters asks it for "the master", and is given
  * the client port of a node that is up (master.h). When that node goes, the client asks again, or
- * hears +switch-master (events.h). The port serves no keys.
+ * hears +switch-master (sentinel_events.h). The port serves no keys.
  *
  * A node without a lease may have an outdated view. It closes the connections at its Sentinel port,
  * because many clients try the next sentinel only if a connection fails.
@@ -9,9 +9,9 @@
 #ifndef TORC_NODE_SENTINEL_SENTINEL_H
 #define TORC_NODE_SENTINEL_SENTINEL_H
 
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
-#include "node/sentinel/events.h"
+#include "node/sentinel/sentinel_events.h"
 #include "ring/view.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "node/sentinel/events.h"
+#include "node/sentinel/sentinel_events.h"
 
 #include "node/os/clock.h"
 #include "node/requests/machine/connection.h"

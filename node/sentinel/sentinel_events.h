@@ -3,8 +3,8 @@
  * difference between two views. Client libraries listen to different events, so a change causes all
  * the events that Redis Sentinel has for its result. One thread: the worker of the subscribers.
  */
-#ifndef TORC_NODE_SENTINEL_EVENTS_H
-#define TORC_NODE_SENTINEL_EVENTS_H
+#ifndef TORC_NODE_SENTINEL_SENTINEL_EVENTS_H
+#define TORC_NODE_SENTINEL_SENTINEL_EVENTS_H
 
 #include <stdint.h>
 

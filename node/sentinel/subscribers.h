@@ -1,7 +1,7 @@
 /*
  * The subscriptions of clients at the Sentinel port. They are kept apart from pubsub/, because each
- * client gets events of its own (events.h), and must not get what applications publish. One thread:
- * the client's worker.
+ * client gets events of its own (sentinel_events.h), and must not get what applications publish.
+ * One thread: the client's worker.
  */
 #ifndef TORC_NODE_SENTINEL_SUBSCRIBERS_H
 #define TORC_NODE_SENTINEL_SUBSCRIBERS_H

@@ -43,7 +43,7 @@ enum object_type {
  * an expiry. */
 enum eviction_policy {
     EVICTION_NONE,
-    EVICTION_S3FIFO, /* see marks.h */
+    EVICTION_S3FIFO, /* see stamps.h */
     EVICTION_LRU,    /* least recently used of a sample */
     EVICTION_LFU,    /* least frequently used of a sample, as in Redis */
     EVICTION_TTL,    /* soonest to expire of a sample; volatile */

@@ -1,7 +1,7 @@
 #include "node/tracking/invalidation.h"
 
 #include "base/limits.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 #include "node/os/mailbox.h"
 #include "node/requests/client/client_index.h"

@@ -2,7 +2,7 @@
 
 #include "node/bus/broadcast.h"
 #include "node/core/peers.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/request.h"
 #include "node/tracking/tracking.h"

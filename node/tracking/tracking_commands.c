@@ -8,7 +8,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/tracking/remote_changes.h"
 
 #include <stdlib.h>

@@ -4,9 +4,9 @@
 
 #include "base/error.h"
 #include "node/commands/command.h"
-#include "node/core/filter.h"
-#include "node/core/listener.h"
-#include "node/core/session.h"
+#include "node/core/hooks/key_listener.h"
+#include "node/core/hooks/session_filter.h"
+#include "node/core/sessions/session.h"
 #include "node/requests/client/dispatch.h"
 #include "node/requests/machine/connection.h"
 #include "node/tracking/remote_reads.h"

@@ -1,6 +1,6 @@
 /*
  * The key listener and the session filter through which client-side caching sees reads, changes and
- * commands: see core/listener.h and core/filter.h.
+ * commands: see core/hooks/key_listener.h and core/hooks/session_filter.h.
  */
 #ifndef TORC_NODE_TRACKING_TRACKING_HOOKS_H
 #define TORC_NODE_TRACKING_TRACKING_HOOKS_H

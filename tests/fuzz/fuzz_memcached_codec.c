@@ -3,11 +3,11 @@
  * the node gets only well-formed commands from a short list, and each reply is translated. The
  * client gets the same bytes whether its input arrives whole or byte by byte.
  */
-#include "node/commands/item_format.h"
-#include "node/memcached/codec.h"
+#include "node/commands/item/item_format.h"
 #include "node/memcached/counters.h"
+#include "node/memcached/memcached_codec.h"
 #include "node/resp/reply.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <assert.h>
 #include <errno.h>

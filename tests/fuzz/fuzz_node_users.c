@@ -4,7 +4,7 @@
  */
 #include "base/error.h"
 #include "node/access/draft.h"
-#include "node/table/command_table.h"
+#include "node/command_table/command_table.h"
 
 #include <assert.h>
 

@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "replication/op.h"
-#include "replication/stream.h"
+#include "replication/replication_stream.h"
 #include "replication/transactions.h"
 
 #include <assert.h>

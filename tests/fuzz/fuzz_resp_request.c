@@ -13,7 +13,7 @@
 #include "base/codec.h"
 #include "base/limits.h"
 #include "base/prng.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>

@@ -3,7 +3,7 @@
  * table that is accepted encodes to the same bytes. The replies of the steps lie within the input.
  */
 #include "base/error.h"
-#include "node/transactions/messages.h"
+#include "node/transactions/plan/rpc_messages.h"
 
 #include <assert.h>
 

@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "node/store/store.h"
 #include "replication/copy.h"
-#include "replication/stream.h"
+#include "replication/replication_stream.h"
 #include "replication/takeover.h"
 #include "ring/farewell.h"
 #include "ring/gossip.h"

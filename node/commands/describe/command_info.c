@@ -1,4 +1,4 @@
-#include "node/commands/command_info.h"
+#include "node/commands/describe/command_info.h"
 
 #include "node/commands/categories.h"
 

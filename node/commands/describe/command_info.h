@@ -2,8 +2,8 @@
  * The flags and tips of COMMAND INFO. Cluster clients and proxies choose nodes, combine replies and
  * cache by them, so they are those of Redis. Pure.
  */
-#ifndef TORC_NODE_COMMANDS_COMMAND_INFO_H
-#define TORC_NODE_COMMANDS_COMMAND_INFO_H
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_COMMAND_INFO_H
+#define TORC_NODE_COMMANDS_DESCRIBE_COMMAND_INFO_H
 
 #include "node/commands/command.h"
 #include "node/resp/reply.h"

@@ -3,8 +3,8 @@
  * refuse a request that cannot fit into --memory, before it evicts any key for that request.
  * Pure; any thread.
  */
-#ifndef TORC_NODE_COMMANDS_COPIES_H
-#define TORC_NODE_COMMANDS_COPIES_H
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_COPIES_H
+#define TORC_NODE_COMMANDS_DESCRIBE_COPIES_H
 
 #include "node/commands/command.h"
 #include "node/commands/common.h"

@@ -1,4 +1,4 @@
-#include "node/commands/help.h"
+#include "node/commands/describe/help.h"
 
 #include <assert.h>
 #include <string.h>

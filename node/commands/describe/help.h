@@ -1,8 +1,8 @@
 /*
  * "<container> HELP": lists a container's subcommands from the table.
  */
-#ifndef TORC_NODE_COMMANDS_HELP_H
-#define TORC_NODE_COMMANDS_HELP_H
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_HELP_H
+#define TORC_NODE_COMMANDS_DESCRIBE_HELP_H
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"

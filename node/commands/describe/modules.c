@@ -1,4 +1,4 @@
-#include "node/commands/modules.h"
+#include "node/commands/describe/modules.h"
 
 #include "node/resp/reply.h"
 #include "ring/feature_level.h"

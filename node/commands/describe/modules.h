@@ -3,8 +3,8 @@
  * modules before they use them. Torc has all three built in, and shows them under the names of
  * Redis's modules. Constant; any thread.
  */
-#ifndef TORC_NODE_COMMANDS_MODULES_H
-#define TORC_NODE_COMMANDS_MODULES_H
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_MODULES_H
+#define TORC_NODE_COMMANDS_DESCRIBE_MODULES_H
 
 #include "base/buf.h"
 #include "node/commands/command.h"

@@ -1,4 +1,4 @@
-#include "node/commands/repeated_keys.h"
+#include "node/commands/describe/repeated_keys.h"
 
 #include "node/store/store.h"
 

@@ -2,8 +2,8 @@
  * A read that names each key once replies at most what is stored. One that names keys again and
  * again can multiply that, so it is sized first: see requests/fanout/gather.h. Pure.
  */
-#ifndef TORC_NODE_COMMANDS_REPEATED_KEYS_H
-#define TORC_NODE_COMMANDS_REPEATED_KEYS_H
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_REPEATED_KEYS_H
+#define TORC_NODE_COMMANDS_DESCRIBE_REPEATED_KEYS_H
 
 #include "base/bytes.h"
 

@@ -1,10 +1,10 @@
-#include "node/commands/field_options.h"
+#include "node/commands/hash/field_options.h"
 
 #include "node/commands/command.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
-#include "node/commands/expire_condition.h"
-#include "node/commands/string_options.h"
+#include "node/commands/shared/expire_condition.h"
+#include "node/commands/shared/string_options.h"
 #include "node/resp/number.h"
 
 #define SHOWN_SIZE_MAX 128 /* of an unknown argument */

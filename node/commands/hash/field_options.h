@@ -3,8 +3,8 @@
  * stand before or behind the fields. Each function returns false after it has replied with an
  * error.
  */
-#ifndef TORC_NODE_COMMANDS_FIELD_OPTIONS_H
-#define TORC_NODE_COMMANDS_FIELD_OPTIONS_H
+#ifndef TORC_NODE_COMMANDS_HASH_FIELD_OPTIONS_H
+#define TORC_NODE_COMMANDS_HASH_FIELD_OPTIONS_H
 
 #include "node/commands/expired_fields.h"
 

@@ -9,7 +9,7 @@
 #include "node/commands/common.h"
 #include "node/commands/expired_fields.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
+#include "node/commands/shared/members.h"
 #include "node/resp/number.h"
 
 #include <math.h>

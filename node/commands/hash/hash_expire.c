@@ -4,11 +4,11 @@
  */
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/expire_condition.h"
-#include "node/commands/field_options.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
-#include "node/commands/string_options.h"
+#include "node/commands/hash/field_options.h"
+#include "node/commands/shared/expire_condition.h"
+#include "node/commands/shared/members.h"
+#include "node/commands/shared/string_options.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

@@ -4,7 +4,7 @@
 #include "node/commands/common.h"
 #include "node/commands/expired_fields.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
+#include "node/commands/shared/members.h"
 #include "node/store/types/hash/hash.h"
 
 #define TIMES_PER_STEP 64 /* expiry times that are read as fast as one member */

@@ -1,4 +1,4 @@
-#include "node/commands/item.h"
+#include "node/commands/item/item.h"
 
 #include "base/codec.h"
 #include "base/error.h"

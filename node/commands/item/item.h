@@ -2,11 +2,11 @@
  * What the handlers of the ITEM commands share: options, times, tokens, replies, and the one way
  * in which they change an item. item_format.h describes the commands.
  */
-#ifndef TORC_NODE_COMMANDS_ITEM_H
-#define TORC_NODE_COMMANDS_ITEM_H
+#ifndef TORC_NODE_COMMANDS_ITEM_ITEM_H
+#define TORC_NODE_COMMANDS_ITEM_ITEM_H
 
 #include "node/commands/call.h"
-#include "node/commands/item_format.h"
+#include "node/commands/item/item_format.h"
 #include "node/store/keys/item.h"
 
 /* Reads the options at argument `index`, which may be absent. False after an error reply, also if

@@ -1,4 +1,4 @@
-#include "node/commands/item_format.h"
+#include "node/commands/item/item_format.h"
 
 #include "node/resp/number.h"
 

@@ -15,8 +15,8 @@
  * The first three are reads. A reply is an error, a null for a key that is absent or is no string,
  * or one bulk string: see struct item_reply. ITEM.MGET and ITEM.MGETS reply with an array of those.
  */
-#ifndef TORC_NODE_COMMANDS_ITEM_FORMAT_H
-#define TORC_NODE_COMMANDS_ITEM_FORMAT_H
+#ifndef TORC_NODE_COMMANDS_ITEM_ITEM_FORMAT_H
+#define TORC_NODE_COMMANDS_ITEM_ITEM_FORMAT_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

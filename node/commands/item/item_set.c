@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/item.h"
+#include "node/commands/item/item.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

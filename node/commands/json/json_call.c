@@ -1,4 +1,4 @@
-#include "node/commands/json_call.h"
+#include "node/commands/json/json_call.h"
 
 #include "base/error.h"
 #include "base/limits.h"

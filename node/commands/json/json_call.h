@@ -6,8 +6,8 @@
  * A function that returns false has ended the command: it has replied with an error in place of all
  * that was replied before, or it has deferred the call to a helper.
  */
-#ifndef TORC_NODE_COMMANDS_JSON_CALL_H
-#define TORC_NODE_COMMANDS_JSON_CALL_H
+#ifndef TORC_NODE_COMMANDS_JSON_JSON_CALL_H
+#define TORC_NODE_COMMANDS_JSON_JSON_CALL_H
 
 #include "node/commands/common.h"
 #include "node/store/types/json/json.h"

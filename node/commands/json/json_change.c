@@ -6,7 +6,7 @@
  */
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/commands/json_call.h"
+#include "node/commands/json/json_call.h"
 #include "node/store/types/json/json_arithmetic.h"
 
 struct change {

@@ -4,7 +4,7 @@
  */
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/commands/json_call.h"
+#include "node/commands/json/json_call.h"
 
 #include <stdlib.h>
 
@@ -196,7 +196,7 @@ static bool goes_on_sizing(const struct json_call *json)
     return json->call->is_sizing && json->bytes_spent <= keyspace_allocation_max(json->call->keys);
 }
 
-/* Keys in several slots: see transactions/combine_json.h. */
+/* Keys in several slots: see transactions/plan/combine_json.h. */
 void json_mget_command(struct call *call)
 {
     struct json_call json;

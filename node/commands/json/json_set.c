@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/commands/json_call.h"
+#include "node/commands/json/json_call.h"
 #include "node/store/types/json/json_floats.h"
 #include "node/store/types/json/json_merge.h"
 
@@ -275,7 +275,7 @@ static void put_many(struct call *call, bool is_trial)
     json_call_deinit(&json);
 }
 
-/* Keys in several slots: see transactions/combine_json.h. */
+/* Keys in several slots: see transactions/plan/combine_json.h. */
 void json_mset_command(struct call *call)
 {
     put_many(call, false);

@@ -5,8 +5,8 @@
 #include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
-#include "node/commands/expire_condition.h"
 #include "node/commands/handlers.h"
+#include "node/commands/shared/expire_condition.h"
 
 #include <assert.h>
 

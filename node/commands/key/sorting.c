@@ -1,4 +1,4 @@
-#include "node/commands/sorting.h"
+#include "node/commands/key/sorting.h"
 
 #include "base/limits.h"
 #include "node/commands/common.h"

@@ -1,12 +1,12 @@
 /*
  * The steps of SORT, apart from where its keys are: sort.c reads them in one slot, and
- * transactions/combine_sort.c asks other slots. Functions that return false have replied with an
- * error.
+ * transactions/plan/combine_sort.c asks other slots. Functions that return false have replied with
+ * an error.
  *
  *      parse ──► the caller adds the elements ──► weigh ──► order ──► project ──► reply, or store
  */
-#ifndef TORC_NODE_COMMANDS_SORTING_H
-#define TORC_NODE_COMMANDS_SORTING_H
+#ifndef TORC_NODE_COMMANDS_KEY_SORTING_H
+#define TORC_NODE_COMMANDS_KEY_SORTING_H
 
 #include "node/commands/call.h"
 

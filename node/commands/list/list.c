@@ -2,13 +2,13 @@
  * Commands on one list. The replicas are told the command as it was sent: what it does follows from
  * what the list holds, and that is the same there.
  */
-#include "node/commands/list.h"
+#include "node/commands/list/list.h"
 
 #include "base/error.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/pop_options.h"
+#include "node/commands/shared/pop_options.h"
 
 #include <assert.h>
 

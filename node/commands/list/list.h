@@ -1,8 +1,8 @@
 /*
  * What the handlers of lists share: ends, replies, and removing values from an end.
  */
-#ifndef TORC_NODE_COMMANDS_LIST_H
-#define TORC_NODE_COMMANDS_LIST_H
+#ifndef TORC_NODE_COMMANDS_LIST_LIST_H
+#define TORC_NODE_COMMANDS_LIST_LIST_H
 
 #include "node/commands/call.h"
 #include "node/store/types/list/list.h"

@@ -6,8 +6,8 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/list.h"
-#include "node/commands/pop_options.h"
+#include "node/commands/list/list.h"
+#include "node/commands/shared/pop_options.h"
 #include "node/commands/timeout.h"
 #include "node/resp/number.h"
 

@@ -3,7 +3,7 @@
  */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/list.h"
+#include "node/commands/list/list.h"
 #include "node/resp/number.h"
 
 struct position_options {

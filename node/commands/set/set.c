@@ -7,9 +7,9 @@
 #include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
-#include "node/commands/pop_options.h"
-#include "node/commands/set.h"
+#include "node/commands/set/set.h"
+#include "node/commands/shared/members.h"
+#include "node/commands/shared/pop_options.h"
 
 #include <assert.h>
 

@@ -1,8 +1,8 @@
 /*
  * What the handlers of sets share.
  */
-#ifndef TORC_NODE_COMMANDS_SET_H
-#define TORC_NODE_COMMANDS_SET_H
+#ifndef TORC_NODE_COMMANDS_SET_SET_H
+#define TORC_NODE_COMMANDS_SET_SET_H
 
 #include "node/store/types/draw.h"
 

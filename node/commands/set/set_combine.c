@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
+#include "node/commands/shared/members.h"
 #include "node/resp/number.h"
 #include "node/store/types/set/set.h"
 

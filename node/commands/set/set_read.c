@@ -3,8 +3,8 @@
  */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
-#include "node/commands/set.h"
+#include "node/commands/set/set.h"
+#include "node/commands/shared/members.h"
 #include "node/store/types/set/set.h"
 
 /* The set of the first key, to be read; *wrong after it has replied WRONGTYPE. */

@@ -1,8 +1,8 @@
 /*
  * The conditions NX, XX, GT and LT, which EXPIRE and HEXPIRE share.
  */
-#ifndef TORC_NODE_COMMANDS_EXPIRE_CONDITION_H
-#define TORC_NODE_COMMANDS_EXPIRE_CONDITION_H
+#ifndef TORC_NODE_COMMANDS_SHARED_EXPIRE_CONDITION_H
+#define TORC_NODE_COMMANDS_SHARED_EXPIRE_CONDITION_H
 
 #include <stdbool.h>
 #include <stdint.h>

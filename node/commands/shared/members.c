@@ -1,9 +1,9 @@
-#include "node/commands/members.h"
+#include "node/commands/shared/members.h"
 
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/common.h"
-#include "node/commands/scan_options.h"
+#include "node/commands/shared/scan_options.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
 #include "node/store/table/table.h"

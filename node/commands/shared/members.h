@@ -2,8 +2,8 @@
  * What the commands on hashes, sets and sorted sets share: scanning members with a cursor, and
  * drawing some at random.
  */
-#ifndef TORC_NODE_COMMANDS_MEMBERS_H
-#define TORC_NODE_COMMANDS_MEMBERS_H
+#ifndef TORC_NODE_COMMANDS_SHARED_MEMBERS_H
+#define TORC_NODE_COMMANDS_SHARED_MEMBERS_H
 
 #include "node/commands/call.h"
 #include "node/store/types/draw.h"

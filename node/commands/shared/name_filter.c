@@ -1,4 +1,4 @@
-#include "node/commands/name_filter.h"
+#include "node/commands/shared/name_filter.h"
 
 #include "base/codec.h"
 #include "node/resp/glob.h"

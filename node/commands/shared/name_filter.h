@@ -3,8 +3,8 @@
  * These see their names under a lock for which workers wait, and one match may take any time. So a
  * name that is not decided quickly is copied, and matched once the lock is free. One thread.
  */
-#ifndef TORC_NODE_COMMANDS_NAME_FILTER_H
-#define TORC_NODE_COMMANDS_NAME_FILTER_H
+#ifndef TORC_NODE_COMMANDS_SHARED_NAME_FILTER_H
+#define TORC_NODE_COMMANDS_SHARED_NAME_FILTER_H
 
 #include "node/commands/call.h"
 

@@ -1,4 +1,4 @@
-#include "node/commands/pop_options.h"
+#include "node/commands/shared/pop_options.h"
 
 #include "node/commands/command.h"
 #include "node/resp/number.h"

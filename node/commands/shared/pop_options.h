@@ -8,8 +8,8 @@
  *
  *      key [count]
  */
-#ifndef TORC_NODE_COMMANDS_POP_OPTIONS_H
-#define TORC_NODE_COMMANDS_POP_OPTIONS_H
+#ifndef TORC_NODE_COMMANDS_SHARED_POP_OPTIONS_H
+#define TORC_NODE_COMMANDS_SHARED_POP_OPTIONS_H
 
 #include "node/commands/call.h"
 

@@ -1,4 +1,4 @@
-#include "node/commands/scan_options.h"
+#include "node/commands/shared/scan_options.h"
 
 #include "base/limits.h"
 #include "node/resp/number.h"

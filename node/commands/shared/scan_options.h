@@ -1,8 +1,8 @@
 /*
  * The options that SCAN, HSCAN, SSCAN, ZSCAN, CLUSTERSCAN and torc.scan share.
  */
-#ifndef TORC_NODE_COMMANDS_SCAN_OPTIONS_H
-#define TORC_NODE_COMMANDS_SCAN_OPTIONS_H
+#ifndef TORC_NODE_COMMANDS_SHARED_SCAN_OPTIONS_H
+#define TORC_NODE_COMMANDS_SHARED_SCAN_OPTIONS_H
 
 #include "base/attributes.h"
 #include "node/commands/call.h"

@@ -1,4 +1,4 @@
-#include "node/commands/string_options.h"
+#include "node/commands/shared/string_options.h"
 
 #include "node/commands/command.h"
 #include "node/commands/common.h"

@@ -2,8 +2,8 @@
  * The options that SET, MSETEX and GETEX share: conditions and expiry times. Accepts exactly the
  * combinations that Redis accepts.
  */
-#ifndef TORC_NODE_COMMANDS_STRING_OPTIONS_H
-#define TORC_NODE_COMMANDS_STRING_OPTIONS_H
+#ifndef TORC_NODE_COMMANDS_SHARED_STRING_OPTIONS_H
+#define TORC_NODE_COMMANDS_SHARED_STRING_OPTIONS_H
 
 #include "node/commands/call.h"
 

@@ -1,5 +1,5 @@
 /* XLEN, XDEL, XSETID and the reading of ranges. */
-#include "node/commands/stream.h"
+#include "node/commands/stream/stream.h"
 
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"

@@ -1,10 +1,10 @@
 /*
  * What the handlers that change streams share: errors, and whether streams may be used at all.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_H
-#define TORC_NODE_COMMANDS_STREAM_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_H
 
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_options.h"
 
 /* True if `error` is 0. Otherwise replies with the error. */
 bool stream_change_ok(struct call *call, int error) TORC_MUST_USE;

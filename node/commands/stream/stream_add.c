@@ -7,8 +7,8 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_idempotence.h"
-#include "node/commands/stream_trim.h"
+#include "node/commands/stream/stream_idempotence.h"
+#include "node/commands/stream/stream_trim.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "node/commands/stream.h"
+#include "node/commands/stream/stream.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"

@@ -1,7 +1,7 @@
 /* XDELEX and XACKDEL. Their effects are an XACK for each group, and an XDEL. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_references.h"
+#include "node/commands/stream/stream_references.h"
 #include "node/resp/number.h"
 
 /* The reply has one of these for each id. */

@@ -1,10 +1,10 @@
-#include "node/commands/stream_group.h"
+#include "node/commands/stream/stream_group.h"
 
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_options.h"
 #include "node/store/keys/snapshot.h"
 #include "node/store/types/stream/stream_lag.h"
 

@@ -2,8 +2,8 @@
  * What the commands of consumer groups share: finding a group, replies, and deliveries. A delivery
  * makes entries pending at a consumer. It is one effect, however many entries it has.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_GROUP_H
-#define TORC_NODE_COMMANDS_STREAM_GROUP_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_GROUP_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_GROUP_H
 
 #include "node/commands/call.h"
 #include "node/store/types/stream/stream.h"

@@ -2,9 +2,9 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream.h"
-#include "node/commands/stream_group.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream.h"
+#include "node/commands/stream/stream_group.h"
+#include "node/commands/stream/stream_options.h"
 
 struct group_options {
     bool make_stream;

@@ -2,8 +2,8 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_group.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_group.h"
+#include "node/commands/stream/stream_options.h"
 #include "node/resp/number.h"
 
 struct claim {

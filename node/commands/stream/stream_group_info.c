@@ -1,10 +1,10 @@
 /* What is known of consumer groups: XINFO GROUPS, XINFO CONSUMERS, and a part of XINFO STREAM. */
-#include "node/commands/stream_group_info.h"
+#include "node/commands/stream/stream_group_info.h"
 
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_group.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_group.h"
+#include "node/commands/stream/stream_options.h"
 #include "node/store/types/stream/stream_lag.h"
 
 /* ---- parts ---- */

@@ -1,8 +1,8 @@
 /*
  * The consumer groups of a stream in XINFO STREAM key FULL.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_GROUP_INFO_H
-#define TORC_NODE_COMMANDS_STREAM_GROUP_INFO_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_GROUP_INFO_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_GROUP_INFO_H
 
 #include "node/resp/reply.h"
 #include "node/store/types/stream/stream.h"

@@ -1,8 +1,8 @@
 /* XACK and XPENDING. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_group.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_group.h"
+#include "node/commands/stream/stream_options.h"
 
 void xack_command(struct call *call)
 {

@@ -2,7 +2,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_group.h"
+#include "node/commands/stream/stream_group.h"
 #include "node/resp/number.h"
 
 #define RELEASE_STEPS 4 /* for each entry: see call_defer */

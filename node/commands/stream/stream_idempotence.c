@@ -1,9 +1,9 @@
-#include "node/commands/stream_idempotence.h"
+#include "node/commands/stream/stream_idempotence.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_options.h"
 #include "node/resp/number.h"
 #include "node/store/types/stream/stream_messages.h"
 

@@ -3,8 +3,8 @@
  * store/types/stream/stream_producers.h. Only the primary decides that a message is a retry or has
  * expired; replicas get each change as an effect.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_IDEMPOTENCE_H
-#define TORC_NODE_COMMANDS_STREAM_IDEMPOTENCE_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_IDEMPOTENCE_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_IDEMPOTENCE_H
 
 #include "node/commands/call.h"
 #include "node/store/types/stream/stream.h"

@@ -1,8 +1,8 @@
 /* XINFO STREAM. Of the fields of Redis's tree, the blocks of entries count as its keys. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream.h"
-#include "node/commands/stream_group_info.h"
+#include "node/commands/stream/stream.h"
+#include "node/commands/stream/stream_group_info.h"
 #include "node/store/types/stream/stream_groups.h"
 #include "node/store/types/stream/stream_producers.h"
 

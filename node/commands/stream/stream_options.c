@@ -1,4 +1,4 @@
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_options.h"
 
 #include "node/resp/number.h"
 

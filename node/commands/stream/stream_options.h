@@ -2,8 +2,8 @@
  * What the commands of streams share: ids as text, among the arguments and in replies, and entries
  * in replies.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_OPTIONS_H
-#define TORC_NODE_COMMANDS_STREAM_OPTIONS_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_OPTIONS_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_OPTIONS_H
 
 #include "node/commands/call.h"
 #include "node/store/types/stream/stream.h"

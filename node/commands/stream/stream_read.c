@@ -1,7 +1,7 @@
 /* XREAD: what comes behind an id, of several streams. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/stream.h"
+#include "node/commands/stream/stream.h"
 #include "node/commands/stream_read_options.h"
 
 #include <stdlib.h>

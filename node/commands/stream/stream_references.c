@@ -1,4 +1,4 @@
-#include "node/commands/stream_references.h"
+#include "node/commands/stream/stream_references.h"
 
 #include <assert.h>
 

@@ -3,10 +3,10 @@
  * still refers to. A group refers to its pending entries, and to the entries that it has not read
  * yet.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_REFERENCES_H
-#define TORC_NODE_COMMANDS_STREAM_REFERENCES_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_REFERENCES_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_REFERENCES_H
 
-#include "node/commands/stream_group.h"
+#include "node/commands/stream/stream_group.h"
 
 enum reference_rule {
     RULE_NOT_GIVEN, /* as RULE_KEEPREF */

@@ -1,4 +1,4 @@
-#include "node/commands/stream_trim.h"
+#include "node/commands/stream/stream_trim.h"
 
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"

@@ -1,11 +1,11 @@
 /*
  * Trimming streams, which XTRIM does and XADD can do as well: the options, and what is removed.
  */
-#ifndef TORC_NODE_COMMANDS_STREAM_TRIM_H
-#define TORC_NODE_COMMANDS_STREAM_TRIM_H
+#ifndef TORC_NODE_COMMANDS_STREAM_STREAM_TRIM_H
+#define TORC_NODE_COMMANDS_STREAM_STREAM_TRIM_H
 
-#include "node/commands/stream.h"
-#include "node/commands/stream_references.h"
+#include "node/commands/stream/stream.h"
+#include "node/commands/stream/stream_references.h"
 
 enum trim_by { TRIM_NOTHING, TRIM_BY_COUNT, TRIM_BY_ID };
 

@@ -2,9 +2,9 @@
  * BITFIELD and BITFIELD_RO. A request is parsed twice: first to check all of it, then to execute
  * it.
  */
-#include "node/commands/bitmap.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/commands/string/bitmap.h"
 
 /* The value of the field's type that has these low bits. */
 static int64_t wrap(const struct bitfield *field, uint64_t bits)

@@ -1,5 +1,5 @@
 /* SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
-#include "node/commands/bitmap.h"
+#include "node/commands/string/bitmap.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"

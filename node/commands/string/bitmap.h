@@ -1,6 +1,6 @@
 /* What the commands on bits share. */
-#ifndef TORC_NODE_COMMANDS_BITMAP_H
-#define TORC_NODE_COMMANDS_BITMAP_H
+#ifndef TORC_NODE_COMMANDS_STRING_BITMAP_H
+#define TORC_NODE_COMMANDS_STRING_BITMAP_H
 
 #include "node/commands/call.h"
 #include "node/store/algorithms/bitmap.h"

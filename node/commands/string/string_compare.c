@@ -1,10 +1,10 @@
 /* DIGEST, and deleting a string only if it has some value or digest. The effect is DEL. */
-#include "node/commands/string_compare.h"
+#include "node/commands/string/string_compare.h"
 
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/string_options.h"
+#include "node/commands/shared/string_options.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /*
  * The comparisons IFEQ, IFNE, IFDEQ and IFDNE, which SET and DELEX share.
  */
-#ifndef TORC_NODE_COMMANDS_STRING_COMPARE_H
-#define TORC_NODE_COMMANDS_STRING_COMPARE_H
+#ifndef TORC_NODE_COMMANDS_STRING_STRING_COMPARE_H
+#define TORC_NODE_COMMANDS_STRING_STRING_COMPARE_H
 
 #include "node/commands/call.h"
 

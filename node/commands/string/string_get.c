@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/string_options.h"
+#include "node/commands/shared/string_options.h"
 
 #include <assert.h>
 

@@ -8,8 +8,8 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/string_compare.h"
-#include "node/commands/string_options.h"
+#include "node/commands/shared/string_options.h"
+#include "node/commands/string/string_compare.h"
 
 #define SET_OPTIONS (STRING_CONDITION | STRING_RETURN_OLD | STRING_KEEP_EXPIRY | STRING_EXPIRY)
 
@@ -202,7 +202,7 @@ void msetnx_command(struct call *call)
     }
 }
 
-/* Keys in several slots: see transactions/combine_msetex.h. */
+/* Keys in several slots: see transactions/plan/combine_msetex.h. */
 void msetex_command(struct call *call)
 {
     struct msetex_options options;

@@ -1,8 +1,8 @@
 /* GEOADD, GEOPOS, GEOHASH and GEODIST. */
-#include "node/commands/geo.h"
+#include "node/commands/zset/geo.h"
 
 #include "node/commands/handlers.h"
-#include "node/commands/zset.h"
+#include "node/commands/zset/zset.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>

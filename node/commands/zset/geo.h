@@ -1,6 +1,6 @@
 /* What the geo commands share. The parsers return false after an error reply. */
-#ifndef TORC_NODE_COMMANDS_GEO_H
-#define TORC_NODE_COMMANDS_GEO_H
+#ifndef TORC_NODE_COMMANDS_ZSET_GEO_H
+#define TORC_NODE_COMMANDS_ZSET_GEO_H
 
 #include "node/commands/call.h"
 #include "node/store/algorithms/geohash.h"

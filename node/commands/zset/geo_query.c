@@ -1,7 +1,7 @@
-#include "node/commands/geo_query.h"
+#include "node/commands/zset/geo_query.h"
 
 #include "node/commands/common.h"
-#include "node/commands/geo.h"
+#include "node/commands/zset/geo.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* The arguments of GEOSEARCH, GEOSEARCHSTORE and the GEORADIUS commands. */
-#ifndef TORC_NODE_COMMANDS_GEO_QUERY_H
-#define TORC_NODE_COMMANDS_GEO_QUERY_H
+#ifndef TORC_NODE_COMMANDS_ZSET_GEO_QUERY_H
+#define TORC_NODE_COMMANDS_ZSET_GEO_QUERY_H
 
 #include "node/commands/call.h"
 #include "node/store/types/zset/geo_area.h"

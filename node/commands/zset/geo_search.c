@@ -1,10 +1,10 @@
 /* GEOSEARCH, GEOSEARCHSTORE and the GEORADIUS commands. */
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/geo.h"
-#include "node/commands/geo_query.h"
 #include "node/commands/handlers.h"
-#include "node/commands/zset.h"
+#include "node/commands/zset/geo.h"
+#include "node/commands/zset/geo_query.h"
+#include "node/commands/zset/zset.h"
 #include "node/store/algorithms/partial_sort.h"
 
 /* Equal distances keep the order of the set, in both directions. */

@@ -1,8 +1,8 @@
-#include "node/commands/zset.h"
+#include "node/commands/zset/zset.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/members.h"
+#include "node/commands/shared/members.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

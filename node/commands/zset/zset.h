@@ -2,8 +2,8 @@
  * What the handlers of sorted sets share: finding the set, replying with entries, and ranges by
  * rank, score or member.
  */
-#ifndef TORC_NODE_COMMANDS_ZSET_H
-#define TORC_NODE_COMMANDS_ZSET_H
+#ifndef TORC_NODE_COMMANDS_ZSET_ZSET_H
+#define TORC_NODE_COMMANDS_ZSET_ZSET_H
 
 #include "node/commands/call.h"
 #include "node/store/types/zset/zset.h"

@@ -4,7 +4,7 @@
  */
 #include "base/error.h"
 #include "node/commands/handlers.h"
-#include "node/commands/zset.h"
+#include "node/commands/zset/zset.h"
 #include "node/resp/number.h"
 
 #include <math.h>

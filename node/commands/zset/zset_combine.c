@@ -6,8 +6,8 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/zset.h"
-#include "node/commands/zset_input.h"
+#include "node/commands/zset/zset.h"
+#include "node/commands/zset/zset_input.h"
 #include "node/resp/number.h"
 
 #include <math.h>

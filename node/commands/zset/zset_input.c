@@ -1,4 +1,4 @@
-#include "node/commands/zset_input.h"
+#include "node/commands/zset/zset_input.h"
 
 #include "node/store/types/set/set.h"
 

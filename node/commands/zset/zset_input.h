@@ -2,8 +2,8 @@
  * What ZUNION, ZINTER and ZDIFF read: a key with a sorted set, a key with a set (each member has a
  * score of 1), or an absent key. Only this file knows which types are accepted.
  */
-#ifndef TORC_NODE_COMMANDS_ZSET_INPUT_H
-#define TORC_NODE_COMMANDS_ZSET_INPUT_H
+#ifndef TORC_NODE_COMMANDS_ZSET_ZSET_INPUT_H
+#define TORC_NODE_COMMANDS_ZSET_ZSET_INPUT_H
 
 #include "node/commands/call.h"
 #include "node/store/types/zset/zset.h"

@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/zset.h"
+#include "node/commands/zset/zset.h"
 
 /* What a command leaves to its options. */
 enum range_option {

@@ -3,8 +3,8 @@
  */
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/commands/members.h"
-#include "node/commands/zset.h"
+#include "node/commands/shared/members.h"
+#include "node/commands/zset/zset.h"
 #include "node/resp/number.h"
 
 void zcard_command(struct call *call)

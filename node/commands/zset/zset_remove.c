@@ -5,9 +5,9 @@
 #include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/commands/pop_options.h"
+#include "node/commands/shared/pop_options.h"
 #include "node/commands/timeout.h"
-#include "node/commands/zset.h"
+#include "node/commands/zset/zset.h"
 
 #include <assert.h>
 

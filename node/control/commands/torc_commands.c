@@ -7,7 +7,7 @@
 #include "node/control/views/quorum_driver.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/os/clock.h"
 #include "ring/feature_level.h"
 

@@ -12,7 +12,7 @@
 #ifndef TORC_NODE_CONTROL_HEALTH_CRASH_NOTICE_H
 #define TORC_NODE_CONTROL_HEALTH_CRASH_NOTICE_H
 
-#include "node/core/activity.h"
+#include "node/core/stats/activity.h"
 #include "node/os/signals.h"
 
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /*
- * Notices threads that are stuck, by the rule of core/stall.h, and logs their backtraces.
+ * Notices threads that are stuck, by the rule of core/stats/stall.h, and logs their backtraces.
  *
  *      signal thread ── watches ──► control thread ── watches ──► workers and helpers
  *
@@ -13,7 +13,7 @@
 
 #include "base/limits.h"
 #include "node/core/helpers.h"
-#include "node/core/stall.h"
+#include "node/core/stats/stall.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

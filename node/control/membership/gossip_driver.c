@@ -8,7 +8,7 @@
 #include "node/control/views/quorum_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"

@@ -1,4 +1,4 @@
-#include "node/control/membership/join.h"
+#include "node/control/membership/join_cluster.h"
 
 #include "base/error.h"
 #include "node/control/membership/bootstrap.h"

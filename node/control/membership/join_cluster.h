@@ -2,8 +2,8 @@
  * How a node gets its first view: from its state file, from a seed (a node of --join), or by
  * founding a cluster. Control thread.
  */
-#ifndef TORC_NODE_CONTROL_MEMBERSHIP_JOIN_H
-#define TORC_NODE_CONTROL_MEMBERSHIP_JOIN_H
+#ifndef TORC_NODE_CONTROL_MEMBERSHIP_JOIN_CLUSTER_H
+#define TORC_NODE_CONTROL_MEMBERSHIP_JOIN_CLUSTER_H
 
 #include "ring/view.h"
 

@@ -1,7 +1,7 @@
 #include "node/control/slots/view_install.h"
 
 #include "base/error.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"

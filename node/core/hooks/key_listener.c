@@ -1,8 +1,8 @@
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 
 #include "node/commands/key_log.h"
-#include "node/core/held_events.h"
-#include "node/core/long_hold.h"
+#include "node/core/slots/held_events.h"
+#include "node/core/slots/long_hold.h"
 #include "node/core/worker.h"
 
 #include <stdlib.h>

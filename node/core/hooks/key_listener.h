@@ -7,8 +7,8 @@
  * anything about the slot. A listener that wants to hear of every key counts itself in
  * node->listened_everywhere.
  */
-#ifndef TORC_NODE_CORE_LISTENER_H
-#define TORC_NODE_CORE_LISTENER_H
+#ifndef TORC_NODE_CORE_HOOKS_KEY_LISTENER_H
+#define TORC_NODE_CORE_HOOKS_KEY_LISTENER_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

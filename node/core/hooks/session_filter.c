@@ -1,4 +1,4 @@
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 
 #include "node/core/node.h"
 #include "node/core/worker.h"

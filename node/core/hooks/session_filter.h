@@ -5,8 +5,8 @@
  * session->modes are filtered, so that a plain client costs one test. The list of filters is set
  * before the threads start.
  */
-#ifndef TORC_NODE_CORE_FILTER_H
-#define TORC_NODE_CORE_FILTER_H
+#ifndef TORC_NODE_CORE_HOOKS_SESSION_FILTER_H
+#define TORC_NODE_CORE_HOOKS_SESSION_FILTER_H
 
 #include "node/resp/reply.h"
 

@@ -4,12 +4,12 @@
  *
  *      address, a zero byte, name, a zero byte
  */
-#ifndef TORC_NODE_CORE_CLIENT_LABEL_H
-#define TORC_NODE_CORE_CLIENT_LABEL_H
+#ifndef TORC_NODE_CORE_SESSIONS_CLIENT_LABEL_H
+#define TORC_NODE_CORE_SESSIONS_CLIENT_LABEL_H
 
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "node/core/noted_keys.h"
+#include "node/core/sessions/noted_keys.h"
 
 #include "node/store/store.h"
 

@@ -4,8 +4,8 @@
  * counting, so that the client pays little. The worker that owns the session writes; any thread may
  * read. Zeroed = none.
  */
-#ifndef TORC_NODE_CORE_NOTED_KEYS_H
-#define TORC_NODE_CORE_NOTED_KEYS_H
+#ifndef TORC_NODE_CORE_SESSIONS_NOTED_KEYS_H
+#define TORC_NODE_CORE_SESSIONS_NOTED_KEYS_H
 
 #include "base/buf.h"
 #include "base/bytes.h"

@@ -1,6 +1,6 @@
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include <assert.h>
 

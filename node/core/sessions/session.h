@@ -3,10 +3,10 @@
  * owns the connection. Other threads reach it only through the registry (CLIENT LIST, CLIENT KILL),
  * so each group of fields says who may touch it.
  */
-#ifndef TORC_NODE_CORE_SESSION_H
-#define TORC_NODE_CORE_SESSION_H
+#ifndef TORC_NODE_CORE_SESSIONS_SESSION_H
+#define TORC_NODE_CORE_SESSIONS_SESSION_H
 
-#include "node/core/noted_keys.h"
+#include "node/core/sessions/noted_keys.h"
 #include "ring/interest.h"
 #include "ring/node_id.h"
 
@@ -52,7 +52,8 @@ enum session_blocking {
 };
 
 /* What distinguishes a client from a plain one. All of it is in one word, so that a plain client
- * costs one test for each request: filters see only sessions with a bit set (see filter.h). */
+ * costs one test for each request: filters see only sessions with a bit set (see session_filter.h).
+ */
 enum session_mode {
     SESSION_TRACKING = 1 << 0,
     SESSION_BCAST = 1 << 1,
@@ -89,7 +90,7 @@ struct session {
     bool is_sentinel;  /* it came to the Sentinel port */
     bool is_replica;   /* it came to the replica port, whose access is ACCESS_ANY */
     bool is_unix;      /* it came to the Unix socket */
-    bool is_memcached; /* it came to a memcached port: see memcached/codec.h */
+    bool is_memcached; /* it came to a memcached port: see memcached/memcached_codec.h */
     uint64_t created_ms;
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */
     char local_address[SESSION_ADDRESS_SIZE]; /* the address it connected to */

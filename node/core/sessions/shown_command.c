@@ -1,4 +1,4 @@
-#include "node/core/shown_command.h"
+#include "node/core/sessions/shown_command.h"
 
 #include "node/resp/escape.h"
 #include "node/resp/number.h"

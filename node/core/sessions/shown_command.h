@@ -2,8 +2,8 @@
  * A command as the command logs and MONITOR show it: without passwords, and cut to a bounded size.
  * An internal command from another node is shown under the name that the client used. Pure.
  */
-#ifndef TORC_NODE_CORE_SHOWN_COMMAND_H
-#define TORC_NODE_CORE_SHOWN_COMMAND_H
+#ifndef TORC_NODE_CORE_SESSIONS_SHOWN_COMMAND_H
+#define TORC_NODE_CORE_SESSIONS_SHOWN_COMMAND_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

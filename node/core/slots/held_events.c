@@ -1,7 +1,7 @@
-#include "node/core/held_events.h"
+#include "node/core/slots/held_events.h"
 
+#include "node/commands/held_messages.h"
 #include "node/commands/key_events.h"
-#include "node/commands/messages.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 

@@ -3,8 +3,8 @@
  * it commits. The primary keeps them in the slot that the transaction has locked. They are not
  * replicated. The caller holds the slot's lock.
  */
-#ifndef TORC_NODE_CORE_HELD_EVENTS_H
-#define TORC_NODE_CORE_HELD_EVENTS_H
+#ifndef TORC_NODE_CORE_SLOTS_HELD_EVENTS_H
+#define TORC_NODE_CORE_SLOTS_HELD_EVENTS_H
 
 #include <stdbool.h>
 

@@ -1,10 +1,10 @@
 /*
- * Marks a slot whose transaction (transactions/coordinator.h) is slow but making progress, so that
- * requests that wait for the slot do not time out. The marks are only hints, and expire in case the
- * transaction's node is gone. Any thread.
+ * Marks a slot whose transaction (transactions/commit/coordinator.h) is slow but making progress,
+ * so that requests that wait for the slot do not time out. The marks are only hints, and expire in
+ * case the transaction's node is gone. Any thread.
  */
-#ifndef TORC_NODE_CORE_LONG_HOLD_H
-#define TORC_NODE_CORE_LONG_HOLD_H
+#ifndef TORC_NODE_CORE_SLOTS_LONG_HOLD_H
+#define TORC_NODE_CORE_SLOTS_LONG_HOLD_H
 
 #include "node/core/slot.h"
 #include "node/os/clock.h"

@@ -1,6 +1,6 @@
-#include "node/core/prefetch.h"
+#include "node/core/slots/prefetch.h"
 
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command, bool named)

@@ -4,8 +4,8 @@
  * each step for a whole batch before the next. These are hints: a wrong key only costs time. Runs
  * on workers.
  */
-#ifndef TORC_NODE_CORE_PREFETCH_H
-#define TORC_NODE_CORE_PREFETCH_H
+#ifndef TORC_NODE_CORE_SLOTS_PREFETCH_H
+#define TORC_NODE_CORE_SLOTS_PREFETCH_H
 
 #include "base/bytes.h"
 #include "base/limits.h"

@@ -3,8 +3,8 @@
  * slot that transactions have locked, no new transaction gets the slot. Also spares
  * the transactions that wait for one slot a retry whenever any other slot is released. Any thread.
  */
-#ifndef TORC_NODE_CORE_SLOT_TURNS_H
-#define TORC_NODE_CORE_SLOT_TURNS_H
+#ifndef TORC_NODE_CORE_SLOTS_SLOT_TURNS_H
+#define TORC_NODE_CORE_SLOTS_SLOT_TURNS_H
 
 #include "node/core/slot.h"
 #include "node/core/worker.h"

@@ -2,8 +2,8 @@
  * Records what a worker or helper thread is doing: for the watchdog, which looks for progress, and
  * for the crash handler, which names the request. Only the thread itself writes it.
  */
-#ifndef TORC_NODE_CORE_ACTIVITY_H
-#define TORC_NODE_CORE_ACTIVITY_H
+#ifndef TORC_NODE_CORE_STATS_ACTIVITY_H
+#define TORC_NODE_CORE_STATS_ACTIVITY_H
 
 #include "base/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "node/core/command_stats.h"
+#include "node/core/stats/command_stats.h"
 
 #include "base/histogram.h"
 

@@ -7,12 +7,12 @@
  * the first calls, those after a slow call, and otherwise about one in a hundred. Each timed call
  * stands for all calls since the previous timed one.
  */
-#ifndef TORC_NODE_CORE_COMMAND_STATS_H
-#define TORC_NODE_CORE_COMMAND_STATS_H
+#ifndef TORC_NODE_CORE_STATS_COMMAND_STATS_H
+#define TORC_NODE_CORE_STATS_COMMAND_STATS_H
 
 #include "base/bytes.h"
 #include "node/commands/command.h"
-#include "node/core/worker_stats.h"
+#include "node/core/stats/worker_stats.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

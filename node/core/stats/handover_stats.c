@@ -1,4 +1,4 @@
-#include "node/core/handover_stats.h"
+#include "node/core/stats/handover_stats.h"
 
 void handover_stats_init(struct handover_stats *moves)
 {

@@ -1,8 +1,8 @@
 /*
  * Measures for how long no node served a slot while the slot moved. Shown by INFO. Any thread.
  */
-#ifndef TORC_NODE_CORE_HANDOVER_STATS_H
-#define TORC_NODE_CORE_HANDOVER_STATS_H
+#ifndef TORC_NODE_CORE_STATS_HANDOVER_STATS_H
+#define TORC_NODE_CORE_STATS_HANDOVER_STATS_H
 
 #include "base/histogram.h"
 #include "base/limits.h"

@@ -1,6 +1,6 @@
 /* Rate limit for a warning that any thread may log, so that it cannot fill the log. */
-#ifndef TORC_NODE_CORE_RARE_WARNING_H
-#define TORC_NODE_CORE_RARE_WARNING_H
+#ifndef TORC_NODE_CORE_STATS_RARE_WARNING_H
+#define TORC_NODE_CORE_STATS_RARE_WARNING_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

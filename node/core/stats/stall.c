@@ -1,4 +1,4 @@
-#include "node/core/stall.h"
+#include "node/core/stats/stall.h"
 
 enum stall_change stall_judge(struct stall *stall, const struct stall_look *look)
 {

@@ -3,8 +3,8 @@
  * time during which the watcher itself was running counts: if the watcher was delayed too, the
  * whole process was stopped or had no CPU. Pure; one owner.
  */
-#ifndef TORC_NODE_CORE_STALL_H
-#define TORC_NODE_CORE_STALL_H
+#ifndef TORC_NODE_CORE_STATS_STALL_H
+#define TORC_NODE_CORE_STATS_STALL_H
 
 #include <stdbool.h>
 #include <stdint.h>

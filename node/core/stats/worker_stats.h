@@ -2,8 +2,8 @@
  * Counters of one worker. Only that worker writes them, and any thread reads them; relaxed. They
  * only grow: see totals.h.
  */
-#ifndef TORC_NODE_CORE_WORKER_STATS_H
-#define TORC_NODE_CORE_WORKER_STATS_H
+#ifndef TORC_NODE_CORE_STATS_WORKER_STATS_H
+#define TORC_NODE_CORE_STATS_WORKER_STATS_H
 
 #include "node/memcached/counters.h"
 

@@ -1,4 +1,4 @@
-#include "node/index/aggregate/plan.h"
+#include "node/index/aggregate/aggregate_plan.h"
 
 #include "base/error.h"
 #include "node/index/aggregate/clauses.h"

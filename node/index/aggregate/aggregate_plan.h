@@ -14,8 +14,8 @@
  * A column is written once. APPLY gives its name to a new column, so the columns that break ties
  * never change. A GROUP starts new rows, whose columns count from 0 again.
  */
-#ifndef TORC_NODE_INDEX_AGGREGATE_PLAN_H
-#define TORC_NODE_INDEX_AGGREGATE_PLAN_H
+#ifndef TORC_NODE_INDEX_AGGREGATE_AGGREGATE_PLAN_H
+#define TORC_NODE_INDEX_AGGREGATE_AGGREGATE_PLAN_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

@@ -14,8 +14,8 @@
 #define TORC_NODE_INDEX_AGGREGATE_AGGREGATION_H
 
 #include "base/attributes.h"
+#include "node/index/aggregate/aggregate_plan.h"
 #include "node/index/aggregate/group_table.h"
-#include "node/index/aggregate/plan.h"
 #include "node/index/aggregate/rows.h"
 #include "node/resp/reply.h"
 

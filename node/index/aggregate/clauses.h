@@ -1,8 +1,8 @@
 /*
  * Divides the arguments of FT.AGGREGATE into options, which may stand anywhere, and the clauses of
- * the pipeline, in their order. It checks the shape of each clause, and plan.h gives it a meaning.
- * There are two passes because clauses use names that the query defines, and the query uses
- * parameters that may come last. Pure.
+ * the pipeline, in their order. It checks the shape of each clause, and aggregate_plan.h gives it a
+ * meaning. There are two passes because clauses use names that the query defines, and the query
+ * uses parameters that may come last. Pure.
  */
 #ifndef TORC_NODE_INDEX_AGGREGATE_CLAUSES_H
 #define TORC_NODE_INDEX_AGGREGATE_CLAUSES_H

@@ -5,7 +5,7 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
-#include "node/index/aggregate/plan.h"
+#include "node/index/aggregate/aggregate_plan.h"
 #include "node/index/entries/hits.h"
 
 /* Use one for hit after hit. The cells are valid until the next read. Zeroed at first. */

@@ -18,7 +18,7 @@
 #include "node/index/entries/pair_tree.h"
 #include "node/index/entries/postings.h"
 #include "node/store/table/table.h"
-#include "node/store/types/zset/order.h"
+#include "node/store/types/zset/zset_order.h"
 
 /* Lies in the allocation of an object, whose key is the term's text. */
 struct term {

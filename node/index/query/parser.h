@@ -1,6 +1,6 @@
 /*
  * The state and the tools that the files of the query parser share. query.c has the grammar, and
- * calls the files that parse terms: text_terms.c, range_terms.c and attributes.c.
+ * calls the files that parse terms: text_terms.c, range_terms.c and term_attributes.c.
  *
  * The first error stays, and moves the position to the end of the text. So every loop ends by
  * itself, and a caller checks for errors only where it needs a result. A function that returns a

@@ -15,9 +15,9 @@
 
 #include "base/error.h"
 #include "node/index/query/arguments.h"
-#include "node/index/query/attributes.h"
 #include "node/index/query/parser.h"
 #include "node/index/query/range_terms.h"
+#include "node/index/query/term_attributes.h"
 #include "node/index/query/text_terms.h"
 
 #include <assert.h>

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "node/index/query/arguments.h"
-#include "node/index/query/attributes.h"
+#include "node/index/query/term_attributes.h"
 #include "node/resp/number.h"
 #include "node/store/algorithms/geohash.h"
 

@@ -1,4 +1,4 @@
-#include "node/index/query/attributes.h"
+#include "node/index/query/term_attributes.h"
 
 #include "node/resp/number.h"
 

@@ -2,8 +2,8 @@
  * The part of the query parser that reads a term's attributes, such as `=>{$weight: 2}`, and those
  * of the KNN clause. See parser.h.
  */
-#ifndef TORC_NODE_INDEX_QUERY_ATTRIBUTES_H
-#define TORC_NODE_INDEX_QUERY_ATTRIBUTES_H
+#ifndef TORC_NODE_INDEX_QUERY_TERM_ATTRIBUTES_H
+#define TORC_NODE_INDEX_QUERY_TERM_ATTRIBUTES_H
 
 #include "node/index/query/parser.h"
 

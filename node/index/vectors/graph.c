@@ -1,7 +1,7 @@
 #include "node/index/vectors/graph.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/index/vectors/counted.h"
 #include "node/index/vectors/graph_search.h"
 #include "node/index/vectors/near_heap.h"

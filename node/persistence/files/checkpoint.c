@@ -1,6 +1,6 @@
 #include "node/persistence/files/checkpoint.h"
 
-#include "node/core/slot_turns.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "replication/copy_disk.h"

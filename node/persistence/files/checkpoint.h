@@ -16,8 +16,9 @@ struct checkpoint {
     uint32_t slot;         /* the next slot to write */
     bool has_skipped;      /* some slots were busy, so the worker goes through all slots again */
     bool again;            /* call disk_step again at once */
-    struct slot *awaited;  /* a slot that a transaction holds (core/slot_turns.h); NULL = none */
-    int64_t allowance;     /* bytes that the rate allows now */
+    struct slot
+        *awaited;      /* a slot that a transaction holds (core/slots/slot_turns.h); NULL = none */
+    int64_t allowance; /* bytes that the rate allows now */
     uint64_t counted_us, rest_until_us, has_clients_until_us; /* monotonic clock */
     uint64_t effect_bytes, commands;                          /* as of counted_us */
 };

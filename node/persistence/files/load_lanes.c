@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "node/core/helpers.h"
-#include "node/core/prefetch.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "replication/disk/disk_reader.h"

@@ -1,8 +1,8 @@
 #include "node/requests/client/client_batch.h"
 
-#include "base/list.h"
-#include "node/core/prefetch.h"
+#include "base/linked_list.h"
 #include "node/core/rest.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
 #include "node/requests/client/anonymous_input.h"

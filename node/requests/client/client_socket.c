@@ -1,9 +1,9 @@
 #include "node/requests/client/client_socket.h"
 
-#include "base/list.h"
-#include "node/core/filter.h"
+#include "base/linked_list.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
-#include "node/memcached/codec.h"
+#include "node/memcached/memcached_codec.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"

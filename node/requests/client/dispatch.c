@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/inner_command.h"
@@ -320,7 +320,7 @@ static bool may_cross(const struct connection *connection, const struct executio
 }
 
 /* True for an XREAD with the ID `$`. That ID must be resolved before the command waits anywhere:
- * see transactions/stream_waits.h. */
+ * see transactions/blocking/stream_waits.h. */
 static bool has_dollar_id(const struct execution *execution)
 {
     const struct command *command = execution->command;
@@ -527,7 +527,7 @@ static void carry_out_as_fence(struct connection *connection, struct execution *
 }
 
 /* Runs a command with keys in several slots as a transaction. The primary of the first key's slot
- * coordinates it: see transactions/coordinator.h. */
+ * coordinates it: see transactions/commit/coordinator.h. */
 static void carry_out_together(struct connection *connection, const struct execution *execution)
 {
     struct worker *worker = connection->worker;

@@ -1,9 +1,9 @@
 #include "node/requests/client/large_request.h"
 
 #include "base/limits.h"
-#include "base/list.h"
-#include "node/commands/copies.h"
-#include "node/core/filter.h"
+#include "base/linked_list.h"
+#include "node/commands/describe/copies.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"

@@ -1,6 +1,6 @@
 #include "node/requests/client/lingering_close.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"

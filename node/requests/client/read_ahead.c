@@ -1,7 +1,7 @@
 #include "node/requests/client/read_ahead.h"
 
 #include "base/limits.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/client/large_request.h"

@@ -3,10 +3,10 @@
  * no client waits for the whole command. Each slot itself says whether this node serves it.
  */
 #include "node/commands/handlers.h"
-#include "node/commands/name_filter.h"
-#include "node/core/listener.h"
+#include "node/commands/shared/name_filter.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/worker.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/commands/setting_removal.h"
 #include "node/requests/commands/shared_change.h"
@@ -256,7 +256,7 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
 }
 
 /* This node's part of a flush inside a transaction: replies with one key for each slot that has to
- * be emptied. See transactions/all_nodes.h. */
+ * be emptied. See transactions/plan/all_nodes.h. */
 static void list_filled_slots(struct call *call, bool all)
 {
     struct slot_visit visit = {.call = call};

@@ -1,7 +1,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/requests/commands/session_commands.h"
 #include "node/requests/machine/pause.h"
 #include "node/resp/number.h"

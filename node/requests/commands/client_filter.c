@@ -2,7 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/resp/number.h"
 

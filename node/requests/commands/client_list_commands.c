@@ -4,7 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/requests/commands/client_filter.h"
 #include "node/requests/commands/session_commands.h"
 

@@ -4,7 +4,7 @@
  * torc.scanslot (scan_commands.c), which goes to that slot's primary alone.
  */
 #include "node/commands/handlers.h"
-#include "node/commands/scan_options.h"
+#include "node/commands/shared/scan_options.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/scan_cursor.h"

@@ -1,7 +1,7 @@
 #include "node/requests/commands/database.h"
 
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/store/keys/databases.h"
 
 #include <limits.h>

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "node/commands/handlers.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/execute/rewrite.h"

@@ -13,8 +13,8 @@
  * further, it drops the keys of that slot and of all later ones.
  */
 #include "node/commands/handlers.h"
-#include "node/commands/name_filter.h"
-#include "node/commands/scan_options.h"
+#include "node/commands/shared/name_filter.h"
+#include "node/commands/shared/scan_options.h"
 #include "node/core/node.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/requests/fanout/scan_cursor.h"

@@ -1,12 +1,12 @@
 #include "node/requests/commands/session_commands.h"
 #include "node/commands/call.h"
 
+#include "node/commands/describe/modules.h"
 #include "node/commands/handlers.h"
-#include "node/commands/modules.h"
 #include "node/config/version.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/node.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

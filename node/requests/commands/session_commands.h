@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 
 #include <stdbool.h>
 

@@ -6,7 +6,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/core/worker.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/execute/command_to_execute.h"
 
 /* Commands that may use keys other than those that the command table names. */

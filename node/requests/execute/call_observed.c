@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 
 /* True if any call of the command may reach `slow_us`, so that sampling would miss slow calls. A
  * worker hands long commands on keys and long scripts to a helper (see call_defer). EXEC only

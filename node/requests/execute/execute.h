@@ -24,9 +24,10 @@ enum executed {
     EXECUTE_BLOCKS,     /* the command now waits for a value: see execute_blocking */
     EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
     EXECUTE_LATER,      /* a long command or a transaction holds the slot: retry */
-    EXECUTE_BACKLOGGED, /* the disk or a replica is too far behind: see backlog.h */
+    EXECUTE_BACKLOGGED, /* the disk or a replica is too far behind: see write_backlog.h */
     EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */
-    EXECUTE_OVER_SLOTS, /* a script uses keys of other slots: see transactions/coordinator.h */
+    EXECUTE_OVER_SLOTS, /* a script uses keys of other slots: see transactions/commit/coordinator.h
+                         */
 };
 /* If the result is not EXECUTED, nothing was done. */
 enum executed execute_in_slot(struct worker *worker,

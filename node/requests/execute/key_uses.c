@@ -4,7 +4,7 @@
 #include "node/bus/broadcast.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/core/prefetch.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"

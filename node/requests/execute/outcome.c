@@ -1,9 +1,9 @@
 #include "node/requests/execute/outcome.h"
 
 #include "node/commands/command.h"
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/worker.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)

@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "replication/copy_reads.h"
 
 #define UNSHARED_MS 20 /* no replica reads after a recall, so that the waiting write can run */

@@ -2,9 +2,9 @@
 
 #include "base/error.h"
 #include "node/core/helpers.h"
-#include "node/core/long_hold.h"
 #include "node/core/node.h"
-#include "node/core/slot_turns.h"
+#include "node/core/slots/long_hold.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"

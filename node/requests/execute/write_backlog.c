@@ -1,4 +1,4 @@
-#include "node/requests/execute/backlog.h"
+#include "node/requests/execute/write_backlog.h"
 
 enum backlog_verdict backlog_judge(struct node *node, const struct slot *slot)
 {

@@ -2,9 +2,9 @@
 #include "node/requests/machine/coverage.h"
 
 #include "base/error.h"
-#include "node/commands/repeated_keys.h"
+#include "node/commands/describe/repeated_keys.h"
 #include "node/core/helpers.h"
-#include "node/core/prefetch.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/fanout/bundle.h"

@@ -1,6 +1,6 @@
 /*
  * Merges the replies to the parts of a command into the one reply that the client gets. A command's
- * row in node/table/ names one of the merges below. Pure.
+ * row in node/command_table/ names one of the merges below. Pure.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_REPLY_MERGE_H
 #define TORC_NODE_REQUESTS_FANOUT_REPLY_MERGE_H

@@ -1,6 +1,6 @@
 #include "node/requests/fanout/scan_merge.h"
 
-#include "node/commands/scan_options.h"
+#include "node/commands/shared/scan_options.h"
 #include "node/requests/fanout/scan_cursor.h"
 
 #include <hiredis/hiredis.h>

@@ -4,7 +4,7 @@
 #include "node/bus/bus_connection.h"
 #include "node/commands/stream_read_options.h"
 #include "node/commands/timeout.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"

@@ -12,16 +12,16 @@
  * BLOCKING_TURN_MS. Then it is sent again with a new request ID, because IDs expire.
  *
  * A command that waits in several slots does not pop while it waits. It is only notified of a
- * value, which the client's node then fetches (transactions/waits.h). Meanwhile the value is
- * *kept*: reserved against waiters that came later. After KEPT_MS the next waiter has its turn, and
- * after KEPT_TURNS turns all waiters are woken. A command's *ticket* lets it tell its own kept
- * values from those of others, and pass them on. Commands with tickets and XREADGROUP are costly to
- * wake, so only one for each node is woken then. Waking all of them would overload the nodes, which
- * would then miss even more turns.
+ * value, which the client's node then fetches (transactions/blocking/cross_waits.h). Meanwhile the
+ * value is *kept*: reserved against waiters that came later. After KEPT_MS the next waiter has its
+ * turn, and after KEPT_TURNS turns all waiters are woken. A command's *ticket* lets it tell its own
+ * kept values from those of others, and pass them on. Commands with tickets and XREADGROUP are
+ * costly to wake, so only one for each node is woken then. Waking all of them would overload the
+ * nodes, which would then miss even more turns.
  *
  * A *node request* is one request that waits for such a command in several slots of one node
- * (transactions/slot_query.h). It has no slot of its own, but is in the queues of all these slots.
- * The first slot that serves it claims it, and the others skip it.
+ * (transactions/blocking/slot_query.h). It has no slot of its own, but is in the queues of all
+ * these slots. The first slot that serves it claims it, and the others skip it.
  *
  * A waiting XREADGROUP is also executed when its stream or group is deleted, and then replies with
  * an error. With CLAIM, time alone can end its wait: see claim_timer.h.

@@ -10,9 +10,9 @@
 
 #include "base/buf.h"
 #include "node/core/ledger.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/worker.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -89,7 +89,8 @@ struct connection {
     size_t pending_count;
     size_t reply_size;       /* recent average; estimates the size of the pending replies */
     uint16_t number;         /* see client_numbers.h */
-    bool last_pop_timed_out; /* its last pop from many slots timed out: see transactions/waits.h */
+    bool last_pop_timed_out; /* its last pop from many slots timed out: see
+                                transactions/blocking/cross_waits.h */
     bool half_closed;        /* the client sends no more, but still gets its replies */
     bool gone;        /* the socket has failed, but the commands received are still executed */
     bool refused;     /* after a protocol error: see lingering_close.h */

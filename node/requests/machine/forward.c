@@ -1,10 +1,10 @@
 #include "node/requests/machine/forward.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/bus/links.h"
-#include "node/commands/messages.h"
-#include "node/core/listener.h"
+#include "node/commands/held_messages.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/fingerprint.h"

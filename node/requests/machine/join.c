@@ -1,6 +1,6 @@
 #include "node/requests/machine/join.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/asker.h"

@@ -1,7 +1,7 @@
 #include "node/requests/machine/pause.h"
 
 #include "node/commands/handlers.h"
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/moving_keys.h"

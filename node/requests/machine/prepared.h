@@ -3,7 +3,7 @@
 #define TORC_NODE_REQUESTS_MACHINE_PREPARED_H
 
 #include "node/commands/command.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <stdbool.h>
 #include <stdint.h>

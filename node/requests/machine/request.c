@@ -1,7 +1,7 @@
 #include "node/requests/machine/request.h"
 
 #include "base/consume.h"
-#include "node/core/client_label.h"
+#include "node/core/sessions/client_label.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/asker.h"

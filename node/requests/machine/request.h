@@ -16,13 +16,13 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/bus/link.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/core/answer.h"
 #include "node/core/ledger.h"
-#include "node/core/slot_turns.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/command_to_execute.h"
 #include "node/requests/execute/read_keys.h"
@@ -73,7 +73,7 @@ enum wait_reason {
     /* STATE_UNDER_WAY */
     WAIT_PEER,        /* the response of the node to which it was forwarded */
     WAIT_HELPER,      /* a helper thread executes it: see long_command.h */
-    WAIT_TRANSACTION, /* it runs as a transaction: see transactions/coordinator.h */
+    WAIT_TRANSACTION, /* it runs as a transaction: see transactions/commit/coordinator.h */
     WAIT_VALUE,       /* a value, for a blocking command: see blocking.h */
     WAIT_CHILDREN,    /* the replies to its parts: see join.h */
     WAIT_MERGE,       /* a helper merges the large replies of its parts */
@@ -232,8 +232,9 @@ struct session *request_session(const struct request *request);
 struct read_keys *request_reads(struct request *request);
 /* Fills the request's client_label, if the request has a client at this node. */
 void request_label_client(struct request *request);
-/* The label of the request's client (core/client_label.h), borrowed from the request. Empty for
- * commands such as GET and SET, which should not pay for a label that is hardly ever used. */
+/* The label of the request's client (core/sessions/client_label.h), borrowed from the request.
+ * Empty for commands such as GET and SET, which should not pay for a label that is hardly ever
+ * used. */
 static inline struct bytes request_client_label(struct request *request)
 {
     const struct command *command = request->command;

@@ -11,7 +11,7 @@ struct command;
 struct request;
 
 /* The name of the internal command that executes `command` on keys of several slots: see
- * transactions/coordinator.h. */
+ * transactions/commit/coordinator.h. */
 struct bytes together_name(const struct command *command);
 /* Writes the text of a request that has none. With `together`, it wraps the request's command. For
  * the thread that has the request. */

@@ -1,7 +1,7 @@
 #include "node/requests/machine/waiters.h"
 
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/store/store.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 #include "node/requests/peer/bus_prefetch.h"
 
 #include "base/error.h"
-#include "node/core/prefetch.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/requests/peer/request_head.h"
 

@@ -1,10 +1,10 @@
-/* Prefetches the keys of a peer's requests: see core/prefetch.h. Runs on workers. */
+/* Prefetches the keys of a peer's requests: see core/slots/prefetch.h. Runs on workers. */
 #ifndef TORC_NODE_REQUESTS_PEER_BUS_PREFETCH_H
 #define TORC_NODE_REQUESTS_PEER_BUS_PREFETCH_H
 
 #include "node/bus/bus_frame.h"
 #include "node/commands/command.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 struct node;
 struct worker;

@@ -1,7 +1,7 @@
 #include "node/requests/peer/bus_working.h"
 
 #include "node/bus/bus_connection.h"
-#include "node/core/long_hold.h"
+#include "node/core/slots/long_hold.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/blocking_state.h"
 #include "node/requests/machine/request.h"

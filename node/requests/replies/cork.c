@@ -1,6 +1,6 @@
 #include "node/requests/replies/cork.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 
 void cork_update_list(struct connection *connection)
 {

@@ -1,6 +1,6 @@
 #include "node/requests/replies/large_logs.h"
 
-#include "node/core/shown_command.h"
+#include "node/core/sessions/shown_command.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/prepared.h"

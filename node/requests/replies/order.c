@@ -1,6 +1,6 @@
 #include "node/requests/replies/order.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/last_reads.h"

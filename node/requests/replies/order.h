@@ -19,7 +19,7 @@
 #ifndef TORC_NODE_REQUESTS_REPLIES_ORDER_H
 #define TORC_NODE_REQUESTS_REPLIES_ORDER_H
 
-#include "node/core/filter.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/prepared.h"
 #include "node/requests/machine/request.h"

@@ -1,7 +1,7 @@
 #include "node/requests/replies/refuse.h"
 
-#include "node/core/filter.h"
-#include "node/core/rare_warning.h"
+#include "node/core/hooks/session_filter.h"
+#include "node/core/stats/rare_warning.h"
 #include "node/os/clock.h"
 
 #define EARLY_REPLY_KEPT 1024       /* capacity that worker->early_reply keeps */

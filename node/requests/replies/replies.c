@@ -1,7 +1,7 @@
 #include "node/requests/replies/replies.h"
 
-#include "base/list.h"
-#include "node/commands/messages.h"
+#include "base/linked_list.h"
+#include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"

@@ -2,7 +2,7 @@
 
 #include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
-#include "node/store/keys/marks.h"
+#include "node/store/keys/stamps.h"
 
 /* Of S3-FIFO: how many keys of the queue that gives way are compared at least, and how many are
  * looked at most to find them. More of either changes no miss ratio of our traces by 1 %. */

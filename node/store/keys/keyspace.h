@@ -7,7 +7,7 @@
 
 #include "base/limits.h"
 #include "node/store/keys/compress.h"
-#include "node/store/keys/marks.h"
+#include "node/store/keys/stamps.h"
 #include "node/store/store.h"
 #include "node/store/table/table.h"
 

@@ -1,4 +1,4 @@
-#include "node/store/keys/marks.h"
+#include "node/store/keys/stamps.h"
 
 #define CLOCK_TICKS 4096u /* while as many keys come as there are: fine enough for any order */
 /* The small queue's share of the keys; where it starts is S3-FIFO's own. */

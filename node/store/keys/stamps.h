@@ -17,8 +17,8 @@
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
  * ARC (Megiddo and Modha, FAST 2003).
  */
-#ifndef TORC_NODE_STORE_KEYS_MARKS_H
-#define TORC_NODE_STORE_KEYS_MARKS_H
+#ifndef TORC_NODE_STORE_KEYS_STAMPS_H
+#define TORC_NODE_STORE_KEYS_STAMPS_H
 
 #include "node/store/algorithms/ghosts.h"
 #include "node/store/store.h"

@@ -52,7 +52,7 @@ struct freeing;
 
 struct object {
     uint8_t kind;     /* form: bits 0-4, expires: 5, width of lengths: 6-7 */
-    uint8_t clock[3]; /* the mark: see marks.h; little-endian; 0 = none yet */
+    uint8_t clock[3]; /* the mark: see stamps.h; little-endian; 0 = none yet */
     uint8_t rest[];
 };
 

@@ -1,4 +1,4 @@
-#include "node/transactions/batch.h"
+#include "node/transactions/batch/batch.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -7,12 +7,12 @@
  *
  * docs/internals/protocol.md, "Batches", is normative.
  */
-#ifndef TORC_NODE_TRANSACTIONS_BATCH_H
-#define TORC_NODE_TRANSACTIONS_BATCH_H
+#ifndef TORC_NODE_TRANSACTIONS_BATCH_BATCH_H
+#define TORC_NODE_TRANSACTIONS_BATCH_BATCH_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
-#include "node/transactions/watched_keys.h"
+#include "node/transactions/batch/watched_keys.h"
 
 #include <stdbool.h>
 #include <stddef.h>

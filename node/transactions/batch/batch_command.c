@@ -5,8 +5,8 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"
 #include "node/resp/request_text.h"
-#include "node/transactions/batch.h"
-#include "node/transactions/full_node.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/batch/full_node.h"
 
 #define STEPS_EACH 8 /* the overhead of one command */
 

@@ -1,9 +1,9 @@
-#include "node/transactions/full_node.h"
+#include "node/transactions/batch/full_node.h"
 
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
-#include "node/transactions/batch.h"
+#include "node/transactions/batch/batch.h"
 
 /* NULL: the request is invalid, and gets another error. */
 static const struct command *find(const struct worker *thread, const struct bytes *argv,

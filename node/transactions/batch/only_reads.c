@@ -1,8 +1,8 @@
-#include "node/transactions/only_reads.h"
+#include "node/transactions/batch/only_reads.h"
 
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/transactions/batch.h"
+#include "node/transactions/batch/batch.h"
 
 #define WRAPPED_AT 2 /* in a step, the index of the command; in a script, of its read-only flag */
 

@@ -2,8 +2,8 @@
  * Tells a request that only reads from one that has any other effect. Only the first kind is ended
  * when nobody waits for its reply: see requests/machine/abandon.h. Pure.
  */
-#ifndef TORC_NODE_TRANSACTIONS_ONLY_READS_H
-#define TORC_NODE_TRANSACTIONS_ONLY_READS_H
+#ifndef TORC_NODE_TRANSACTIONS_BATCH_ONLY_READS_H
+#define TORC_NODE_TRANSACTIONS_BATCH_ONLY_READS_H
 
 #include "base/bytes.h"
 

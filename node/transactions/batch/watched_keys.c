@@ -1,4 +1,4 @@
-#include "node/transactions/watched_keys.h"
+#include "node/transactions/batch/watched_keys.h"
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"

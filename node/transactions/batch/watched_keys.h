@@ -8,11 +8,11 @@
  * changed, or one other key that also shares eight further bits of the hash. A change of the slot's
  * primary aborts it too, unless nothing in the slot has changed at all.
  */
-#ifndef TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
-#define TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
+#ifndef TORC_NODE_TRANSACTIONS_BATCH_WATCHED_KEYS_H
+#define TORC_NODE_TRANSACTIONS_BATCH_WATCHED_KEYS_H
 
 #include "base/attributes.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 
 #include <stdbool.h>
 #include <stdint.h>

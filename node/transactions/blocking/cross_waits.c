@@ -1,4 +1,4 @@
-#include "node/transactions/waits.h"
+#include "node/transactions/blocking/cross_waits.h"
 
 #include "node/commands/call.h"
 #include "node/commands/stream_read_options.h"
@@ -12,13 +12,13 @@
 #include "node/requests/machine/request.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
-#include "node/transactions/crossing_sample.h"
-#include "node/transactions/node_request.h"
-#include "node/transactions/pop_queue.h"
-#include "node/transactions/scratch.h"
-#include "node/transactions/slot_query.h"
-#include "node/transactions/stream_waits.h"
-#include "node/transactions/wait_parent.h"
+#include "node/transactions/blocking/node_request.h"
+#include "node/transactions/blocking/pop_queue.h"
+#include "node/transactions/blocking/slot_query.h"
+#include "node/transactions/blocking/stream_waits.h"
+#include "node/transactions/blocking/wait_parent.h"
+#include "node/transactions/plan/crossing_sample.h"
+#include "node/transactions/plan/scratch.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -19,8 +19,8 @@
  * which returns entries of every stream. With many streams it begins with the wait, which may end
  * at once.
  */
-#ifndef TORC_NODE_TRANSACTIONS_WAITS_H
-#define TORC_NODE_TRANSACTIONS_WAITS_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_CROSS_WAITS_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_CROSS_WAITS_H
 
 #include "base/attributes.h"
 

@@ -1,10 +1,10 @@
-#include "node/transactions/node_request.h"
+#include "node/transactions/blocking/node_request.h"
 
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/request.h"
-#include "node/transactions/slot_query.h"
+#include "node/transactions/blocking/slot_query.h"
 
 #include <stdlib.h>
 

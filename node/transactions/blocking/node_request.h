@@ -2,8 +2,8 @@
  * Serves torc.slots, with which another node queries several of this node's slots in one request:
  * see slot_query.h. One thread: the worker that has received the request.
  */
-#ifndef TORC_NODE_TRANSACTIONS_NODE_REQUEST_H
-#define TORC_NODE_TRANSACTIONS_NODE_REQUEST_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_NODE_REQUEST_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_NODE_REQUEST_H
 
 #include "base/attributes.h"
 

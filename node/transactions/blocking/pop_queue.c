@@ -1,6 +1,6 @@
-#include "node/transactions/pop_queue.h"
+#include "node/transactions/blocking/pop_queue.h"
 
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/core/worker.h"
 
 #include <assert.h>

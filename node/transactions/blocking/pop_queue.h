@@ -5,8 +5,8 @@
  * worker starts only a few such transactions for each home slot, and queues the others here, where
  * they cost nothing. One thread: the worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_POP_QUEUE_H
-#define TORC_NODE_TRANSACTIONS_POP_QUEUE_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_POP_QUEUE_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_POP_QUEUE_H
 
 #include <stdbool.h>
 #include <stdint.h>

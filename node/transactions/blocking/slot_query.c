@@ -1,4 +1,4 @@
-#include "node/transactions/slot_query.h"
+#include "node/transactions/blocking/slot_query.h"
 
 #include "base/error.h"
 #include "node/commands/handlers.h"

@@ -15,13 +15,13 @@
  * have the data yet. Other queries wait for acknowledgements and the lease, as a client's reply
  * does.
  */
-#ifndef TORC_NODE_TRANSACTIONS_SLOT_QUERY_H
-#define TORC_NODE_TRANSACTIONS_SLOT_QUERY_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_SLOT_QUERY_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_SLOT_QUERY_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"
 #include "node/requests/machine/keys_by_slot.h"
-#include "node/transactions/wait_parent.h"
+#include "node/transactions/blocking/wait_parent.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "node/transactions/stream_waits.h"
+#include "node/transactions/blocking/stream_waits.h"
 
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
@@ -8,8 +8,8 @@
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
-#include "node/transactions/slot_query.h"
-#include "node/transactions/wait_parent.h"
+#include "node/transactions/blocking/slot_query.h"
+#include "node/transactions/blocking/wait_parent.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -13,8 +13,8 @@
  *                                       │ entries
  *                                       └────► the reply
  */
-#ifndef TORC_NODE_TRANSACTIONS_STREAM_WAITS_H
-#define TORC_NODE_TRANSACTIONS_STREAM_WAITS_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_STREAM_WAITS_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_STREAM_WAITS_H
 
 #include "base/attributes.h"
 

@@ -1,5 +1,5 @@
 /* The internal commands that a blocking command over several slots executes in each slot: see
- * waits.h. The first argument is "list", "zset" or a consumer group, optionally followed by a
+ * cross_waits.h. The first argument is "list", "zset" or a consumer group, optionally followed by a
  * ticket: see docs/internals/protocol.md. */
 #include "node/commands/call.h"
 #include "node/commands/common.h"

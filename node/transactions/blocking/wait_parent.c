@@ -1,4 +1,4 @@
-#include "node/transactions/wait_parent.h"
+#include "node/transactions/blocking/wait_parent.h"
 
 #include "base/error.h"
 #include "node/core/worker.h"

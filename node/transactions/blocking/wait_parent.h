@@ -1,10 +1,10 @@
 /*
  * The parent request of a blocking command over several slots. The parent waits in no slot itself:
- * its child requests look, wait and pop in the slots of its keys. Shared by waits.c, stream_waits.c
- * and node_request.c. One thread: the request's worker.
+ * its child requests look, wait and pop in the slots of its keys. Shared by cross_waits.c,
+ * stream_waits.c and node_request.c. One thread: the request's worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
-#define TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
+#ifndef TORC_NODE_TRANSACTIONS_BLOCKING_WAIT_PARENT_H
+#define TORC_NODE_TRANSACTIONS_BLOCKING_WAIT_PARENT_H
 
 #include "base/buf.h"
 #include "node/requests/machine/join.h"

@@ -2,11 +2,11 @@
  * that is out of memory refuses it. */
 #include "node/commands/handlers.h"
 #include "node/memory/memory.h"
-#include "node/transactions/batch.h"
-#include "node/transactions/coordinator_state.h"
-#include "node/transactions/full_node.h"
-#include "node/transactions/only_reads.h"
-#include "node/transactions/probe.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/batch/full_node.h"
+#include "node/transactions/batch/only_reads.h"
+#include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/plan/probe.h"
 
 #include <string.h>
 

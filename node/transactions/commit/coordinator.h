@@ -3,7 +3,7 @@
  * primary of the *home slot*, which is the slot of the first key. It belongs to the worker that has
  * the request, and never blocks that worker.
  *
- *      lock the home slot ─► execute steps (plan.h) ─► collect votes ─► decide
+ *      lock the home slot ─► execute steps (transaction_plan.h) ─► collect votes ─► decide
  *
  * The slots of one node share their requests: see step_requests.c.
  *
@@ -29,8 +29,8 @@
  *
  * The participants' side is in slot_commands.c, the invariants in replication/copy_transaction.h.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_H
-#define TORC_NODE_TRANSACTIONS_COORDINATOR_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_H
 
 #include "node/core/slot.h"
 

@@ -2,20 +2,20 @@
  * The state of one transaction at its coordinator. Internal to coordinator.c, client_request.c,
  * step_requests.c, step_replies.c, decision.c, long_work.c and open_scripts.c.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
-#define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
 
 #include "node/commands/call.h"
 #include "node/core/helpers.h"
-#include "node/core/long_hold.h"
+#include "node/core/slots/long_hold.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
-#include "node/transactions/messages.h"
-#include "node/transactions/open_scripts.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/commit/open_scripts.h"
+#include "node/transactions/plan/rpc_messages.h"
+#include "node/transactions/plan/transaction_plan.h"
 #include "replication/ballot.h"
 
 #include <assert.h>

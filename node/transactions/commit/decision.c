@@ -15,12 +15,12 @@
  * transaction with the same home slot.
  */
 #include "base/error.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/execute/outcome.h"
 #include "node/resp/element.h"
-#include "node/transactions/coordinator_state.h"
-#include "node/transactions/rpc.h"
-#include "node/transactions/slot_steps.h"
+#include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/commit/rpc.h"
+#include "node/transactions/commit/slot_steps.h"
 
 #include <assert.h>
 #include <stdlib.h>

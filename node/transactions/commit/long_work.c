@@ -2,8 +2,8 @@
 #include "base/consume.h"
 #include "node/requests/machine/abandon.h"
 #include "node/resp/request_text.h"
-#include "node/transactions/coordinator_state.h"
-#include "node/transactions/rpc.h"
+#include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/commit/rpc.h"
 
 #include <assert.h>
 

@@ -1,7 +1,7 @@
-#include "node/transactions/open_scripts.h"
+#include "node/transactions/commit/open_scripts.h"
 
-#include "base/list.h"
-#include "node/transactions/coordinator_state.h"
+#include "base/linked_list.h"
+#include "node/transactions/commit/coordinator_state.h"
 
 #include <assert.h>
 

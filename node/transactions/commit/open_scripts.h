@@ -4,11 +4,11 @@
  * wait in a queue before they lock any slot, so an open transaction never waits for a queued one.
  * One thread: the worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_OPEN_SCRIPTS_H
-#define TORC_NODE_TRANSACTIONS_OPEN_SCRIPTS_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_OPEN_SCRIPTS_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_OPEN_SCRIPTS_H
 
 #include "node/core/script_run.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #define LONG_SLOTS_MAX 2
 

@@ -1,4 +1,4 @@
-#include "node/transactions/rpc.h"
+#include "node/transactions/commit/rpc.h"
 
 #include "base/codec.h"
 #include "node/core/peers.h"
@@ -11,7 +11,7 @@
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
 #include "node/resp/reply.h"
-#include "node/transactions/all_nodes.h"
+#include "node/transactions/plan/all_nodes.h"
 
 #include <assert.h>
 #include <stdlib.h>

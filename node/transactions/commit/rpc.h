@@ -3,12 +3,12 @@
  * a child request of a join (requests/machine/join.h), and its `part` is the slot. It is sent at
  * most once. One thread: the sending worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_RPC_H
-#define TORC_NODE_TRANSACTIONS_RPC_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_RPC_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_RPC_H
 
 #include "base/buf.h"
 #include "node/core/peers.h"
-#include "node/transactions/messages.h"
+#include "node/transactions/plan/rpc_messages.h"
 
 #include <stdbool.h>
 #include <stddef.h>

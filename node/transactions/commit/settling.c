@@ -1,18 +1,18 @@
-#include "node/transactions/settling.h"
+#include "node/transactions/commit/settling.h"
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/core/long_hold.h"
+#include "node/core/slots/long_hold.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
 #include "node/resp/element.h"
-#include "node/transactions/rpc.h"
-#include "node/transactions/slot_steps.h"
+#include "node/transactions/commit/rpc.h"
+#include "node/transactions/commit/slot_steps.h"
 
 #include <stdlib.h>
 #include <string.h>

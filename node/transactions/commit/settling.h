@@ -4,11 +4,11 @@
  * slot forgets the decision. If the coordinator's node dies first, the home slot's next primary
  * sends the commit again. A slot that hears nothing asks the home slot for the outcome.
  */
-#ifndef TORC_NODE_TRANSACTIONS_SETTLING_H
-#define TORC_NODE_TRANSACTIONS_SETTLING_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_SETTLING_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_SETTLING_H
 
 #include "base/bytes.h"
-#include "node/transactions/messages.h"
+#include "node/transactions/plan/rpc_messages.h"
 
 #include <stdint.h>
 

@@ -3,11 +3,11 @@
  * functions wrap those of replication/copy_transaction.h: they also tell key listeners about the
  * changes, and wake the requests that wait for the slot. The caller holds the slot's lock.
  */
-#ifndef TORC_NODE_TRANSACTIONS_SLOT_STEPS_H
-#define TORC_NODE_TRANSACTIONS_SLOT_STEPS_H
+#ifndef TORC_NODE_TRANSACTIONS_COMMIT_SLOT_STEPS_H
+#define TORC_NODE_TRANSACTIONS_COMMIT_SLOT_STEPS_H
 
 #include "node/core/slot.h"
-#include "node/transactions/messages.h"
+#include "node/transactions/plan/rpc_messages.h"
 
 struct node;
 struct worker;

@@ -3,8 +3,8 @@
 #include "node/commands/handlers.h"
 #include "node/requests/machine/long_command.h"
 #include "node/resp/element.h"
-#include "node/transactions/coordinator_state.h"
-#include "node/transactions/rpc.h"
+#include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/commit/rpc.h"
 
 #include <assert.h>
 

@@ -4,8 +4,8 @@
  * A step goes alone if it is large or long, if it has to wait for its slot, and in an older
  * cluster.
  */
-#include "node/transactions/coordinator_state.h"
-#include "node/transactions/rpc.h"
+#include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/commit/rpc.h"
 
 #include <stdlib.h>
 #include <string.h>

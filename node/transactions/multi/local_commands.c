@@ -1,11 +1,11 @@
-#include "node/transactions/local_commands.h"
+#include "node/transactions/multi/local_commands.h"
 
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/key_access.h"
 #include "node/requests/client/late_commands.h"
 #include "node/store/store.h"
-#include "node/transactions/transaction.h"
+#include "node/transactions/multi/transaction.h"
 
 #define CANNOT_FOLLOW(later, earlier)                                                              \
     "ERR " later " cannot follow " earlier " in a transaction: send that before MULTI"

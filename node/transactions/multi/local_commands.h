@@ -4,8 +4,8 @@
  * So the batch carries a torc.placeholder for each, and the client's node executes them after the
  * commit: see requests/client/late_commands.h.
  */
-#ifndef TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
-#define TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
+#ifndef TORC_NODE_TRANSACTIONS_MULTI_LOCAL_COMMANDS_H
+#define TORC_NODE_TRANSACTIONS_MULTI_LOCAL_COMMANDS_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

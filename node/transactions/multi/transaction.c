@@ -1,4 +1,4 @@
-#include "node/transactions/transaction.h"
+#include "node/transactions/multi/transaction.h"
 
 #include "base/error.h"
 #include "base/limits.h"

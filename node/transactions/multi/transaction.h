@@ -2,13 +2,13 @@
  * What a client has watched and queued since WATCH and MULTI, until EXEC. Owned by its session; one
  * thread: the client's worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_TRANSACTION_H
-#define TORC_NODE_TRANSACTIONS_TRANSACTION_H
+#ifndef TORC_NODE_TRANSACTIONS_MULTI_TRANSACTION_H
+#define TORC_NODE_TRANSACTIONS_MULTI_TRANSACTION_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "node/commands/command.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -9,8 +9,8 @@
  * executed if any key has changed. So the primary keeps no list of watchers, and a slot may move
  * between WATCH and EXEC.
  */
-#ifndef TORC_NODE_TRANSACTIONS_TRANSACTIONS_H
-#define TORC_NODE_TRANSACTIONS_TRANSACTIONS_H
+#ifndef TORC_NODE_TRANSACTIONS_MULTI_TRANSACTION_COMMANDS_H
+#define TORC_NODE_TRANSACTIONS_MULTI_TRANSACTION_COMMANDS_H
 
 /* Queues what a client sends between MULTI and EXEC. */
 extern const struct session_filter transaction_filter;

@@ -1,10 +1,10 @@
-#include "node/transactions/all_nodes.h"
+#include "node/transactions/plan/all_nodes.h"
 
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/worker.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/commands/database.h"
@@ -12,8 +12,8 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
-#include "node/transactions/messages.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/rpc_messages.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #define CLEARED_AT_ONCE 256 /* keys */
 #define STEPS_EACH_KEY 8    /* the cost of deleting a key, with its journal entry and effect */

@@ -9,8 +9,8 @@
  * the slots that have keys. Then they empty each of these slots in an ordinary step, which can be
  * undone.
  */
-#ifndef TORC_NODE_TRANSACTIONS_ALL_NODES_H
-#define TORC_NODE_TRANSACTIONS_ALL_NODES_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_ALL_NODES_H
+#define TORC_NODE_TRANSACTIONS_PLAN_ALL_NODES_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

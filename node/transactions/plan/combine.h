@@ -11,10 +11,10 @@
  *      all others             fetch the values (DUMP), execute the command on these copies, and
  *                             write back what has changed (RESTORE)
  */
-#ifndef TORC_NODE_TRANSACTIONS_COMBINE_H
-#define TORC_NODE_TRANSACTIONS_COMBINE_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_H
+#define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_H
 
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 struct combine;
 

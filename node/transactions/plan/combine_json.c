@@ -1,4 +1,4 @@
-#include "node/transactions/combine_json.h"
+#include "node/transactions/plan/combine_json.h"
 
 #include "base/error.h"
 #include "node/commands/command.h"

@@ -3,11 +3,11 @@
  * command with its own keys. JSON.MSET changes all keys or none, so a first round asks each slot
  * whether its part would succeed. Used by combine.c.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COMBINE_JSON_H
-#define TORC_NODE_TRANSACTIONS_COMBINE_JSON_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_JSON_H
+#define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_JSON_H
 
 #include "node/commands/call.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 /* As combine_next, for the given round (counted from 1). `call` supplies the command, the worker
  * and the reply writer. */

@@ -1,13 +1,13 @@
-#include "node/transactions/combine_msetex.h"
+#include "node/transactions/plan/combine_msetex.h"
 
 #include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/commands/string_options.h"
+#include "node/commands/shared/string_options.h"
 #include "node/core/worker.h"
 #include "node/resp/number.h"
-#include "node/transactions/probe.h"
+#include "node/transactions/plan/probe.h"
 
 bool combine_msetex_handles(const struct command *command)
 {

@@ -3,11 +3,11 @@
  * round asks which keys exist. Then each key gets a SET, all with the same absolute expiry time.
  * Used by combine.c.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COMBINE_MSETEX_H
-#define TORC_NODE_TRANSACTIONS_COMBINE_MSETEX_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_MSETEX_H
+#define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_MSETEX_H
 
 #include "node/commands/call.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 bool combine_msetex_handles(const struct command *command);
 /* Adds the steps of the given round (counted from 1). When the command is complete, adds no steps

@@ -1,4 +1,4 @@
-#include "node/transactions/combine_sort.h"
+#include "node/transactions/plan/combine_sort.h"
 
 #include "base/error.h"
 #include "node/commands/command.h"
@@ -7,7 +7,7 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/store/types/list/list.h"
-#include "node/transactions/write_back.h"
+#include "node/transactions/plan/write_back.h"
 
 struct round {
     struct combined_sort *sort;

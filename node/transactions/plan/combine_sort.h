@@ -3,11 +3,11 @@
  * four rounds: the elements, their weights, the values for the elements that LIMIT selects, and
  * STORE.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COMBINE_SORT_H
-#define TORC_NODE_TRANSACTIONS_COMBINE_SORT_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_SORT_H
+#define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_SORT_H
 
-#include "node/commands/sorting.h"
-#include "node/transactions/plan.h"
+#include "node/commands/key/sorting.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 /* Zeroed before the first round. */
 struct combined_sort {

@@ -1,8 +1,8 @@
-#include "node/transactions/combine_streams.h"
+#include "node/transactions/plan/combine_streams.h"
 
 #include "base/error.h"
 #include "node/commands/command.h"
-#include "node/commands/stream_options.h"
+#include "node/commands/stream/stream_options.h"
 #include "node/resp/element.h"
 
 #include <stdlib.h>

@@ -3,10 +3,10 @@
  * by a command of its own. XREADGROUP first validates every stream without reading it, so that one
  * bad key fails the command before any entry is delivered. Used by combine.c.
  */
-#ifndef TORC_NODE_TRANSACTIONS_COMBINE_STREAMS_H
-#define TORC_NODE_TRANSACTIONS_COMBINE_STREAMS_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_STREAMS_H
+#define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_STREAMS_H
 
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 /* All pointers are borrowed. */
 struct streams_request {

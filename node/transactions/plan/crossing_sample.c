@@ -1,10 +1,10 @@
-#include "node/transactions/crossing_sample.h"
+#include "node/transactions/plan/crossing_sample.h"
 
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
-#include "node/transactions/batch.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
  * Samples the requests that a worker coordinates over several slots, for the advice on key groups
  * (hotkeys/group_advice.h). One thread: that worker.
  */
-#ifndef TORC_NODE_TRANSACTIONS_CROSSING_SAMPLE_H
-#define TORC_NODE_TRANSACTIONS_CROSSING_SAMPLE_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_CROSSING_SAMPLE_H
+#define TORC_NODE_TRANSACTIONS_PLAN_CROSSING_SAMPLE_H
 
 #include "base/bytes.h"
 

@@ -1,9 +1,9 @@
-#include "node/transactions/plan_tally.h"
+#include "node/transactions/plan/plan_tally.h"
 
 #include "node/commands/command.h"
 #include "node/core/call_tally.h"
 #include "node/resp/element.h"
-#include "node/transactions/batch.h"
+#include "node/transactions/batch/batch.h"
 
 static const struct command *command_of(const struct command_table *commands,
                                         const struct finished_plan *one)

@@ -3,8 +3,8 @@
  * counted from the final replies and not in the steps, because a command may be split over several
  * steps, or be replaced by other commands. Pure.
  */
-#ifndef TORC_NODE_TRANSACTIONS_PLAN_TALLY_H
-#define TORC_NODE_TRANSACTIONS_PLAN_TALLY_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_PLAN_TALLY_H
+#define TORC_NODE_TRANSACTIONS_PLAN_PLAN_TALLY_H
 
 #include "base/bytes.h"
 

@@ -1,10 +1,10 @@
-#include "node/transactions/probe.h"
+#include "node/transactions/plan/probe.h"
 
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #include <assert.h>
 

@@ -4,8 +4,8 @@
  * reads are *probes*, and must not raise keymiss. docs/internals/protocol.md, "Transactions over
  * slots", has the format.
  */
-#ifndef TORC_NODE_TRANSACTIONS_PROBE_H
-#define TORC_NODE_TRANSACTIONS_PROBE_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_PROBE_H
+#define TORC_NODE_TRANSACTIONS_PLAN_PROBE_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"
@@ -17,7 +17,7 @@ struct node;
 struct plan;
 
 /* True if keymiss events are enabled. A transaction then locks every slot exclusively, so that the
- * events can wait there for the decision (core/held_events.h), and its scripts do not read
+ * events can wait there for the decision (core/slots/held_events.h), and its scripts do not read
  * speculatively. */
 bool misses_have_events(const struct node *node);
 

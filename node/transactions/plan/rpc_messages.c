@@ -1,4 +1,4 @@
-#include "node/transactions/messages.h"
+#include "node/transactions/plan/rpc_messages.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -2,8 +2,8 @@
  * The encoding of the torc.txn.* commands, which the coordinator of a transaction sends to the
  * primaries of its slots. docs/internals/protocol.md, "Transactions over slots", is normative.
  */
-#ifndef TORC_NODE_TRANSACTIONS_MESSAGES_H
-#define TORC_NODE_TRANSACTIONS_MESSAGES_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_RPC_MESSAGES_H
+#define TORC_NODE_TRANSACTIONS_PLAN_RPC_MESSAGES_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

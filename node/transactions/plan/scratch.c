@@ -1,4 +1,4 @@
-#include "node/transactions/scratch.h"
+#include "node/transactions/plan/scratch.h"
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"

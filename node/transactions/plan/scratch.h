@@ -3,8 +3,8 @@
  * values fetched from several slots, or on no values at all, to learn the reply for missing keys.
  * The keyspace is empty between uses.
  */
-#ifndef TORC_NODE_TRANSACTIONS_SCRATCH_H
-#define TORC_NODE_TRANSACTIONS_SCRATCH_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_SCRATCH_H
+#define TORC_NODE_TRANSACTIONS_PLAN_SCRATCH_H
 
 #include "base/buf.h"
 #include "base/bytes.h"
@@ -25,8 +25,8 @@ enum scratch_result {
 /* Created at its first use. NULL without memory. */
 struct keyspace *scratch_keys(struct worker *worker, unsigned database);
 /* Executes the command and appends its reply. A blocking command replies at once, as after a
- * timeout. If `misses` is not NULL, it gets a message (commands/messages.h) for each missing key,
- * with the key as the payload. */
+ * timeout. If `misses` is not NULL, it gets a message (commands/held_messages.h) for each missing
+ * key, with the key as the payload. */
 enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
                                 struct transaction_clock *clock, const struct command *command,
                                 const struct bytes *argv, size_t argc, int protocol,

@@ -1,9 +1,9 @@
-#include "node/transactions/script_steps.h"
+#include "node/transactions/plan/script_steps.h"
 
 #include "base/limits.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/cross_script.h"
 #include "node/core/guesses.h"
 #include "node/core/slot.h"

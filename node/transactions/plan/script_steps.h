@@ -3,10 +3,10 @@
  * calls are collected into rounds. Each round is a nested plan, and the script is suspended while
  * that plan runs.
  */
-#ifndef TORC_NODE_TRANSACTIONS_SCRIPT_STEPS_H
-#define TORC_NODE_TRANSACTIONS_SCRIPT_STEPS_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_SCRIPT_STEPS_H
+#define TORC_NODE_TRANSACTIONS_PLAN_SCRIPT_STEPS_H
 
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 struct script_steps;
 

@@ -1,10 +1,10 @@
-#include "node/transactions/step_batch.h"
+#include "node/transactions/plan/step_batch.h"
 
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/command.h"
 #include "node/resp/number.h"
-#include "node/transactions/batch.h"
+#include "node/transactions/batch/batch.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -2,8 +2,8 @@
  * Builds the batches (batch.h) of a round's steps. They are short-lived and mostly tiny, so all of
  * a round's memory comes from one arena, and is freed at once. One thread at a time.
  */
-#ifndef TORC_NODE_TRANSACTIONS_STEP_BATCH_H
-#define TORC_NODE_TRANSACTIONS_STEP_BATCH_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_STEP_BATCH_H
+#define TORC_NODE_TRANSACTIONS_PLAN_STEP_BATCH_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -1,4 +1,4 @@
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #include "base/consume.h"
 #include "base/error.h"
@@ -6,7 +6,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/commands/messages.h"
+#include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
@@ -16,12 +16,12 @@
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
-#include "node/transactions/all_nodes.h"
-#include "node/transactions/batch.h"
-#include "node/transactions/combine.h"
-#include "node/transactions/combine_msetex.h"
-#include "node/transactions/plan_tally.h"
-#include "node/transactions/script_steps.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/plan/all_nodes.h"
+#include "node/transactions/plan/combine.h"
+#include "node/transactions/plan/combine_msetex.h"
+#include "node/transactions/plan/plan_tally.h"
+#include "node/transactions/plan/script_steps.h"
 
 #include <stdlib.h>
 #include <string.h>

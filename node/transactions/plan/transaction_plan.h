@@ -8,13 +8,13 @@
  *
  * A command on all nodes is a round of its own, with one step that has no slot: see all_nodes.h.
  */
-#ifndef TORC_NODE_TRANSACTIONS_PLAN_H
-#define TORC_NODE_TRANSACTIONS_PLAN_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_TRANSACTION_PLAN_H
+#define TORC_NODE_TRANSACTIONS_PLAN_TRANSACTION_PLAN_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "node/transactions/step_batch.h"
+#include "node/transactions/plan/step_batch.h"
 #include "ring/key_groups.h"
 
 #include <stdbool.h>
@@ -116,7 +116,7 @@ uint16_t plan_database(const struct plan *plan);
 struct buf *plan_reply(struct plan *plan);
 /* After PLAN_FAILED: if a slot has refused an EXEC, rewrites the error as Redis's EXECABORT. */
 void plan_explain_failure(struct plan *plan);
-/* The pub/sub messages to publish after the commit: see commands/messages.h. */
+/* The pub/sub messages to publish after the commit: see commands/held_messages.h. */
 struct buf *plan_messages(struct plan *plan);
 /* After the commit: adds the transaction's commands to the statistics. See core/call_tally.h. */
 void plan_commit_tally(struct plan *plan, struct worker *thread);

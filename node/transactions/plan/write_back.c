@@ -1,11 +1,11 @@
-#include "node/transactions/write_back.h"
+#include "node/transactions/plan/write_back.h"
 
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/number.h"
-#include "node/transactions/plan.h"
+#include "node/transactions/plan/transaction_plan.h"
 
 #define HEAD_ARGUMENTS 2 /* torc.writeback and the origin, before RESTORE or DEL */
 

@@ -4,8 +4,8 @@
  * slot's primary raises the keyspace event of that command. docs/internals/protocol.md,
  * "Transactions over slots", has the formats.
  */
-#ifndef TORC_NODE_TRANSACTIONS_WRITE_BACK_H
-#define TORC_NODE_TRANSACTIONS_WRITE_BACK_H
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_WRITE_BACK_H
+#define TORC_NODE_TRANSACTIONS_PLAN_WRITE_BACK_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -1,7 +1,7 @@
 """How many times each node holds a large value at once, and that saving copies changes no result.
 
 A node's copies are the growth of its peak resident size, divided by the value's size. `pytest -s` prints
-them. node/commands/copies.h and `man torc-node` state the figures.
+them. node/commands/describe/copies.h and `man torc-node` state the figures.
 """
 
 import concurrent.futures

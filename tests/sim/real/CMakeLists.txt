@@ -12,11 +12,11 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
                            DISK_RESERVE=32768u CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
-set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
+set_source_files_properties(${top}/node/transactions/commit/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
-set_source_files_properties(${top}/node/transactions/coordinator.c PROPERTIES
+set_source_files_properties(${top}/node/transactions/commit/coordinator.c PROPERTIES
                             COMPILE_DEFINITIONS HOME_ACTIVE_MAX=3) # so that transactions are parked
-set_source_files_properties(${top}/node/transactions/pop_queue.c PROPERTIES
+set_source_files_properties(${top}/node/transactions/blocking/pop_queue.c PROPERTIES
                             COMPILE_DEFINITIONS POPS_ADMITTED_MAX=2) # so that pops queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
                             PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history

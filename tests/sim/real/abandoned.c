@@ -3,7 +3,7 @@
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/requests/machine/advance.h"
-#include "node/transactions/only_reads.h"
+#include "node/transactions/batch/only_reads.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scenario.h"

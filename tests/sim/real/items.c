@@ -1,6 +1,6 @@
 #include "tests/sim/real/items.h"
 
-#include "node/commands/item_format.h"
+#include "node/commands/item/item_format.h"
 #include "node/core/node.h"
 #include "node/requests/commands/delayed_flush.h"
 #include "ring/slot.h"

@@ -5,7 +5,7 @@
 #include "node/persistence/files/load_eviction.h"
 #include "node/persistence/files/segment_room.h"
 #include "node/persistence/persistence.h"
-#include "node/replicas/publish.h"
+#include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
 #include "replication/copy_disk.h"
 #include "replication/disk/disk_room.h"

@@ -1,4 +1,4 @@
-#include "base/list.h"
+#include "base/linked_list.h"
 
 #include "base/prng.h"
 

@@ -1,6 +1,6 @@
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
-#include "node/core/client_label.h"
+#include "node/core/sessions/client_label.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -3,11 +3,11 @@
  * what the client must get. It runs with the input cut in two at every byte, and with rooms of
  * several sizes.
  */
-#include "node/commands/item_format.h"
-#include "node/memcached/codec.h"
+#include "node/commands/item/item_format.h"
 #include "node/memcached/counters.h"
+#include "node/memcached/memcached_codec.h"
 #include "node/resp/reply.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <check.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "tests/unit/commands/support/harness.h"
 
-#include "node/table/command_table.h"
+#include "node/command_table/command_table.h"
 
 #include <check.h>
 #include <ctype.h>

@@ -5,8 +5,8 @@
 #include "node/scripts/confinement.h"
 
 #include "base/prng.h"
+#include "node/command_table/command_table.h"
 #include "node/commands/command.h"
-#include "node/table/command_table.h"
 #include "tests/unit/scripts/support/fake_host.h"
 
 #include <stdlib.h>

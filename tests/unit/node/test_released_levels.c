@@ -3,7 +3,7 @@
  * If a test here fails after you have added a feature or a command, give it the next level. Change
  * these lists only to add a level that has been released.
  */
-#include "node/table/command_table.h"
+#include "node/command_table/command_table.h"
 #include "ring/feature_level.h"
 
 #include <check.h>

@@ -1,8 +1,8 @@
 /* What a row of the command table gets if it leaves properties out, and the secrets of the rows. */
+#include "node/command_table/command_table.h"
 #include "node/commands/categories.h"
 #include "node/commands/key_access.h"
-#include "node/core/shown_command.h"
-#include "node/table/command_table.h"
+#include "node/core/sessions/shown_command.h"
 
 #include <check.h>
 #include <string.h>

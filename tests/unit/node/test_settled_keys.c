@@ -1,10 +1,10 @@
 /* What listeners and subscribers hear of a transaction that a slot has voted for. After a failover
  * the node has only the prepared effects, which may be those of an earlier release. */
+#include "node/commands/held_messages.h"
 #include "node/commands/key_log.h"
-#include "node/commands/messages.h"
-#include "node/core/held_events.h"
-#include "node/core/listener.h"
-#include "node/transactions/slot_steps.h"
+#include "node/core/hooks/key_listener.h"
+#include "node/core/slots/held_events.h"
+#include "node/transactions/commit/slot_steps.h"
 #include "replication/copy_transaction.h"
 #include "tests/unit/node/support/fake_node.h"
 

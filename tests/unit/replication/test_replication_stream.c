@@ -1,6 +1,6 @@
 #include "base/error.h"
 #include "base/prng.h"
-#include "replication/stream.h"
+#include "replication/replication_stream.h"
 
 #include <check.h>
 #include <stdlib.h>

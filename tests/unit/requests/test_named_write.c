@@ -1,7 +1,7 @@
 /* A write with a name that another node asks for is made once, and answered the same each time:
  * asked of a node that is put together in memory, of which no thread runs. */
 #include "base/error.h"
-#include "base/list.h"
+#include "base/linked_list.h"
 #include "node/bus/link.h"
 #include "node/core/streams.h"
 #include "node/os/clock.h"

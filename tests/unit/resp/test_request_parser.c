@@ -1,6 +1,6 @@
 #include "base/buf.h"
 #include "base/limits.h"
-#include "node/resp/request.h"
+#include "node/resp/request_parser.h"
 
 #include <check.h>
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-#include "node/store/keys/marks.h"
+#include "node/store/keys/stamps.h"
 #include "tests/unit/store/evict_step.h"
 #include "tests/unit/store/support.h"
 

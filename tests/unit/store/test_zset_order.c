@@ -1,7 +1,7 @@
 /* The tree of a sorted set beside a plain array of the same entries. */
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/types/zset/order.h"
+#include "node/store/types/zset/zset_order.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

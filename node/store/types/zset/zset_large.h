@@ -11,8 +11,8 @@
 #define TORC_NODE_STORE_TYPES_ZSET_ZSET_LARGE_H
 
 #include "node/store/table/table.h"
-#include "node/store/types/zset/order.h"
 #include "node/store/types/zset/zset.h"
+#include "node/store/types/zset/zset_order.h"
 
 struct compaction;
 

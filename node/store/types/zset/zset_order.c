@@ -1,4 +1,4 @@
-#include "node/store/types/zset/order.h"
+#include "node/store/types/zset/zset_order.h"
 
 #include "base/error.h"
 #include "node/store/allocate.h"

@@ -14,8 +14,8 @@
  * Functions that change the tree find entries by rank, and compare nothing. Counted trees: Knuth,
  * The Art of Computer Programming 6.2.3.
  */
-#ifndef TORC_NODE_STORE_TYPES_ZSET_ORDER_H
-#define TORC_NODE_STORE_TYPES_ZSET_ORDER_H
+#ifndef TORC_NODE_STORE_TYPES_ZSET_ZSET_ORDER_H
+#define TORC_NODE_STORE_TYPES_ZSET_ZSET_ORDER_H
 
 #include "base/attributes.h"
 #include "node/store/freeing.h"

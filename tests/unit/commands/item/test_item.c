@@ -1,4 +1,4 @@
-#include "node/commands/item_format.h"
+#include "node/commands/item/item_format.h"
 #include "node/resp/reply.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/item.h"

@@ -1,14 +1,14 @@
 #include "harness.h"
 
+#include "node/command_table/command_table.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
-#include "node/core/listener.h"
+#include "node/core/hooks/key_listener.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
-#include "node/replicas/publish.h"
-#include "node/resp/request.h"
+#include "node/replicas/propagate.h"
+#include "node/resp/request_parser.h"
 #include "node/store/keys/databases.h"
-#include "node/table/command_table.h"
 #include "ring/slot.h"
 
 #include <check.h>

@@ -9,7 +9,7 @@
 #include "base/prng.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 #include "node/core/slot.h"
 
 struct node;

@@ -1,4 +1,4 @@
-#include "node/core/session.h"
+#include "node/core/sessions/session.h"
 
 #include <check.h>
 #include <string.h>

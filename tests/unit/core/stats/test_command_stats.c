@@ -1,8 +1,8 @@
-#include "node/core/command_stats.h"
+#include "node/core/stats/command_stats.h"
 
 #include "base/histogram.h"
 #include "base/prng.h"
-#include "node/core/worker_stats.h"
+#include "node/core/stats/worker_stats.h"
 
 #include <check.h>
 #include <stdio.h>

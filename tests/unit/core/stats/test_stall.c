@@ -1,4 +1,4 @@
-#include "node/core/stall.h"
+#include "node/core/stats/stall.h"
 
 #include <check.h>
 

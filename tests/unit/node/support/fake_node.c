@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/access/access.h"
+#include "node/command_table/command_table.h"
 #include "node/compression/compression.h"
 #include "node/control/slots/view_install.h"
 #include "node/core/script_cache.h"
@@ -11,10 +12,9 @@
 #include "node/requests/machine/request.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/script_flags.h"
-#include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
-#include "node/transactions/coordinator.h"
-#include "node/transactions/only_reads.h"
+#include "node/transactions/batch/only_reads.h"
+#include "node/transactions/commit/coordinator.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* What EXEC makes of a transaction reads back as it was queued; what is no batch is refused. */
 #include "base/error.h"
-#include "node/transactions/batch.h"
-#include "node/transactions/transaction.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/multi/transaction.h"
 
 #include <check.h>
 #include <stdlib.h>
