@@ -51,7 +51,7 @@
 #define CONNECTION_INPUT_MAX (1024u * 1024)
 #define STREAM_BACKLOG_SIZE_MAX (64u * 1024)
 #define CONTAINER_SIZE_MAX (4u * 1024 * 1024) /* what the tests of large ones need */
-#define ZSET_STEP_MARKS 5
+#define ZSET_STEP_TAGS 5
 #else
 #define REQUEST_BULK_SIZE_MAX (512u * 1024 * 1024) /* proto-max-bulk-len of Redis */
 /* The multibulk length limit of Redis 7. The size of a request bounds its arguments long before. */
@@ -89,7 +89,7 @@
 /* Bytes of a container's values with their sizes: its dump, which is a few bytes more, is one
  * argument of RESTORE and one operation of a refill. */
 #define CONTAINER_SIZE_MAX (REQUEST_BULK_SIZE_MAX - 1024u)
-#define ZSET_STEP_MARKS 0xffffffu /* see store/types/zset/zset_large.c: they fill three bytes */
+#define ZSET_STEP_TAGS 0xffffffu /* see store/types/zset/zset_large.c: they fill three bytes */
 #endif
 
 /* A node that has forwarded a blocking command sends it again after this time. The command's

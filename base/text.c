@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#define UTF8_MARK "\xef\xbb\xbf"
+#define UTF8_BOM "\xef\xbb\xbf"
 
 static bool begins_with(struct bytes text, const char *start)
 {
@@ -104,8 +104,8 @@ static size_t unify_lines(char *text, size_t size)
     for (size_t from = 0; from < size; from++) {
         const struct bytes rest = {text + from, size - from};
         const bool line_starts = from == 0 || (to > 0 && text[to - 1] == '\n');
-        if (line_starts && begins_with(rest, UTF8_MARK)) {
-            from += strlen(UTF8_MARK) - 1;
+        if (line_starts && begins_with(rest, UTF8_BOM)) {
+            from += strlen(UTF8_BOM) - 1;
         } else if (!begins_with(rest, "\r\n")) {
             text[to++] = text[from] == '\r' ? '\n' : text[from];
         }
@@ -205,7 +205,7 @@ const char *text_password_doubt(struct bytes password)
 {
     /* Text copied from a web page may have a no-break space, zero-width space or byte-order
      * mark. */
-    static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\x8b", UTF8_MARK};
+    static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\x8b", UTF8_BOM};
     static const char *const quotes[][2] = {{"\"", "\""},
                                             {"'", "'"},
                                             {"\xe2\x80\x9c", "\xe2\x80\x9d"},

@@ -451,7 +451,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     if (TORC_UNLIKELY(worker->transactions.due_pops != NULL)) {
         worker_begin(worker);
-        waits_go_on(worker);
+        cross_waits_go_on(worker);
     }
     if (worker->transactions.coordinators != NULL) {
         retry_held(worker); /* the next transaction then shares packets with the end of the last */

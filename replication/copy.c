@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-int standing_compare(const struct standing *a, const struct standing *b)
+int copy_position_compare(const struct copy_position *a, const struct copy_position *b)
 {
     if (a->complete != b->complete) {
         return a->complete ? 1 : -1;
@@ -500,16 +500,16 @@ bool copy_is_ready(const struct copy *copy)
 
 /* The old primary may have acted under this view, and made effects that reached no holder in time.
  * No client was told of them, but other copies may have them. So their sequence numbers are
- * skipped, because copies of equal standing must have equal data. */
+ * skipped, because copies of equal position must have equal data. */
 void copy_begin_joining(struct copy *copy, const struct copy_host *host)
 {
-    const struct standing ours = copy_standing(copy);
-    const struct standing acted = {true, copy->epoch, copy->acted};
-    if (copy->acted > 0 && standing_compare(&ours, &acted) < 0) {
+    const struct copy_position ours = copy_position(copy);
+    const struct copy_position acted = {true, copy->epoch, copy->acted};
+    if (copy->acted > 0 && copy_position_compare(&ours, &acted) < 0) {
         copy->effect_epoch = copy->epoch;
         copy->sequence = (copy->acted > copy->sequence ? copy->acted : copy->sequence) + 1;
         copy_restart_history(copy);
-        copy_log_standing(copy, host, OP_FLAG_KEEP);
+        copy_log_position(copy, host, OP_FLAG_KEEP);
     }
     copy->source = COPY_PEER_NONE;
     copy->stage = COPY_JOINING;
@@ -524,19 +524,19 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     if (!copy->holds && copy->restored_epoch == 0) {
         copy_forget_data(copy, host); /* our data is older than the data that was lost */
     }
-    struct standing ours = copy_standing(copy);
-    /* The source has stopped, so its standing is final. Whatever we and its other followers still
+    struct copy_position ours = copy_position(copy);
+    /* The source has stopped, so its position is final. Whatever we and its other followers still
      * lack is in flight already. */
-    const struct standing *source = &answers->source;
+    const struct copy_position *source = &answers->source;
     bool comes =
-        copy->attached && source->complete && standing_compare(&answers->best, source) <= 0;
-    bool lacks = standing_compare(&ours, source) < 0 ||
-                 (answers->least.complete && standing_compare(&answers->least, source) < 0);
+        copy->attached && source->complete && copy_position_compare(&answers->best, source) <= 0;
+    bool lacks = copy_position_compare(&ours, source) < 0 ||
+                 (answers->least.complete && copy_position_compare(&answers->least, source) < 0);
     if (answers->may_wait && comes && lacks) {
         return false;
     }
     copy->acted = answers->acted;
-    if (answers->best.complete && standing_compare(&ours, &answers->best) < 0) {
+    if (answers->best.complete && copy_position_compare(&ours, &answers->best) < 0) {
         copy->source = answers->best_peer;
         copy_detach(copy);
         copy->stage = COPY_FETCHING;
@@ -549,7 +549,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
         copy_forget_data(copy, host); /* no node has the slot, so it begins empty */
         copy->complete = true;
         copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
-        copy_log_standing(copy, host, 0);
+        copy_log_position(copy, host, 0);
     }
     copy_stop_receiving(copy, host);
     copy_detach(copy);

@@ -1,6 +1,6 @@
 /*
  * One node's copy of one slot, and the state machine that replicates it: primary-backup, after
- * PacificA (Lin et al. 2008). A copy has a role and a replication position (its *standing*). A
+ * PacificA (Lin et al. 2008). A copy has a role and a replication *position*. A
  * follower has a *source*, the node whose effects it applies. A primary has *members*, the replicas
  * to which it sends effects. Pure: data and streams are reached through callbacks (struct
  * copy_host). The caller holds the slot's lock.
@@ -45,8 +45,8 @@ struct replica_stream; /* the ordered stream towards one node; defined by the ca
 struct copy;
 struct effect_history;
 
-/* A copy's replication position. Copies of equal standing have equal data. */
-struct standing {
+/* A copy's replication position. Copies of equal position have equal data. */
+struct copy_position {
     bool complete;         /* the copy is whole */
     uint64_t effect_epoch; /* of the view under which the last effect was made; see thinning.h */
     uint64_t sequence;     /* of the last effect */
@@ -54,7 +54,7 @@ struct standing {
 /* < 0 if `a` is behind `b`, 0 if they are equal, > 0 if `a` is ahead. A complete copy is ahead of
  * every incomplete copy. Of two copies with the same effects, the one that was thinned more is
  * ahead, because it fits into both nodes. */
-int standing_compare(const struct standing *a, const struct standing *b);
+int copy_position_compare(const struct copy_position *a, const struct copy_position *b);
 
 enum copy_role {
     COPY_NONE, /* the slot is not on this node; old data stays until the new owners have it */
@@ -65,7 +65,7 @@ enum copy_role {
 /* The stages of a primary. */
 enum copy_stage {
     COPY_IDLE,
-    COPY_ASKING,   /* asks the others for their standings, and tells the old primary to stop */
+    COPY_ASKING,   /* asks the others for their positions, and tells the old primary to stop */
     COPY_FETCHING, /* another node's copy is ahead, and is being sent here */
     COPY_JOINING,  /* attaches the owners */
     COPY_SERVING,
@@ -344,9 +344,9 @@ static inline bool copy_knows_transactions(const struct copy *copy)
 {
     return copy->hold != NULL || copy->claims != NULL || copy->transactions != NULL;
 }
-static inline struct standing copy_standing(const struct copy *copy)
+static inline struct copy_position copy_position(const struct copy *copy)
 {
-    return (struct standing){copy->complete, copy->effect_epoch, copy->sequence};
+    return (struct copy_position){copy->complete, copy->effect_epoch, copy->sequence};
 }
 /* True if this node leads the slot and sends its keys to that peer. */
 bool copy_has_member(const struct copy *copy, uint16_t peer);
@@ -360,10 +360,11 @@ bool copy_yield(struct copy *copy);
 
 /* What the other nodes have answered about a slot. */
 struct copy_answers {
-    struct standing best;   /* the highest standing among the other copies that count */
-    uint16_t best_peer;     /* the peer that has it */
-    struct standing least;  /* the lowest among the copies that count and are complete */
-    struct standing source; /* of the peer that this copy follows; not `complete` = no answer */
+    struct copy_position best;  /* the highest position among the other copies that count */
+    uint16_t best_peer;         /* the peer that has it */
+    struct copy_position least; /* the lowest among the copies that count and are complete */
+    struct copy_position
+        source; /* of the peer that this copy follows; not `complete` = no answer */
     /* The highest sequence that the acting primary has reached under this view's epoch, at any
      * node; 0 = none. */
     uint64_t acted;

@@ -7,7 +7,7 @@
  *      sender                                   receiver
  *      OP_CATCH_UP: outline of the history ──►  is its last effect in there? If not: a refill
  *      the history, as missed effects ───────►  ignores the effects that it has, applies the rest
- *      OP_REFILL_END with OP_FLAG_KEEP ──────►  attaches, if it has reached the sender's standing
+ *      OP_REFILL_END with OP_FLAG_KEEP ──────►  attaches, if it has reached the sender's position
  *
  * The receiver decides from the state of its copy when the offer arrives. docs/internals/proof.md,
  * "Why a copy may catch up", explains why epoch and sequence suffice for that decision.

@@ -87,9 +87,9 @@ enum copy_verdict copy_receive_check(const struct copy *copy, const struct copy_
     if (op_decode_check(op->payload, &run, &theirs) != TORC_OK) {
         return COPY_BROKEN;
     }
-    struct standing standing = copy_standing(copy);
-    struct standing checked = {true, op->epoch, op->sequence};
-    int further = standing_compare(&standing, &checked);
+    struct copy_position position = copy_position(copy);
+    struct copy_position checked = {true, op->epoch, op->sequence};
+    int further = copy_position_compare(&position, &checked);
     if (copy->role != COPY_FOLLOWER || !copy->attached || copy->source != sender ||
         copy->generation != generation || further > 0) {
         return COPY_PASSED; /* if we are ahead, this is an old check, resent after a reconnect */

@@ -56,7 +56,7 @@ void copy_log(const struct copy *copy, const struct copy_host *host, struct op o
     }
 }
 
-void copy_log_standing(const struct copy *copy, const struct copy_host *host, uint8_t flags)
+void copy_log_position(const struct copy *copy, const struct copy_host *host, uint8_t flags)
 {
     copy_log(copy, host,
              (struct op){.kind = OP_REFILL_END,

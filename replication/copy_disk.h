@@ -28,7 +28,7 @@ bool copy_begin_load(struct copy *copy, const struct copy_host *host) TORC_MUST_
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op) TORC_MUST_USE;
 /* Empties a copy that is loading, so that its chain can be applied from the beginning. */
 void copy_restart_load(struct copy *copy, const struct copy_host *host);
-/* Notes in the standing of a copy that is loading that these keys were deleted from it. */
+/* Notes in the position of a copy that is loading that these keys were deleted from it. */
 void copy_note_thinned(struct copy *copy, struct thinning thinning);
 /* Ends the loading, if one is under way. With `is_whole` the copy is complete; without, empty. */
 void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whole);

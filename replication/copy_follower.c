@@ -208,7 +208,7 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
                                      const struct op *op, uint16_t sender, uint64_t generation)
 {
     copy_take_incoming(copy, host, op);
-    copy_log_standing(copy, host, 0);
+    copy_log_position(copy, host, 0);
     copy->receiving = false;
     copy->is_from_files = false;
     copy->complete = true;
@@ -220,9 +220,9 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
 static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host *host,
                                       const struct op *op, uint16_t sender, uint64_t generation)
 {
-    struct standing ours = copy_standing(copy);
-    struct standing theirs = {true, op->epoch, op->sequence};
-    if (standing_compare(&ours, &theirs) != 0) {
+    struct copy_position ours = copy_position(copy);
+    struct copy_position theirs = {true, op->epoch, op->sequence};
+    if (copy_position_compare(&ours, &theirs) != 0) {
         return COPY_SKIPPED;
     }
     if (copy->catching_up && host->caught_up != NULL) {

@@ -103,7 +103,7 @@ void copy_begin_joining(struct copy *copy, const struct copy_host *host);
 
 /* Adds the effect to the history, which the copy must have. */
 void copy_record(const struct copy *copy, const struct op *op);
-/* Empties the history. For a copy whose standing has changed by other means than an effect. */
+/* Empties the history. For a copy whose position has changed by other means than an effect. */
 void copy_restart_history(const struct copy *copy);
 void copy_end_history(struct copy *copy);
 /* Asks a member whether it can catch up. False: it needs a refill, and nothing was sent. */
@@ -184,7 +184,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
 /* Receives an operation between the beginning and the end of a refill. */
 enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_host *host,
                                         const struct op *op);
-/* Replaces the data with what the refill has brought. `end` carries the new standing. */
+/* Replaces the data with what the refill has brought. `end` carries the new position. */
 void copy_take_incoming(struct copy *copy, const struct copy_host *host, const struct op *end);
 
 /* Writes an effect to the disk's log. `made_here` is as for copy_sink. */
@@ -195,8 +195,8 @@ void copy_log_applied(const struct copy *copy, const struct copy_host *host, str
 /* Logs an operation that is not an effect. The copy_log functions do nothing unless `is_logged`. */
 void copy_log(const struct copy *copy, const struct copy_host *host, struct op op,
               bool is_checkpoint);
-/* Logs an OP_REFILL_END with the copy's standing. */
-void copy_log_standing(const struct copy *copy, const struct copy_host *host, uint8_t flags);
+/* Logs an OP_REFILL_END with the copy's position. */
+void copy_log_position(const struct copy *copy, const struct copy_host *host, uint8_t flags);
 /* Logs that the copy is about to be dropped. */
 void copy_log_gone(struct copy *copy, const struct copy_host *host);
 /* The part of copy_install that concerns the disk. 0 or TORC_ENOMEM. */

@@ -4,8 +4,8 @@
  * - When all nodes have answered the query, the new primary sends a stop to the acting primaries.
  *   An old primary acts only if it served the slot, has missed no view and is not demoted, the new
  *   primary is up, and all other owners are attached to the old primary.
- * - The new primary finds the best standing among the owners or, if no owner is up, among the
- *   holders. Standings are ordered by completeness, epoch and sequence. If the new primary is not a
+ * - The new primary finds the best position among the owners or, if no owner is up, among the
+ *   holders. Positions are ordered by completeness, epoch and sequence. If the new primary is not a
  *   holder, its own copy is obsolete.
  * - It waits up to a second for the old primary's effects in flight. If another copy is still
  *   ahead, it fetches that copy. If no copy is complete, the slot begins empty. If any answer shows
@@ -28,14 +28,14 @@
 /* How long to wait for the old primary's effects in flight, before fetching the slot instead. */
 #define CATCH_UP_MS 1000
 #define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
-#define STANDING_SIZE 17
+#define POSITION_SIZE 17
 
 enum request_kind { REQUEST_QUERY = 1, REQUEST_SEND = 2, REQUEST_STOP = 3 };
 enum send_status { SEND_DONE, SEND_LATER };
-enum standing_flag {
-    STANDING_COMPLETE = 1,
-    STANDING_ACTING = 2,
-    STANDING_RESTORED = 4 /* level 2 */
+enum position_flag {
+    POSITION_COMPLETE = 1,
+    POSITION_ACTING = 2,
+    POSITION_RESTORED = 4 /* level 2 */
 };
 
 struct ask {
@@ -48,7 +48,7 @@ struct ask {
     uint64_t refused_ms; /* when a request first failed under this view; 0 = never */
     size_t count;        /* slots in the REQUEST_SEND that is under way */
     uint16_t *slots;     /* their indexes in takeover->slots; owned */
-    struct buf answer;   /* to the query, or the stop: a standing for each of takeover->slots */
+    struct buf answer;   /* to the query, or the stop: a position for each of takeover->slots */
 };
 
 struct takeover {
@@ -313,10 +313,10 @@ uint64_t takeover_epoch(const struct takeover *takeover)
     return takeover->view == NULL ? 0 : takeover->view->epoch;
 }
 
-/* True if the node that sent these standings still serves the slot at that index. */
-static bool says_acting(const char *standings, size_t index)
+/* True if the node that sent these positions still serves the slot at that index. */
+static bool says_acting(const char *positions, size_t index)
 {
-    return ((uint8_t)standings[index * STANDING_SIZE] & STANDING_ACTING) != 0;
+    return ((uint8_t)positions[index * POSITION_SIZE] & POSITION_ACTING) != 0;
 }
 
 void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
@@ -329,7 +329,7 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
     ask->asked = false;
     ask->again_ms = now_ms + (may_await_files(takeover) ? FILES_AGAIN_MS : ASK_AGAIN_MS);
     if (ask->kind != REQUEST_SEND) {
-        if (answer.data != NULL && answer.size == takeover->slot_count * STANDING_SIZE) {
+        if (answer.data != NULL && answer.size == takeover->slot_count * POSITION_SIZE) {
             buf_reset(&ask->answer, SIZE_MAX);
             buf_append(&ask->answer, answer.data, answer.size);
             ask->acting = false;
@@ -365,52 +365,52 @@ bool takeover_waits_for(const struct takeover *takeover, uint16_t peer)
 
 /* ---- resolving ---- */
 
-static struct standing standing_at(const struct ask *ask, size_t index)
+static struct copy_position position_at(const struct ask *ask, size_t index)
 {
     struct reader reader;
     reader_init(&reader,
-                (struct bytes){buf_head(&ask->answer) + index * STANDING_SIZE, STANDING_SIZE});
-    struct standing standing = {.complete = (read_u8(&reader) & STANDING_COMPLETE) != 0};
-    standing.effect_epoch = read_u64(&reader);
-    standing.sequence = read_u64(&reader);
-    return standing;
+                (struct bytes){buf_head(&ask->answer) + index * POSITION_SIZE, POSITION_SIZE});
+    struct copy_position position = {.complete = (read_u8(&reader) & POSITION_COMPLETE) != 0};
+    position.effect_epoch = read_u64(&reader);
+    position.sequence = read_u64(&reader);
+    return position;
 }
 
 /* What a peer has answered about one slot; false = it was not asked. */
 static bool answer_of_peer(const struct takeover *takeover, uint16_t peer, size_t index,
-                           struct standing *out)
+                           struct copy_position *out)
 {
     const struct ask *ask = peer < takeover->ask_count ? takeover->asks[peer] : NULL;
     if (ask == NULL || buf_size(&ask->answer) == 0) {
         return false;
     }
-    *out = standing_at(ask, index);
+    *out = position_at(ask, index);
     return true;
 }
 
 /* Like answer_of_peer, for an index into view->nodes. */
 static bool answer_of(const struct takeover *takeover, uint16_t node, size_t index,
-                      struct standing *out)
+                      struct copy_position *out)
 {
     return answer_of_peer(takeover, takeover->peers[node], index, out);
 }
 
-/* Collects the standings of the slot's holders, whose copies count. */
+/* Collects the positions of the slot's holders, whose copies count. */
 static void collect_answers(const struct takeover *takeover, size_t index,
                             const uint16_t holders[COPIES_MAX], size_t count,
                             struct copy_answers *out)
 {
     for (size_t i = 0; i < count; i++) {
-        struct standing theirs;
+        struct copy_position theirs;
         if (!answer_of(takeover, holders[i], index, &theirs)) {
             continue;
         }
-        if (standing_compare(&theirs, &out->best) > 0) {
+        if (copy_position_compare(&theirs, &out->best) > 0) {
             out->best = theirs;
             out->best_peer = takeover->peers[holders[i]];
         }
         if (theirs.complete &&
-            (!out->least.complete || standing_compare(&theirs, &out->least) < 0)) {
+            (!out->least.complete || copy_position_compare(&theirs, &out->least) < 0)) {
             out->least = theirs;
         }
     }
@@ -421,11 +421,11 @@ static void collect_restored(const struct takeover *takeover, size_t index,
                              struct copy_answers *out)
 {
     for (size_t peer = 0; peer < takeover->ask_count && may_await_files(takeover); peer++) {
-        struct standing theirs;
+        struct copy_position theirs;
         if (answer_of_peer(takeover, (uint16_t)peer, index, &theirs) &&
-            (buf_head(&takeover->asks[peer]->answer)[index * STANDING_SIZE] & STANDING_RESTORED) !=
+            (buf_head(&takeover->asks[peer]->answer)[index * POSITION_SIZE] & POSITION_RESTORED) !=
                 0 &&
-            standing_compare(&theirs, &out->best) > 0) {
+            copy_position_compare(&theirs, &out->best) > 0) {
             out->best = theirs;
             out->best_peer = (uint16_t)peer;
         }
@@ -437,7 +437,7 @@ static uint64_t find_acted(const struct takeover *takeover, size_t index)
 {
     uint64_t acted = 0;
     for (size_t peer = 0; peer < takeover->ask_count; peer++) {
-        struct standing theirs;
+        struct copy_position theirs;
         if (answer_of_peer(takeover, (uint16_t)peer, index, &theirs) &&
             theirs.effect_epoch == takeover->view->epoch && theirs.sequence > acted) {
             acted = theirs.sequence;
@@ -448,12 +448,12 @@ static uint64_t find_acted(const struct takeover *takeover, size_t index)
 
 /* Marks the holders that are behind the source, so that they are queried again. */
 static void ask_again(struct takeover *takeover, size_t index, const uint16_t holders[COPIES_MAX],
-                      size_t count, const struct standing *source)
+                      size_t count, const struct copy_position *source)
 {
     for (size_t i = 0; i < count; i++) {
-        struct standing theirs;
+        struct copy_position theirs;
         if (answer_of(takeover, holders[i], index, &theirs) &&
-            standing_compare(&theirs, source) < 0) {
+            copy_position_compare(&theirs, source) < 0) {
             takeover->asks[takeover->peers[holders[i]]]->behind = true;
         }
     }
@@ -475,14 +475,14 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     }
     (void)answer_of_peer(takeover, copy->source, index, &answers.source);
     bool resolved = copy_resolve(copy, host->copies, &answers);
-    struct standing ours = copy_standing(copy);
+    struct copy_position ours = copy_position(copy);
     if (resolved && copy->stage == COPY_FETCHING) {
-        ours = answers.best; /* our standing after the fetch */
+        ours = answers.best; /* our position after the fetch */
     }
     for (size_t i = 0; i < count && resolved; i++) {
-        struct standing theirs;
+        struct copy_position theirs;
         if (answer_of(takeover, holders[i], index, &theirs) &&
-            standing_compare(&theirs, &ours) == 0) {
+            copy_position_compare(&theirs, &ours) == 0) {
             copy_note_equal(copy, takeover->peers[holders[i]]);
         }
     }
@@ -584,19 +584,19 @@ static void write_busy(struct buf *out, enum request_kind kind)
         write_u8(out, SEND_LATER);
         return;
     }
-    write_u8(out, STANDING_ACTING);
+    write_u8(out, POSITION_ACTING);
     write_u64(out, 0);
     write_u64(out, 0);
 }
 
-static void write_standing(struct buf *out, const struct copy *copy, bool acting)
+static void write_position(struct buf *out, const struct copy *copy, bool acting)
 {
-    const struct standing standing = copy_standing(copy);
-    write_u8(out, (uint8_t)((standing.complete ? STANDING_COMPLETE : 0) |
-                            (acting ? STANDING_ACTING : 0) |
-                            (copy->restored_epoch != 0 ? STANDING_RESTORED : 0)));
-    write_u64(out, standing.effect_epoch);
-    write_u64(out, standing.sequence);
+    const struct copy_position position = copy_position(copy);
+    write_u8(out, (uint8_t)((position.complete ? POSITION_COMPLETE : 0) |
+                            (acting ? POSITION_ACTING : 0) |
+                            (copy->restored_epoch != 0 ? POSITION_RESTORED : 0)));
+    write_u64(out, position.effect_epoch);
+    write_u64(out, position.sequence);
 }
 
 static void stop(const struct takeover_host *host, struct copy *copy)
@@ -643,7 +643,7 @@ int takeover_serve(const struct takeover_host *host, uint16_t asker, uint64_t ow
             if (stops && !host->break_go_on) {
                 stop(host, copy);
             }
-            write_standing(answer, copy, copy->acting && !stops);
+            write_position(answer, copy, copy->acting && !stops);
         }
         host->unlock(host->context, slot);
     }

@@ -1,7 +1,7 @@
 /*
  * Failover and handover: how a node takes over the slots of which a view makes it the primary. It
  * queries every other node that is up. Each answer confirms that the node has installed the same
- * view, and gives the standings of its copies and the slots that it still serves as *acting*
+ * view, and gives the positions of its copies and the slots that it still serves as *acting*
  * primary. When all have answered, the new primary tells the acting primaries to stop. If another
  * copy is ahead of its own, it fetches that copy. Then it attaches the owners (copy_step), and
  * serves the slot.

@@ -3,8 +3,8 @@
  * by a rule that is the same at every node. Each key has a *rank*, which follows from its name, and
  * the keys of the lowest ranks go. No effect says so, because the slot has no primary yet. Pure.
  *
- * Copies of equal standing must have equal data. So a thinned copy notes the rule in the epoch of
- * its last effect, whose upper bits no view uses. The note goes wherever the standing goes: into
+ * Copies of equal position must have equal data. So a thinned copy notes the rule in the epoch of
+ * its last effect, whose upper bits no view uses. The note goes wherever the position goes: into
  * takeovers, refills and files. The slot's next effect replaces it.
  *
  *      any 14 | expiring 14 | epoch 36

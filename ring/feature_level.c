@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LEVEL_MARK "+level."
+#define LEVEL_PREFIX "+level."
 
 bool feature_level_is_valid(int64_t number)
 {
@@ -15,18 +15,18 @@ void feature_level_write(char *out, size_t size, const char *version, uint16_t l
     if (level == 0) {
         (void)snprintf(out, size, "%s", version);
     } else {
-        (void)snprintf(out, size, "%s" LEVEL_MARK "%u", version, level);
+        (void)snprintf(out, size, "%s" LEVEL_PREFIX "%u", version, level);
     }
 }
 
 uint16_t feature_level_read(const char *software)
 {
-    const char *at = strchr(software, LEVEL_MARK[0]);
-    if (at == NULL || strncmp(at, LEVEL_MARK, strlen(LEVEL_MARK)) != 0) {
+    const char *at = strchr(software, LEVEL_PREFIX[0]);
+    if (at == NULL || strncmp(at, LEVEL_PREFIX, strlen(LEVEL_PREFIX)) != 0) {
         return 0;
     }
     uint32_t level = 0;
-    for (at += strlen(LEVEL_MARK); *at >= '0' && *at <= '9'; at++) {
+    for (at += strlen(LEVEL_PREFIX); *at >= '0' && *at <= '9'; at++) {
         level = 10 * level + (uint32_t)(*at - '0');
         if (level > UINT16_MAX) {
             return 0;

@@ -97,7 +97,7 @@ enum feature {
     FEATURE_COMPRESSION,   /* --compress auto: all replicas can hold what their primary holds */
     FEATURE_PACKED_KEYS,   /* OP_REFILL_KEYS, and version 2 of the data files */
     FEATURE_EXPORT_PACE,   /* the reply to torc.export.read says how soon to read again */
-    FEATURE_THINNING,      /* a standing says which keys a load has evicted */
+    FEATURE_THINNING,      /* a position says which keys a load has evicted */
     FEATURE_EXPORT_SURVEY, /* torc.export.survey: an export has the lowest possible RDB version */
     FEATURE_DELAYED_FLUSH, /* a setting of the cluster says when to flush a database */
     FEATURE_NODE_STEPS,    /* one request has a transaction's steps, or commit, for several slots */

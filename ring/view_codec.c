@@ -28,7 +28,7 @@
 
 /* Readers of level 0 know nothing of levels. What they get of a view of a higher one has this id
  * among the removed nodes, where it does no harm, so that later readers know what it is. */
-static const struct node_id outline_mark = {"torc outline of view"};
+static const struct node_id outline_id = {"torc outline of view"};
 
 static bool has_left_out(const struct view *view)
 {
@@ -47,7 +47,7 @@ static void write_removed(const struct view *view, bool outline, struct buf *out
         buf_append(out, view->removed[i].bytes, NODE_ID_SIZE);
     }
     if (outline) {
-        buf_append(out, outline_mark.bytes, NODE_ID_SIZE);
+        buf_append(out, outline_id.bytes, NODE_ID_SIZE);
     }
 }
 
@@ -234,7 +234,7 @@ static int read_removed(struct reader *reader, struct view *view)
         if (reader->failed || view_was_removed(view, &id)) {
             return TORC_ECORRUPT;
         }
-        if (i + 1 == count && node_id_equal(&id, &outline_mark)) {
+        if (i + 1 == count && node_id_equal(&id, &outline_id)) {
             view->outline = true;
             break;
         }

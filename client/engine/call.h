@@ -39,11 +39,11 @@ enum call_place {
 };
 
 /* An entry in the table of unanswered reads: see read_order.h. */
-struct read_mark {
-    struct read_mark *next, *previous;
+struct read_ticket {
+    struct read_ticket *next, *previous;
     uint64_t token;
 };
-#define READ_MARKS 2 /* a read has one mark for its key, and one for its slot */
+#define READ_TICKETS 2 /* a read has one ticket for its key, and one for its slot */
 
 /* Called with the lock held when the call is completed; for calls that the engine itself makes. */
 typedef void call_on_complete(struct torc *handle, struct call *call);
@@ -75,11 +75,11 @@ struct call {
     bool named;          /* it is sent with a request ID: see named_writes.h */
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
-    bool admitted;       /* read_order.h has let it through; a read has marks now */
+    bool admitted;       /* read_order.h has let it through; a read has tickets now */
     bool keys_moved;     /* to another slot, after it was routed: see group_order.h */
     bool misrouted;      /* a node has said that the keys are not in route.slot */
     uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
-    struct read_mark marks[READ_MARKS];
+    struct read_ticket tickets[READ_TICKETS];
 
     /* The request ID (*name*) travels in a prefix, which is sent in place of the request's first
      * `prefix_replaces` bytes. */

@@ -39,11 +39,11 @@ static size_t bucket_of(uint64_t token)
 
 static bool is_marked(const struct read_order *order, uint64_t token)
 {
-    const struct read_mark *mark = order->marks[bucket_of(token)];
-    while (mark != NULL && mark->token != token) {
-        mark = mark->next;
+    const struct read_ticket *ticket = order->tickets[bucket_of(token)];
+    while (ticket != NULL && ticket->token != token) {
+        ticket = ticket->next;
     }
-    return mark != NULL;
+    return ticket != NULL;
 }
 
 static bool must_wait(const struct read_order *order, const struct call *call)
@@ -60,10 +60,10 @@ static void admit(struct read_order *order, struct call *call)
 {
     const uint64_t key = call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS;
     call->admitted = true;
-    for (size_t i = 0; call->route.readonly && i < READ_MARKS; i++) {
-        struct read_mark *mark = &call->marks[i];
-        mark->token = token_of(call, i == 0 ? key : ANY_KEY);
-        LIST_APPEND(order->marks[bucket_of(mark->token)], mark, next, previous);
+    for (size_t i = 0; call->route.readonly && i < READ_TICKETS; i++) {
+        struct read_ticket *ticket = &call->tickets[i];
+        ticket->token = token_of(call, i == 0 ? key : ANY_KEY);
+        LIST_APPEND(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
     }
 }
 
@@ -135,9 +135,9 @@ void read_order_completed(struct torc *handle, struct call *call)
     if (!call->admitted || !call->route.readonly) {
         return;
     }
-    for (size_t i = 0; i < READ_MARKS; i++) {
-        struct read_mark *mark = &call->marks[i];
-        LIST_REMOVE(order->marks[bucket_of(mark->token)], mark, next, previous);
+    for (size_t i = 0; i < READ_TICKETS; i++) {
+        struct read_ticket *ticket = &call->tickets[i];
+        LIST_REMOVE(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
     }
     /* Only marks the queue as due. Dispatching now could overtake earlier calls of a broken
      * connection that have not been retried yet. */

@@ -19,9 +19,9 @@ struct wait_queue;
 #define READ_ORDER_BUCKETS 1024
 
 struct read_order {
-    struct read_mark *marks[READ_ORDER_BUCKETS];   /* hash table of unanswered reads */
-    struct wait_queue *queues[READ_ORDER_BUCKETS]; /* owned; hash table; no queue is empty */
-    struct wait_queue *due;                        /* queues whose first call may be ready */
+    struct read_ticket *tickets[READ_ORDER_BUCKETS]; /* hash table of unanswered reads */
+    struct wait_queue *queues[READ_ORDER_BUCKETS];   /* owned; hash table; no queue is empty */
+    struct wait_queue *due;                          /* queues whose first call may be ready */
 };
 
 /* For a call whose route is known. True if the call was queued here, or has failed for lack of

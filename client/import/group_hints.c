@@ -9,7 +9,7 @@
 
 struct program {
     const char *name;
-    const char *mark; /* a key with this prefix shows that the program is in use */
+    const char *signature; /* a key with this prefix shows that the program is in use */
     const char *prefixes[PROGRAM_PREFIXES_MAX];
 };
 
@@ -98,8 +98,8 @@ void group_hints_add(struct group_hints *hints, const struct key_groups *groups,
         return;
     }
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++) {
-        if (name.data[0] == programs[i].mark[0] &&
-            bytes_begin_with(name, bytes_of(programs[i].mark))) {
+        if (name.data[0] == programs[i].signature[0] &&
+            bytes_begin_with(name, bytes_of(programs[i].signature))) {
             add_program(hints, groups, &programs[i], name);
             return;
         }

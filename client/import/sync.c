@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #define LINE_SIZE 256
-#define MARK_SIZE 40 /* delimits a snapshot whose length is not known beforehand */
+#define DELIMITER_SIZE 40 /* delimits a snapshot whose length is not known beforehand */
 #define ACKNOWLEDGE_MS 100
 
 struct sync {
@@ -117,28 +117,29 @@ static int write_to_file(struct sync *sync, int fd, size_t size, uint64_t *total
     return result;
 }
 
-/* `head` is "$length" or "$EOF:mark". After a marked snapshot, the source sends nothing until it
- * gets an acknowledgement, so the mark is the end of the input. */
+/* `head` is "$length" or "$EOF:delimiter". After a delimited snapshot, the source sends nothing
+ * until it gets an acknowledgement, so the delimiter is the end of the input. */
 static int receive_snapshot(struct sync *sync, const char *head)
 {
     struct sync_state *state = &sync->state;
-    const bool marked = begins(head, "$EOF:") && strlen(head) == strlen("$EOF:") + MARK_SIZE;
-    const uint64_t length = marked ? 0 : strtoull(head + 1, NULL, 10);
+    const bool delimited =
+        begins(head, "$EOF:") && strlen(head) == strlen("$EOF:") + DELIMITER_SIZE;
+    const uint64_t length = delimited ? 0 : strtoull(head + 1, NULL, 10);
     int result = TORC_OK;
-    if (head[0] != '$' || (!marked && length == 0)) {
+    if (head[0] != '$' || (!delimited && length == 0)) {
         return job_fail(&sync->job, TORC_EPROTOCOL, "%s sends no snapshot, but: %s",
                         sync->link.name, head);
     }
     while (result == TORC_OK) {
         const size_t have = buf_size(&sync->in);
         const uint64_t left = length - state->snapshot_size;
-        const size_t size = marked ? (have > MARK_SIZE ? have - MARK_SIZE : 0)
-                                   : (have < left ? have : (size_t)left);
+        const size_t size = delimited ? (have > DELIMITER_SIZE ? have - DELIMITER_SIZE : 0)
+                                      : (have < left ? have : (size_t)left);
         result = write_to_file(sync, sync->options.snapshot_fd, size, &state->snapshot_size);
-        if (marked ? have >= MARK_SIZE && result == TORC_OK &&
-                         memcmp(buf_head(&sync->in), head + strlen("$EOF:"), MARK_SIZE) == 0
-                   : state->snapshot_size == length) {
-            buf_consume(&sync->in, marked ? MARK_SIZE : 0);
+        if (delimited ? have >= DELIMITER_SIZE && result == TORC_OK &&
+                            memcmp(buf_head(&sync->in), head + strlen("$EOF:"), DELIMITER_SIZE) == 0
+                      : state->snapshot_size == length) {
+            buf_consume(&sync->in, delimited ? DELIMITER_SIZE : 0);
             state->snapshot_whole = true;
             break;
         }

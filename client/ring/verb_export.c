@@ -21,7 +21,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end mark, or an error */
+#define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end delimiter, or an error */
 #define WRITE_SIZE (256u * 1024)
 #define BEGINNING_SIZE 128 /* has the header, and the properties before the first definition */
 #define CHECKSUM_SIZE 8
@@ -33,7 +33,7 @@ struct download {
     struct job *job;
     struct link link;
     struct buf in; /* received, and not yet written */
-    char mark[RDB_SYNC_MARK_SIZE];
+    char delimiter[RDB_SYNC_DELIMITER_SIZE];
     struct new_file file;
     uint64_t crc;               /* of the bytes written so far */
     struct rdb_modules modules; /* in these bytes */
@@ -83,7 +83,7 @@ static int receive_more(struct download *download)
     return buf_size(&download->in) > before ? job_check(download->job) : link_wait(&download->link);
 }
 
-/* Sends SYNC, and reads the line with the end mark that precedes the file. */
+/* Sends SYNC, and reads the line with the end delimiter that precedes the file. */
 static int begin(struct download *download)
 {
     struct link *link = &download->link;
@@ -115,11 +115,11 @@ static int begin(struct download *download)
         return job_fail(download->job, TORC_EREPLY, "%s refuses SYNC: %.*s", link->name,
                         (int)size - 1, buf_head(in) + 1);
     }
-    if (size != prefix + RDB_SYNC_MARK_SIZE ||
+    if (size != prefix + RDB_SYNC_DELIMITER_SIZE ||
         memcmp(buf_head(in), RDB_SYNC_BEGINNING, prefix) != 0) {
         return job_fail(download->job, TORC_EPROTOCOL, "%s sends no RDB file", link->name);
     }
-    memcpy(download->mark, buf_head(in) + prefix, RDB_SYNC_MARK_SIZE);
+    memcpy(download->delimiter, buf_head(in) + prefix, RDB_SYNC_DELIMITER_SIZE);
     buf_consume(in, size + 2);
     return TORC_OK;
 }
@@ -127,8 +127,9 @@ static int begin(struct download *download)
 static bool has_ended(const struct download *download)
 {
     const struct buf *in = &download->in;
-    return buf_size(in) >= CHECKSUM_SIZE + RDB_SYNC_MARK_SIZE &&
-           memcmp(buf_tail(in) - RDB_SYNC_MARK_SIZE, download->mark, RDB_SYNC_MARK_SIZE) == 0;
+    return buf_size(in) >= CHECKSUM_SIZE + RDB_SYNC_DELIMITER_SIZE &&
+           memcmp(buf_tail(in) - RDB_SYNC_DELIMITER_SIZE, download->delimiter,
+                  RDB_SYNC_DELIMITER_SIZE) == 0;
 }
 
 /* The connection closed before the end of the file. The node's last line may say why. */
@@ -159,7 +160,8 @@ static int receive_file(struct download *download)
         explain_end(download);
     }
     if (result == TORC_OK) {
-        const struct bytes tail = {buf_head(in), buf_size(in) - RDB_SYNC_MARK_SIZE - CHECKSUM_SIZE};
+        const struct bytes tail = {buf_head(in),
+                                   buf_size(in) - RDB_SYNC_DELIMITER_SIZE - CHECKSUM_SIZE};
         download->lost_flags = rdb_read_lost_flags(tail);
         result = write_some(download, tail.size);
     }

@@ -17,21 +17,21 @@ struct bytes script_access_caller(const struct session *session)
 struct bytes script_access_write_caller(char out[SCRIPT_CALLER_SIZE_MAX], struct bytes name,
                                         const struct session *session)
 {
-    const struct bytes mark = bytes_of(session->is_replica ? SCRIPT_CALLER_REPLICA_MARK : "");
+    const struct bytes suffix = bytes_of(session->is_replica ? SCRIPT_CALLER_REPLICA_SUFFIX : "");
     assert(name.size <= USER_NAME_SIZE_MAX);
     memcpy(out, name.data, name.size);
-    memcpy(out + name.size, mark.data, mark.size);
-    return (struct bytes){out, name.size + mark.size};
+    memcpy(out + name.size, suffix.data, suffix.size);
+    return (struct bytes){out, name.size + suffix.size};
 }
 
-bool script_access_take_replica_mark(struct bytes *caller)
+bool script_access_take_replica_suffix(struct bytes *caller)
 {
-    const struct bytes mark = BYTES_LITERAL(SCRIPT_CALLER_REPLICA_MARK);
-    if (caller->size < mark.size ||
-        memcmp(caller->data + caller->size - mark.size, mark.data, mark.size) != 0) {
+    const struct bytes suffix = BYTES_LITERAL(SCRIPT_CALLER_REPLICA_SUFFIX);
+    if (caller->size < suffix.size ||
+        memcmp(caller->data + caller->size - suffix.size, suffix.data, suffix.size) != 0) {
         return false;
     }
-    caller->size -= mark.size;
+    caller->size -= suffix.size;
     return true;
 }
 

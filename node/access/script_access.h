@@ -26,14 +26,14 @@ struct bytes script_access_caller(const struct session *session);
 
 /* A request that carries a script also says in the caller whether the client uses the replica port:
  * this text then follows the user's name, which has no blank. */
-#define SCRIPT_CALLER_REPLICA_MARK " replica"
-#define SCRIPT_CALLER_SIZE_MAX (USER_NAME_SIZE_MAX + sizeof(SCRIPT_CALLER_REPLICA_MARK) - 1)
+#define SCRIPT_CALLER_REPLICA_SUFFIX " replica"
+#define SCRIPT_CALLER_SIZE_MAX (USER_NAME_SIZE_MAX + sizeof(SCRIPT_CALLER_REPLICA_SUFFIX) - 1)
 
 /* Writes the caller for such a request into `out`, and returns it. */
 struct bytes script_access_write_caller(char out[SCRIPT_CALLER_SIZE_MAX], struct bytes name,
                                         const struct session *session);
-/* Removes the mark from a caller. True if the caller had the mark. */
-bool script_access_take_replica_mark(struct bytes *caller);
+/* Removes the suffix from a caller. True if the caller had the suffix. */
+bool script_access_take_replica_suffix(struct bytes *caller);
 
 /* False: there is no such user any more, and an error was replied. */
 bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,

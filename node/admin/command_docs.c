@@ -257,16 +257,16 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
 
 #define REPLY_MIB_MAX 2u /* several times the whole table */
 
-/* Counts the reply from `mark` on. False: the meter has stopped the call. */
-static bool spend_reply(struct call *call, size_t mark)
+/* Counts the reply from `savepoint` on. False: the meter has stopped the call. */
+static bool spend_reply(struct call *call, size_t savepoint)
 {
-    return meter_spend(call_meter(call), (reply_mark(call) - mark) / METER_STEP_BYTES);
+    return meter_spend(call_meter(call), (reply_savepoint(call) - savepoint) / METER_STEP_BYTES);
 }
 
 /* A short name asks for kilobytes, and may be repeated. False: the reply is an error instead. */
 static bool reply_size_ok(struct call *call, size_t start)
 {
-    if (reply_mark(call) - start <= REPLY_MIB_MAX << 20) {
+    if (reply_savepoint(call) - start <= REPLY_MIB_MAX << 20) {
         return true;
     }
     reply_undo(call, start);
@@ -278,14 +278,14 @@ static bool reply_size_ok(struct call *call, size_t start)
 void command_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     reply_array(call->reply, count_shown(call));
     for (size_t i = 0; i < command_table_count(table); i++) {
         if (!is_hidden(call, command_table_at(table, i))) {
             reply_command(call->reply, command_table_at(table, i));
         }
     }
-    (void)spend_reply(call, mark);
+    (void)spend_reply(call, savepoint);
 }
 
 void command_count_command(struct call *call)
@@ -299,13 +299,13 @@ void command_info_command(struct call *call)
         command_command(call);
         return;
     }
-    const size_t start = reply_mark(call);
+    const size_t start = reply_savepoint(call);
     reply_array(call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *command = find_shown(call, call->argv[i]);
-        const size_t mark = reply_mark(call);
+        const size_t savepoint = reply_savepoint(call);
         command == NULL ? reply_null_array(call->reply) : reply_command(call->reply, command);
-        if (!spend_reply(call, mark) || !reply_size_ok(call, start)) {
+        if (!spend_reply(call, savepoint) || !reply_size_ok(call, start)) {
             return;
         }
     }
@@ -342,29 +342,29 @@ void command_docs_command(struct call *call)
 {
     const struct command_table *table = table_of(call);
     if (call->argc == 2) {
-        const size_t mark = reply_mark(call);
+        const size_t savepoint = reply_savepoint(call);
         reply_map(call->reply, count_shown(call));
         for (size_t i = 0; i < command_table_count(table); i++) {
             if (!is_hidden(call, command_table_at(table, i))) {
                 reply_docs(call->reply, command_table_at(table, i));
             }
         }
-        (void)spend_reply(call, mark);
+        (void)spend_reply(call, savepoint);
         return;
     }
     size_t known = 0;
     for (size_t i = 2; i < call->argc; i++) {
         known += find_shown(call, call->argv[i]) != NULL ? 1 : 0;
     }
-    const size_t start = reply_mark(call);
+    const size_t start = reply_savepoint(call);
     reply_map(call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
         const struct command *command = find_shown(call, call->argv[i]);
-        const size_t mark = reply_mark(call);
+        const size_t savepoint = reply_savepoint(call);
         if (command != NULL) {
             reply_docs(call->reply, command);
         }
-        if (!spend_reply(call, mark) || !reply_size_ok(call, start)) {
+        if (!spend_reply(call, savepoint) || !reply_size_ok(call, start)) {
             return;
         }
     }
@@ -421,8 +421,8 @@ void command_list_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    const size_t mark = reply_mark(call);
-    reply_array_before(call, mark, list_names(call, filter, value));
+    const size_t savepoint = reply_savepoint(call);
+    reply_array_before(call, savepoint, list_names(call, filter, value));
 }
 
 /* False if the command has a numkeys argument whose value is impossible. */

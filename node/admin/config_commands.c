@@ -44,11 +44,11 @@ static void collect(void *context, const char *name, const char *value)
 void config_get_command(struct call *call)
 {
     struct collection collection = {.call = call};
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     config_get(&worker_node(call->worker)->config, BYTES_LITERAL("*"), collect, &collection);
-    const size_t end = reply_mark(call);
+    const size_t end = reply_savepoint(call);
     reply_map(call->reply, collection.count);
-    reply_header_before(call, mark, end);
+    reply_header_before(call, savepoint, end);
 }
 
 static bool named_before(const struct call *call, size_t index)

@@ -385,7 +385,7 @@ static void log_refusal(const struct link *link, struct bytes why)
 static bool lacks_room(struct link *link, struct ledger_waiter *waiter, size_t size,
                        void (*resume)(void *context))
 {
-    if (link->trunks->accept == NULL || ledger_mark(link->node, MARK_LIMIT) == 0) {
+    if (link->trunks->accept == NULL || ledger_watermark(link->node, WATERMARK_LIMIT) == 0) {
         ledger_stop_waiting(waiter);
         return false;
     }

@@ -84,13 +84,13 @@ static __attribute__((noinline)) bool reply_any_string(struct call *call,
                                                        const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     const struct bytes text = object_string(object, scratch);
     const bool has_replied = !call_defer_copy(call, text.size);
     if (has_replied) {
         reply_bulk(call->reply, text);
     }
-    object_end_read(mark);
+    object_end_read(savepoint);
     return has_replied;
 }
 
@@ -124,25 +124,25 @@ bool defer_removal(struct call *call, const struct object *container, size_t cou
            call_defer_bytes(call, memory);
 }
 
-void reply_header_before(struct call *call, size_t mark, size_t end)
+void reply_header_before(struct call *call, size_t savepoint, size_t end)
 {
     char header[REPLY_HEADER_SIZE_MAX];
     const struct buf *out = call->reply->out;
     const size_t size = buf_size(out) - end;
     if (!out->failed) {
         assert(size <= sizeof(header));
-        char *at = buf_head(out) + mark;
+        char *at = buf_head(out) + savepoint;
         memcpy(header, buf_head(out) + end, size);
-        memmove(at + size, at, end - mark);
+        memmove(at + size, at, end - savepoint);
         memcpy(at, header, size);
     }
 }
 
-void reply_array_before(struct call *call, size_t mark, size_t count)
+void reply_array_before(struct call *call, size_t savepoint, size_t count)
 {
-    const size_t end = reply_mark(call);
+    const size_t end = reply_savepoint(call);
     reply_array(call->reply, count);
-    reply_header_before(call, mark, end);
+    reply_header_before(call, savepoint, end);
 }
 
 bool string_size_ok(struct call *call, uint64_t size, uint64_t more)

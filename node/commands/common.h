@@ -52,27 +52,27 @@ bool defer_named(struct call *call, uint64_t bytes, uint64_t container_bytes);
 /* As defer_members, for members that it only frees. `container` may be NULL if `count` is 0. */
 bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total);
 
-/* Marks a point of the reply. reply_undo removes what was written after it, if the rest of the
+/* The present end of the reply. reply_undo removes what was written after it, if the rest of the
  * reply cannot be written. */
-static inline size_t reply_mark(const struct call *call)
+static inline size_t reply_savepoint(const struct call *call)
 {
     return buf_size(call->reply->out);
 }
-static inline void reply_undo(struct call *call, size_t mark)
+static inline void reply_undo(struct call *call, size_t savepoint)
 {
     struct buf *out = call->reply->out;
     if (!out->failed) {
-        out->end = out->start + mark;
+        out->end = out->start + savepoint;
     }
 }
 
-/* For a reply whose header is known only after its body. The body lies between `mark` and `end`,
- * and the header, of at most REPLY_HEADER_SIZE_MAX bytes, follows it. Moves the header to the
- * front. */
+/* For a reply whose header is known only after its body. The body lies between `savepoint` and
+ * `end`, and the header, of at most REPLY_HEADER_SIZE_MAX bytes, follows it. Moves the header to
+ * the front. */
 #define REPLY_HEADER_SIZE_MAX 128u
-void reply_header_before(struct call *call, size_t mark, size_t end);
-/* Inserts the header of an array of `count` elements at `mark`. */
-void reply_array_before(struct call *call, size_t mark, size_t count);
+void reply_header_before(struct call *call, size_t savepoint, size_t end);
+/* Inserts the header of an array of `count` elements at `savepoint`. */
+void reply_array_before(struct call *call, size_t savepoint, size_t count);
 
 /* True if a string of `size` bytes may grow by `more`. Otherwise replies with an error. */
 bool string_size_ok(struct call *call, uint64_t size, uint64_t more) TORC_MUST_USE;

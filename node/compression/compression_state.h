@@ -6,7 +6,7 @@
 #include "node/core/worker.h"
 #include "node/store/compression/kinds.h"
 
-/* Marks of the fill: see compression.h. */
+/* Watermarks of the fill: see compression.h. */
 enum fill {
     FILL_ROOMY = 50,
     FILL_SAMPLES = 60,
@@ -93,7 +93,7 @@ void compression_train_soon(struct worker *worker);
 
 static inline int64_t compression_limit(const struct node *node)
 {
-    return (int64_t)ledger_mark(node, MARK_LIMIT);
+    return (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
 }
 
 /* Slot lock held. */

@@ -31,15 +31,15 @@ static int64_t larger(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static int64_t mark(const struct books *books, enum memory_mark percent)
+static int64_t watermark(const struct books *books, enum watermark percent)
 {
-    return budget_mark(books->limit, percent);
+    return budget_watermark(books->limit, percent);
 }
 
-/* How far the mark is above --memory. */
-static int64_t margin(const struct books *books, enum memory_mark percent)
+/* How far the watermark is above --memory. */
+static int64_t margin(const struct books *books, enum watermark percent)
 {
-    return mark(books, percent) - books->limit;
+    return watermark(books, percent) - books->limit;
 }
 
 /* ---- sums ---- */
@@ -58,13 +58,13 @@ static int64_t sum(const struct books *books, enum account first, enum account e
  * ever more. */
 static int64_t buffers_in_margin(const struct books *books)
 {
-    return smaller(books->balance[ACCOUNT_CLIENT_BUFFERS], margin(books, MARK_FULL));
+    return smaller(books->balance[ACCOUNT_CLIENT_BUFFERS], margin(books, WATERMARK_FULL));
 }
 
 /* So does working memory, which must not get the writes of others refused. */
 static int64_t work_in_margin(const struct books *books)
 {
-    return smaller(books->balance[ACCOUNT_WORK], margin(books, MARK_FULL));
+    return smaller(books->balance[ACCOUNT_WORK], margin(books, WATERMARK_FULL));
 }
 
 /* What primaries are sending, and will become copied slots. */
@@ -111,9 +111,9 @@ int64_t budget_room_for_keys(int64_t size, int64_t overhead)
     return larger(size - overhead, size / DATA_SHARE_MIN);
 }
 
-int64_t budget_data_part(const struct books *books, enum memory_mark percent)
+int64_t budget_data_part(const struct books *books, enum watermark percent)
 {
-    return budget_room_for_keys(mark(books, percent), books->overhead);
+    return budget_room_for_keys(watermark(books, percent), books->overhead);
 }
 
 static int64_t with_some_keys(int64_t value)
@@ -123,23 +123,25 @@ static int64_t with_some_keys(int64_t value)
 
 /* Evicting for a large value raises the overhead for some seconds, and that must not get the value
  * itself evicted. So the newest large value may use the margin. */
-static int64_t led_part(const struct books *books, enum memory_mark percent, int64_t permille)
+static int64_t led_part(const struct books *books, enum watermark percent, int64_t permille)
 {
     const int64_t part = budget_data_part(books, percent) / 1000 * permille;
     const int64_t large = with_some_keys(books->newest_large);
-    return large > part + margin(books, MARK_FULL) ? part : larger(part, large);
+    return large > part + margin(books, WATERMARK_FULL) ? part : larger(part, large);
 }
 
-/* The mark for keys that the node has already. */
-static enum memory_mark standing_mark(const struct books *books)
+/* The watermark for keys that the node has already. */
+static enum watermark standing_watermark(const struct books *books)
 {
-    return !books->is_lenient ? MARK_LIMIT : books->stock.awaited > 0 ? MARK_BUSY : MARK_FULL;
+    return !books->is_lenient         ? WATERMARK_LIMIT
+           : books->stock.awaited > 0 ? WATERMARK_BUSY
+                                      : WATERMARK_FULL;
 }
 
 static int64_t standing_part(const struct books *books)
 {
     const struct stock *stock = &books->stock;
-    return led_part(books, standing_mark(books),
+    return led_part(books, standing_watermark(books),
                     larger(stock->led_permille, books->is_lenient ? stock->final_permille : 0));
 }
 
@@ -152,11 +154,11 @@ static int64_t share(const struct books *books, bool may_pass)
 static int64_t copied_excess(const struct books *books, bool may_pass)
 {
     return books->kept - books->led -
-           budget_data_part(books, MARK_LIMIT) / 1000 * (1000 - share(books, may_pass));
+           budget_data_part(books, WATERMARK_LIMIT) / 1000 * (1000 - share(books, may_pass));
 }
 
-/* By how much all slots, and those that are arriving, exceed the mark. */
-static int64_t slots_excess(const struct books *books, enum memory_mark percent)
+/* By how much all slots, and those that are arriving, exceed the watermark. */
+static int64_t slots_excess(const struct books *books, enum watermark percent)
 {
     return books->kept + arriving(books) - budget_data_part(books, percent);
 }
@@ -170,17 +172,17 @@ struct key_limits budget_key_limits(const struct books *books)
     const int64_t unused = larger(-copied_excess(books, false), 0);
     /* While moving keys exist twice, the led slots borrow what the copied slots do not use. */
     const int64_t borrowed = books->stock.keys_move ? larger(unused - arriving(books), 0) : 0;
-    const int64_t led = led_part(books, MARK_LIMIT, books->stock.led_permille) + borrowed;
+    const int64_t led = led_part(books, WATERMARK_LIMIT, books->stock.led_permille) + borrowed;
     const int64_t crowd = passing(books) + books->balance[ACCOUNT_EFFECTS] - (unused - borrowed);
     /* The led slots may exceed their part while all slots fit: slots that were taken over were
      * sized by another node's limit. But slots that are to come need their room. */
-    const int64_t fitting = books->led - slots_excess(books, standing_mark(books));
+    const int64_t fitting = books->led - slots_excess(books, standing_watermark(books));
     return (struct key_limits){
         .crowded = led - larger(crowd, 0),
         .led = led,
         .idle = larger(standing_part(books), books->stock.awaited > 0 ? 0 : fitting),
-        .all = budget_data_part(books, MARK_LIMIT) - passing(books) - arriving(books),
-        .full = budget_data_part(books, MARK_FULL)};
+        .all = budget_data_part(books, WATERMARK_LIMIT) - passing(books) - arriving(books),
+        .full = budget_data_part(books, WATERMARK_FULL)};
 }
 
 int64_t budget_request_max(const struct books *books, bool may_pass)
@@ -191,10 +193,10 @@ int64_t budget_request_max(const struct books *books, bool may_pass)
 bool budget_never_holds(const struct books *books, int64_t size, int64_t block, bool may_pass)
 {
     assert(block >= size);
-    const int64_t part = budget_data_part(books, MARK_LIMIT) / 1000 * share(books, may_pass);
+    const int64_t part = budget_data_part(books, WATERMARK_LIMIT) / 1000 * share(books, may_pass);
     return books->limit != 0 &&
            (size > budget_request_max(books, may_pass) ||
-            (books->may_evict && with_some_keys(block) > part + margin(books, MARK_FULL)));
+            (books->may_evict && with_some_keys(block) > part + margin(books, WATERMARK_FULL)));
 }
 
 int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
@@ -204,7 +206,7 @@ int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
      * allocator counts a large value as up to a quarter larger than it is. Work is counted late,
      * and is freed into caches: as overhead, that would move the line of the spare keys. */
     const int64_t passing_bytes =
-        books->balance[ACCOUNT_COPIES] + smaller(books->recent_work, margin(books, MARK_FULL));
+        books->balance[ACCOUNT_COPIES] + smaller(books->recent_work, margin(books, WATERMARK_FULL));
     int64_t now = books->overhead_now - books->unused;
     now = now > books->overhead ? larger(now - passing_bytes, books->overhead)
                                 : larger(now, -books->limit / UNDER_SHARE_MAX);
@@ -213,12 +215,12 @@ int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
     }
     if (books->limit != 0) {
         /* A spike raises the average only slowly. Moving slots takes buffers for a while, which
-         * raise it only as far as they exceed MARK_FULL. */
-        const bool moves =
-            books->is_lenient && (books->stock.awaited > 0 ||
-                                  slots_excess(books, MARK_LIMIT) > -margin(books, MARK_FULL));
-        const int64_t beyond = larger(lasting(books) - mark(books, MARK_FULL), 0);
-        now = smaller(now, books->overhead + (moves ? beyond : margin(books, MARK_FULL)));
+         * raise it only as far as they exceed WATERMARK_FULL. */
+        const bool moves = books->is_lenient &&
+                           (books->stock.awaited > 0 ||
+                            slots_excess(books, WATERMARK_LIMIT) > -margin(books, WATERMARK_FULL));
+        const int64_t beyond = larger(lasting(books) - watermark(books, WATERMARK_FULL), 0);
+        now = smaller(now, books->overhead + (moves ? beyond : margin(books, WATERMARK_FULL)));
     }
     return books->overhead +
            (now - books->overhead) * smaller(passed_ms, OVERHEAD_MS) / OVERHEAD_MS;
@@ -227,19 +229,19 @@ int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
 /* ---- slots that arrive ---- */
 
 /* A syncing node may have been full when it went down, and must still get back all its slots. So it
- * may go a little beyond MARK_FULL, or beyond the size of its old copies if that is larger. */
+ * may go a little beyond WATERMARK_FULL, or beyond the size of its old copies if that is larger. */
 int64_t budget_credit(const struct books *books)
 {
     const bool is_syncing = books->stock.missing > 0;
     if (books->limit == 0 || (books->stock.awaited == 0 && !is_syncing)) {
         return INT64_MAX;
     }
-    int64_t free = -slots_excess(books, MARK_FULL) - passing(books);
+    int64_t free = -slots_excess(books, WATERMARK_FULL) - passing(books);
     if (is_syncing) {
         /* The average overhead lags behind a refill. */
-        free = smaller(free, mark(books, MARK_FULL) - budget_taken(books));
+        free = smaller(free, watermark(books, WATERMARK_FULL) - budget_taken(books));
         free = books->full_bytes == 0 ? free : books->full_bytes - books->kept;
-        free += margin(books, MARK_OVER);
+        free += margin(books, WATERMARK_OVER);
     }
     return larger(free, 0);
 }
@@ -247,14 +249,14 @@ int64_t budget_credit(const struct books *books)
 int64_t budget_refills_lack(const struct books *books)
 {
     /* Allow for measuring errors: a node that was full must get back all the slots that it had. */
-    return slots_excess(books, MARK_FULL) + passing(books) - margin(books, MARK_OVER);
+    return slots_excess(books, WATERMARK_FULL) + passing(books) - margin(books, WATERMARK_OVER);
 }
 
 /* What the primaries must evict if the node exceeds --memory although its led slots are within
  * their part. Both estimates of the overhead must say so, since each is wrong at times. */
 static int64_t copied_lack(const struct books *books)
 {
-    const enum memory_mark standing = standing_mark(books);
+    const enum watermark standing = standing_watermark(books);
     const int64_t fallen = larger(books->overhead - (books->overhead_now - books->unused), 0);
     const int64_t lack = slots_excess(books, standing) +
                          (books->refused > 0 ? books->refused : -fallen) -
@@ -262,14 +264,14 @@ static int64_t copied_lack(const struct books *books)
     /* A syncing node needs more room until it has all of its slots. */
     if (books->stock.missing > 0 &&
         (books->refused > 0 || (books->full_bytes > 0 && budget_credit(books) == 0))) {
-        return larger(lack, margin(books, MARK_FULL));
+        return larger(lack, margin(books, WATERMARK_FULL));
     }
     /* Slots that are moving away will be freed anyway. While there are writes, they may use the
-     * margin. Without writes, credits keep the node below MARK_FULL. */
+     * margin. Without writes, credits keep the node below WATERMARK_FULL. */
     const int64_t leaving = books->is_lenient
                                 ? books->stock.leaving
-                                : smaller(books->stock.leaving, margin(books, MARK_FULL));
-    return lack > margin(books, MARK_OVER) + leaving ? lack : 0;
+                                : smaller(books->stock.leaving, margin(books, WATERMARK_FULL));
+    return lack > margin(books, WATERMARK_OVER) + leaving ? lack : 0;
 }
 
 /* ---- one waiter ---- */
@@ -303,7 +305,7 @@ static bool is_within_bound(const struct books *books, const struct budget_waite
 
 static int64_t evictable_here(const struct books *books, const struct need *need)
 {
-    const int64_t part = led_part(books, MARK_LIMIT, books->stock.led_permille);
+    const int64_t part = led_part(books, WATERMARK_LIMIT, books->stock.led_permille);
     const int64_t kept = larger(books->stock.protected_led + need->spared,
                                 need->is_work ? part - part / SPARE_SHARE : 0);
     return books->may_evict ? larger(books->led - kept, 0) : 0;
@@ -325,7 +327,8 @@ bool budget_work_fits(const struct books *books, int64_t bytes)
 {
     const int64_t taken =
         books->kept + books->overhead + sum(books, ACCOUNT_EFFECTS, ACCOUNT_SNAPSHOT);
-    return books->limit == 0 || taken - spare_keys(books) + bytes <= mark(books, MARK_FULL);
+    return books->limit == 0 ||
+           taken - spare_keys(books) + bytes <= watermark(books, WATERMARK_FULL);
 }
 
 bool budget_could_fit(const struct books *books, struct need need)
@@ -334,13 +337,14 @@ bool budget_could_fit(const struct books *books, struct need need)
     const int64_t overhead = smaller(books->overhead, books->overhead_now - books->unused);
     return books->limit == 0 ||
            books->kept - evictable + overhead + larger(need.peak, need.bytes) <=
-               mark(books, MARK_FULL);
+               watermark(books, WATERMARK_FULL);
 }
 
 static bool awaits_replies(const struct books *books, const struct need *need)
 {
     const int64_t outgoing = need->is_local ? books->balance[ACCOUNT_OUTGOING] : 0;
-    return need->is_reply && books->balance[ACCOUNT_REPLIES] + outgoing > margin(books, MARK_OVER);
+    return need->is_reply &&
+           books->balance[ACCOUNT_REPLIES] + outgoing > margin(books, WATERMARK_OVER);
 }
 
 /* For a waiter that lacks `lack` bytes more than eviction can free. `ahead`: bytes that earlier
@@ -349,7 +353,7 @@ static enum room_verdict without_room(const struct books *books, const struct bu
                                       int64_t lack, int64_t ahead)
 {
     const struct need *need = &waiter->need;
-    const bool is_door = need->account != ACCOUNT_COPIES;
+    const bool is_admission_point = need->account != ACCOUNT_COPIES;
     const bool others_end = !waiter->grows && books->balance[need->account] > 0;
     if (need->account == ACCOUNT_INPUT || awaits_replies(books, need) || others_end ||
         lack <= ahead) {
@@ -360,7 +364,7 @@ static enum room_verdict without_room(const struct books *books, const struct bu
     }
     const int64_t ending =
         sum(books, 0, ACCOUNT_SNAPSHOT) + spike(books) + ahead - (need->bytes - waiter->more);
-    return is_door && (lack <= ending || (books->may_evict && books->has_busy_slots))
+    return is_admission_point && (lack <= ending || (books->may_evict && books->has_busy_slots))
                ? VERDICT_WAIT
                : VERDICT_REFUSE;
 }
@@ -371,7 +375,7 @@ static bool awaits_only_itself(const struct books *books, const struct budget_wa
 {
     const int64_t others = passing(books) + books->freeing - books->balance[ACCOUNT_COPIES];
     return waiter->need.account == ACCOUNT_COPIES && waiter->need.certain && waiter->grows &&
-           others <= margin(books, MARK_OVER);
+           others <= margin(books, WATERMARK_OVER);
 }
 
 /* A review under way. */
@@ -388,7 +392,7 @@ static void plan_eviction(const struct books *books, struct pass *pass,
     pass->plan.wanted += waiter->more;
     pass->effects += waiter->need.account == ACCOUNT_EFFECTS ? waiter->more : 0;
     pass->plan.evict = larger(pass->plan.evict, smaller(bytes, here));
-    if (bytes - here > margin(books, MARK_FULL) - margin(books, MARK_BUSY)) {
+    if (bytes - here > margin(books, WATERMARK_FULL) - margin(books, WATERMARK_BUSY)) {
         pass->elsewhere = larger(pass->elsewhere, bytes - here);
     }
 }
@@ -399,14 +403,14 @@ static int64_t led_lack(const struct books *books, const struct budget_waiter *w
     const struct need *need = &waiter->need;
     const int64_t coming = books->balance[need->account] - held_by(waiter) + need->bytes;
     const int64_t excess = books->led + coming - budget_key_limits(books).led;
-    return smaller(excess, evictable_here(books, need)) - margin(books, MARK_OVER);
+    return smaller(excess, evictable_here(books, need)) - margin(books, WATERMARK_OVER);
 }
 
-/* The estimate may be a little off. That must not refuse a request whose keys are gone, at its door
- * or while it has waited here. So half of the tolerance is kept back until then. */
+/* The estimate may be a little off. That must not refuse a request whose keys are gone, at its
+ * admission point or while it has waited here. So half of the tolerance is kept back until then. */
 static int64_t error_allowed(const struct books *books, const struct budget_waiter *waiter)
 {
-    const int64_t error = margin(books, MARK_STREAMS) - margin(books, MARK_FULL);
+    const int64_t error = margin(books, WATERMARK_STREAMS) - margin(books, WATERMARK_FULL);
     if (waiter->need.account != ACCOUNT_COPIES || !books->may_evict || waiter->need.certain) {
         return 0;
     }
@@ -429,7 +433,7 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     const bool is_small =
         need->bytes == 0 || (is_buffer && books->balance[need->account] == held_by(waiter));
     const int64_t ahead = is_small ? 0 : pass->plan.wanted;
-    const int64_t ignored = is_small && !need->is_reply ? slots_excess(books, MARK_LIMIT) : 0;
+    const int64_t ignored = is_small && !need->is_reply ? slots_excess(books, WATERMARK_LIMIT) : 0;
     const int64_t added = waiter->more + ahead - larger(ignored, 0);
     const bool is_stuck = pass->review.is_stuck && waiter->verdict == VERDICT_MAKE_ROOM;
     const int64_t here = is_stuck ? 0 : evictable_here(books, need);
@@ -439,7 +443,7 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     if (for_led > 0 && is_stuck && books->has_busy_slots) {
         return VERDICT_WAIT; /* an earlier large value may still be on its way to the replicas */
     }
-    if (budget_taken(books) - allowed + added <= mark(books, MARK_FULL) &&
+    if (budget_taken(books) - allowed + added <= watermark(books, WATERMARK_FULL) &&
         (for_led <= 0 || is_stuck)) {
         return VERDICT_GRANT;
     }
@@ -450,7 +454,7 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
         return VERDICT_REFUSE;
     }
     const int64_t doubt = pass->review.is_exact ? 0 : spike(books);
-    const int64_t lack = lasting(books) - doubt + added - mark(books, MARK_FULL);
+    const int64_t lack = lasting(books) - doubt + added - watermark(books, WATERMARK_FULL);
     const int64_t evictable = here + (is_small ? 0 : evictable_elsewhere(books, need));
     const int64_t error = error_allowed(books, waiter);
     /* Keys take some overhead with them. A request that is half served may count on that. */
@@ -458,12 +462,13 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     if (lack > evictable + hoped + error) {
         return without_room(books, waiter, lack - evictable, ahead);
     }
-    if (evictable <= margin(books, MARK_OVER) &&
-        (budget_taken(books) + added <= mark(books, MARK_FULL) + error ||
+    if (evictable <= margin(books, WATERMARK_OVER) &&
+        (budget_taken(books) + added <= watermark(books, WATERMARK_FULL) + error ||
          awaits_only_itself(books, waiter))) {
         return VERDICT_GRANT;
     }
-    const int64_t bytes = lack + mark(books, MARK_FULL) - mark(books, MARK_BUSY);
+    const int64_t bytes =
+        lack + watermark(books, WATERMARK_FULL) - watermark(books, WATERMARK_BUSY);
     plan_eviction(books, pass, waiter, larger(bytes, for_led), here);
     return VERDICT_MAKE_ROOM;
 }
@@ -520,8 +525,8 @@ void budget_dequeue(struct budget_queues *queues, struct budget_waiter *waiter)
     LIST_REMOVE(queues->first[waiter->need.account], waiter, next, previous);
 }
 
-/* A door serves in order, so that small requests cannot starve a large one. Copies do not: a
- * reply that waits for a slow client must not hold up a write. */
+/* An admission point serves in order, so that small requests cannot starve a large one. Copies do
+ * not: a reply that waits for a slow client must not hold up a write. */
 static void review_queue(struct books *books, struct budget_queues *queues, enum account account,
                          struct pass *pass)
 {
@@ -554,15 +559,15 @@ static void plan_for_unreserved(const struct books *books, struct pass *pass)
 {
     const int64_t work = books->balance[ACCOUNT_WORK];
     const int64_t excess = lasting(books) - buffers_in_margin(books) -
-                           mark(books, books->is_lenient ? MARK_FULL : MARK_BUSY);
+                           watermark(books, books->is_lenient ? WATERMARK_FULL : WATERMARK_BUSY);
     const int64_t bounded =
         passing(books) - books->balance[ACCOUNT_COPIES] - (work - work_in_margin(books));
     /* A small spike is left to the average: evicting leaves unused pages, which would raise it. */
-    const int64_t unexplained = larger(spike(books) - margin(books, MARK_BUSY), 0);
+    const int64_t unexplained = larger(spike(books) - margin(books, WATERMARK_BUSY), 0);
     const int64_t spared =
         smaller(smaller(excess, bounded + work + unexplained), spare_keys(books));
     const int64_t forced = smaller(excess - work - unexplained, bounded);
-    const bool is_forced = lasting(books) - work - unexplained > mark(books, MARK_FULL);
+    const bool is_forced = lasting(books) - work - unexplained > watermark(books, WATERMARK_FULL);
     const int64_t here = evictable_here(books, &(struct need){0});
     pass->plan.evict =
         larger(pass->plan.evict, smaller(larger(spared, is_forced ? forced : 0), here));
@@ -584,7 +589,7 @@ struct room_plan budget_review(struct books *books, struct budget_queues *queues
     const int64_t copied =
         books->kept - books->led + arriving(books) + books->refused + pass.effects;
     const int64_t lack = larger(pass.elsewhere, copied_lack(books));
-    if (lack > 0 && books->may_evict && books->may_ask && copied > margin(books, MARK_OVER)) {
+    if (lack > 0 && books->may_evict && books->may_ask && copied > margin(books, WATERMARK_OVER)) {
         plan->copied_permille = larger(copied - lack, 0) * 999 / copied;
     }
     assert(plan->evict >= 0);

@@ -11,7 +11,8 @@
  * from its led slots, and asks the primaries to evict from the copied ones.
  *
  * All other large things are in *accounts*. They come and go quickly, so they first use the margin
- * up to MARK_FULL. Keys are evicted only for bytes that do not fit there, and only if that helps.
+ * up to WATERMARK_FULL. Keys are evicted only for bytes that do not fit there, and only if that
+ * helps.
  *
  * Working memory, and growth that no account explains, cannot be judged in advance. They get only
  * the *spare* keys: those above 95 % of the led slots' part. That line does not move when keys are
@@ -28,13 +29,14 @@
 #define BUDGET_LARGE (1024u * 1024) /* a request or value of this size is large */
 
 /* Sizes of the process, in percent of --memory. */
-enum memory_mark {
-    MARK_LIMIT = 100,   /* keys and overhead stay below */
-    MARK_OVER = 101,    /* more than a measuring error above the limit: compaction is urgent */
-    MARK_BUSY = 103,    /* the node evicts down to here for its accounts, and for a ring change */
-    MARK_FULL = 105,    /* room is granted up to here; the rest is for work in progress */
-    MARK_STREAMS = 107, /* streams pause last, because reading them frees their sender's memory */
-    MARK_PROMISE = 100 + OVERSHOOT_PERCENT,
+enum watermark {
+    WATERMARK_LIMIT = 100, /* keys and overhead stay below */
+    WATERMARK_OVER = 101,  /* more than a measuring error above the limit: compaction is urgent */
+    WATERMARK_BUSY = 103, /* the node evicts down to here for its accounts, and for a ring change */
+    WATERMARK_FULL = 105, /* room is granted up to here; the rest is for work in progress */
+    WATERMARK_STREAMS =
+        107, /* streams pause last, because reading them frees their sender's memory */
+    WATERMARK_PROMISE = 100 + OVERSHOOT_PERCENT,
 };
 
 /* The accounts up to ACCOUNT_BURSTS have a queue, and the queues are served in this order: work
@@ -42,15 +44,15 @@ enum memory_mark {
  * other. */
 enum account {
     ACCOUNT_COPIES, /* copies of large values, for a request that is inside: see headroom.h */
-    /* The door for streams */
+    /* The admission point for streams */
     ACCOUNT_EFFECTS, /* large effects, at a replica */
-    /* The door for peers */
+    /* The admission point for peers */
     ACCOUNT_PEER_REQUESTS, /* large requests that another node forwards */
-    /* The door for clients */
+    /* The admission point for clients */
     ACCOUNT_CLIENT_REQUESTS, /* large requests, until they are executed */
     ACCOUNT_INPUT,           /* input that waits: behind unread replies, in MULTI, or half sent */
     ACCOUNT_CLIENT_BUFFERS,  /* other requests of more than a few KiB, until they are answered */
-    ACCOUNT_BURSTS,          /* always 0: a fast sender at any door pauses in this queue */
+    ACCOUNT_BURSTS, /* always 0: a fast sender at any admission point pauses in this queue */
 
     ACCOUNT_REFILLS,  /* the part of large slots that has yet to arrive; refused, never queued */
     ACCOUNT_REPLIES,  /* replies that clients have not read yet: see requests/replies/unread.h */
@@ -101,7 +103,7 @@ struct books {
     bool may_ask;         /* other nodes can be asked to evict */
     bool has_busy_slots;  /* long commands hold keys that can be evicted later */
     /* Moving slots adds no data to the cluster, so it should evict no keys. After a new view the
-     * node is *lenient*: it may stay above MARK_LIMIT until new data arrives. */
+     * node is *lenient*: it may stay above WATERMARK_LIMIT until new data arrives. */
     bool is_lenient;
 };
 
@@ -117,14 +119,14 @@ struct key_limits {
 };
 struct key_limits budget_key_limits(const struct books *books);
 
-static inline int64_t budget_mark(int64_t limit, enum memory_mark mark)
+static inline int64_t budget_watermark(int64_t limit, enum watermark watermark)
 {
-    return limit * mark / 100;
+    return limit * watermark / 100;
 }
 /* What the overhead leaves of `size` for keys and values. They always get some room. */
 int64_t budget_room_for_keys(int64_t size, int64_t overhead);
-/* The same for a mark and the average overhead. */
-int64_t budget_data_part(const struct books *books, enum memory_mark mark);
+/* The same for a watermark and the average overhead. */
+int64_t budget_data_part(const struct books *books, enum watermark watermark);
 /* The most that one request or allocation may take. `may_pass`: it may be for another node, so
  * ignore that this node may lead fewer slots than others. */
 int64_t budget_request_max(const struct books *books, bool may_pass);
@@ -146,8 +148,9 @@ int64_t budget_refills_lack(const struct books *books);
 
 struct need {
     enum account account;
-    int64_t bytes;       /* that the reservation is to have; 0 = only wait while the node is full */
-    int64_t peak;        /* at a door: what the request will take with its copies; 0 = `bytes` */
+    int64_t bytes; /* that the reservation is to have; 0 = only wait while the node is full */
+    int64_t
+        peak; /* at an admission point: what the request will take with its copies; 0 = `bytes` */
     int64_t spared;      /* bytes of led slots that cannot be evicted meanwhile */
     bool is_stored;      /* it will become a value in a led slot */
     bool certain;        /* it cannot be refused: it goes on when no more room can be made */

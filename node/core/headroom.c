@@ -29,7 +29,7 @@ static int64_t larger(int64_t a, int64_t b)
 
 static int64_t limit_of(const struct worker *thread)
 {
-    return (int64_t)ledger_mark(thread->node, MARK_LIMIT);
+    return (int64_t)ledger_watermark(thread->node, WATERMARK_LIMIT);
 }
 
 static int64_t small_size(const struct worker *thread)
@@ -48,8 +48,8 @@ static bool refuse_unless(struct worker *helper, bool goes_on, const char *error
 
 /* ---- waiting for room ---- */
 
-/* Keys may have been evicted for a large request at its door. That must not be in vain, so its
- * copies may also take the room of copied slots. */
+/* Keys may have been evicted for a large request at its admission point. That must not be in vain,
+ * so its copies may also take the room of copied slots. */
 static struct need need_for(const struct node *node, uint64_t size, uint64_t kept)
 {
     const uint64_t admitted = ledger_balance(&node->ledger, ACCOUNT_CLIENT_REQUESTS) +
@@ -116,13 +116,13 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
 
 bool headroom_reply_is_small(const struct node *node, uint64_t size)
 {
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     return limit == 0 || size <= limit / 100 * SMALL_PERCENT;
 }
 
 bool headroom_reply_is_too_large(const struct node *node, uint64_t size)
 {
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     return limit != 0 && size > limit;
 }
 
@@ -130,7 +130,7 @@ bool headroom_is_used_up(struct node *node, uint64_t size)
 {
     ledger_grow(node, size);
     return ledger_is_under_pressure(&node->ledger) &&
-           atomic_load(&node->ledger.resident) > (int64_t)ledger_mark(node, MARK_STREAMS);
+           atomic_load(&node->ledger.resident) > (int64_t)ledger_watermark(node, WATERMARK_STREAMS);
 }
 
 void headroom_end(struct worker *helper)
@@ -216,7 +216,7 @@ uint64_t headroom_close(struct worker *helper)
 
 uint64_t headroom_free_bytes(const struct node *node)
 {
-    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     return limit == 0 ? INT64_MAX : (uint64_t)larger(limit / 100, WORK_FREE_BYTES);
 }
 
@@ -241,7 +241,7 @@ bool headroom_count_step(struct node *node, struct slot *slot, const struct byte
                          size_t argc, int64_t grown)
 {
     const int64_t bytes = (grown - entitlement(argv, argc)) / 1024 * 1024;
-    if (bytes <= 0 || ledger_mark(node, MARK_LIMIT) == 0) {
+    if (bytes <= 0 || ledger_watermark(node, WATERMARK_LIMIT) == 0) {
         return true;
     }
     slot->uncommitted_kib += (uint32_t)(bytes / 1024);
@@ -521,7 +521,7 @@ static bool admit_sized(struct call *call)
     return helper->headroom.refusal == NULL && refuse_unless(helper, fits, HEADROOM_ERROR);
 }
 
-static void call_outermost(struct call *call, size_t mark)
+static void call_outermost(struct call *call, size_t savepoint)
 {
     struct work_memory *work = &call->worker->headroom.work;
     const uint64_t hits = call->hits;
@@ -529,7 +529,7 @@ static void call_outermost(struct call *call, size_t mark)
     headroom_open(call->worker, call, 0);
     call_with_room(call);
     while (work->is_sizing && call->outcome == CALL_TAKES_LONG && admit_sized(call)) {
-        reply_drop(call->reply, mark);
+        reply_drop(call->reply, savepoint);
         call->outcome = CALL_REPLIED;
         call->hits = hits;
         call->misses = misses;
@@ -565,11 +565,11 @@ static void call_on_helper(struct call *call)
     struct worker *helper = call->worker;
     struct large_value *outer = call->large;
     struct large_value own = {0};
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     const uint64_t changes = call->changes;
     call->large = outer != NULL ? outer : &own;
     if (!helper->headroom.work.is_open) {
-        call_outermost(call, mark);
+        call_outermost(call, savepoint);
     } else if (is_removal(call)) {
         call_removal(call);
     } else {
@@ -579,7 +579,7 @@ static void call_on_helper(struct call *call)
         pass_turn(helper); /* the copy counts as a stored value now */
     }
     if (call->outcome == CALL_TAKES_LONG && helper->headroom.refusal != NULL) {
-        reply_drop(call->reply, mark);
+        reply_drop(call->reply, savepoint);
         call->outcome = CALL_REPLIED;
         reply_error(call->reply, "%s", helper->headroom.refusal);
     }

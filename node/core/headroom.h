@@ -55,8 +55,8 @@ struct work_memory {
 
     /* The copies of a plain read or of an EXEC. */
     int64_t announced, written; /* by call_defer_copy; into the reply */
-    int64_t arguments;          /* the part of `announced` that its door has judged already */
-    int64_t sized;              /* what an earlier run has found */
+    int64_t arguments; /* the part of `announced` that its admission point has judged already */
+    int64_t sized;     /* what an earlier run has found */
     bool is_sizing, adds_data;
 };
 

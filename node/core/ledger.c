@@ -31,9 +31,9 @@ static int64_t limit_of(const struct node *node)
     return limit < LIMIT_MAX ? (int64_t)limit : LIMIT_MAX;
 }
 
-uint64_t ledger_mark(const struct node *node, enum memory_mark mark)
+uint64_t ledger_watermark(const struct node *node, enum watermark watermark)
 {
-    return (uint64_t)budget_mark(limit_of(node), mark);
+    return (uint64_t)budget_watermark(limit_of(node), watermark);
 }
 
 static struct books books_locked(const struct node *node)
@@ -107,7 +107,8 @@ bool ledger_is_full(struct node *node)
 bool ledger_lacks_for_replies(const struct node *node)
 {
     return ledger_is_under_pressure(&node->ledger) &&
-           ledger_balance(&node->ledger, ACCOUNT_REPLIES) > ledger_mark(node, MARK_LIMIT) / 100;
+           ledger_balance(&node->ledger, ACCOUNT_REPLIES) >
+               ledger_watermark(node, WATERMARK_LIMIT) / 100;
 }
 
 /* ---- deciding ---- */
@@ -230,8 +231,9 @@ void ledger_measure(struct node *node)
     const int64_t logged = LOAD(ledger->balance[ACCOUNT_LOG]);
     atomic_store(&ledger->grown, 0);
     const int64_t allowed = logged < budget_allowance(limit) ? logged : budget_allowance(limit);
-    const int64_t most =
-        limit != 0 && allocator_is_known() ? budget_mark(limit, MARK_FULL) + allowed : INT64_MAX;
+    const int64_t most = limit != 0 && allocator_is_known()
+                             ? budget_watermark(limit, WATERMARK_FULL) + allowed
+                             : INT64_MAX;
     int64_t resident = (int64_t)allocator_resident_bytes();
     if (resident > most) {
         allocator_purge(); /* a burst frees its buffers faster than the workers tick */

@@ -5,8 +5,8 @@
  *
  * Code that is about to hold many bytes reserves them with ledger_reserve. Bytes that cannot wait,
  * such as a reply that exists already, are entered with ledger_enter. What is too small for either
- * shows in the measured overhead. Beyond MARK_FULL the node is *under pressure*: it reads little at
- * a time, and each client has one batch of requests in flight.
+ * shows in the measured overhead. Beyond WATERMARK_FULL the node is *under pressure*: it reads
+ * little at a time, and each client has one batch of requests in flight.
  */
 #ifndef TORC_NODE_CORE_LEDGER_H
 #define TORC_NODE_CORE_LEDGER_H
@@ -24,7 +24,7 @@ struct worker;
 /* The largest request that needs no reservation; also the size of a read while memory is short. */
 #define LEDGER_SMALL (4u * 1024)
 
-/* The error for a request that a door refuses. */
+/* The error for a request that an admission point refuses. */
 #define LEDGER_ERROR                                                                               \
     "OOM command not allowed when used memory > 'maxmemory': there is no room for a request of "   \
     "this size"
@@ -73,7 +73,7 @@ struct ledger {
     _Atomic int64_t overhead, unused; /* see struct books */
     _Atomic bool under_pressure;
     _Atomic bool plan_is_urgent; /* a large need has come since the last plan */
-    _Atomic bool plan_is_due;    /* the process has grown beyond MARK_FULL since the last plan */
+    _Atomic bool plan_is_due; /* the process has grown beyond WATERMARK_FULL since the last plan */
 
     /* The last decisions: see struct key_limits and struct room_plan. */
     _Atomic int64_t crowded_max, led_max, idle_max, all_max, full_max;
@@ -103,16 +103,16 @@ void ledger_init(struct ledger *ledger);
 
 /* ---- figures ---- */
 
-/* The mark in bytes; 0 = there is no limit. */
-uint64_t ledger_mark(const struct node *node, enum memory_mark mark);
+/* The watermark in bytes; 0 = there is no limit. */
+uint64_t ledger_watermark(const struct node *node, enum watermark watermark);
 struct books ledger_books(struct node *node);
 /* The memory that is free under --memory, not counting the accounts that cost no key. Negative:
  * so much is lacking. Only with a limit. */
 int64_t ledger_free(const struct node *node);
 /* What ACCOUNT_LOG or ACCOUNT_BACKLOG may hold now. UINT64_MAX: there is no limit. Cheap. */
 uint64_t ledger_allowance(const struct node *node);
-/* True if the keys and values of all slots take the node beyond MARK_FULL. Wakes the workers when
- * that changes, so that they tell the primaries: see memory/replica_room.h. */
+/* True if the keys and values of all slots take the node beyond WATERMARK_FULL. Wakes the workers
+ * when that changes, so that they tell the primaries: see memory/replica_room.h. */
 bool ledger_is_full(struct node *node);
 
 /* True if this node or one of its replicas was full when last checked. */

@@ -40,7 +40,7 @@ void value_notes_add(struct worker *thread, struct keyspace *keys, uint64_t hash
 struct value_reads value_notes_begin_call(void)
 {
     const struct expansions *expansions = expansions_of_thread();
-    return (struct value_reads){expansions_mark(expansions), expansions->count};
+    return (struct value_reads){expansions_savepoint(expansions), expansions->count};
 }
 
 /* False for a command whose inner commands are noted, and for the copies that a transaction
@@ -61,7 +61,7 @@ void value_notes_end_call(const struct call *call, struct value_reads before)
     if (!is_write && expansions->count == before.count) {
         return;
     }
-    expansions_release(expansions, before.mark);
+    expansions_release(expansions, before.savepoint);
     if (!takes_notes(call->worker) || !uses_own_keys(call)) {
         return;
     }

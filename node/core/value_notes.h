@@ -25,7 +25,7 @@ struct value_note {
 
 /* The thread's expansions (store/compression/expansions.h) before a call. */
 struct value_reads {
-    size_t mark;
+    size_t savepoint;
     uint64_t count;
 };
 

@@ -64,17 +64,17 @@ void worker_begin(struct worker *worker)
         atomic_load_explicit(&worker->node->uses_compression, memory_order_relaxed);
 }
 
-struct messages_mark worker_mark_messages(const struct worker *worker)
+struct messages_savepoint worker_save_messages(const struct worker *worker)
 {
-    return (struct messages_mark){buf_size(&worker->messages),
-                                  buf_size(&worker->new_events.messages)};
+    return (struct messages_savepoint){buf_size(&worker->messages),
+                                       buf_size(&worker->new_events.messages)};
 }
 
-void worker_cut_messages(struct worker *worker, struct messages_mark mark)
+void worker_cut_messages(struct worker *worker, struct messages_savepoint savepoint)
 {
-    messages_cut(&worker->messages, mark.messages);
-    messages_cut(&worker->new_events.messages, mark.events);
-    if (mark.messages == 0) {
+    messages_cut(&worker->messages, savepoint.messages);
+    messages_cut(&worker->new_events.messages, savepoint.events);
+    if (savepoint.messages == 0) {
         buf_reset(&worker->messages, WORKER_BUFFER_KEPT);
     }
 }

@@ -124,7 +124,7 @@ struct worker_transactions {
     struct store *scratch;             /* where values of several slots are brought together */
     struct guesses *guesses;           /* predicted replies for scripts over several slots */
     struct pop_queue *pop_queues;      /* one for each slot: see pop_queue.h */
-    struct queued_pop *due_pops;       /* those that waits_go_on is to start */
+    struct queued_pop *due_pops;       /* those that cross_waits_go_on is to start */
     uint64_t last_attempt;             /* numbers the attempts of this worker's transactions */
     /* While a helper executes a step for its own coordinator: the argument that the slot may
      * borrow until the transaction ends. Size 0 at other times. See
@@ -323,12 +323,12 @@ bool error_is_transient(struct bytes error);
 void worker_count_lasting_errors(struct worker *worker, struct bytes error, uint64_t count);
 
 /* The sizes of the worker's pending messages and events, saved before work that may be undone. */
-struct messages_mark {
+struct messages_savepoint {
     size_t messages, events; /* bytes */
 };
-struct messages_mark worker_mark_messages(const struct worker *worker);
-/* Drops the messages and events that were added after the mark. */
-void worker_cut_messages(struct worker *worker, struct messages_mark mark);
+struct messages_savepoint worker_save_messages(const struct worker *worker);
+/* Drops the messages and events that were added after the savepoint. */
+void worker_cut_messages(struct worker *worker, struct messages_savepoint savepoint);
 
 /* This worker. Call it before executing anything: it reads the clock, the lease and the term. */
 void worker_begin(struct worker *worker);

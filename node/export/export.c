@@ -79,7 +79,7 @@ struct export
     uint64_t started_ms, asked_ms, moved_ms;    /* monotonic clock */
     enum snapshot_pace pace;                    /* the most pressing of the round under way */
     uint64_t round_began_us, quickest_round_us; /* of reading; 0 = none yet */
-    char mark[RDB_SYNC_MARK_SIZE + 1];
+    char delimiter[RDB_SYNC_DELIMITER_SIZE + 1];
     char failure[FAILURE_SIZE]; /* the first error of this attempt; "" = none */
     bool is_permanent;          /* the failure would also end another attempt */
 };
@@ -270,7 +270,7 @@ static void send_beginning(struct export *export)
     const size_t without_libraries = buf_size(&export->preamble);
     libraries_write_rdb(settings, &export->preamble);
     settings_release(settings);
-    buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->mark);
+    buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->delimiter);
     replies_tell(export->connection, &line);
     export->version = buf_size(&export->preamble) > without_libraries ? RDB_VERSION_OF_REDIS_7_0
                                                                       : RDB_VERSION_OF_REDIS_4_0;
@@ -326,7 +326,7 @@ static void finish(struct export *export)
         log_info(log, "exported %llu bytes for %s", (unsigned long long)export->size,
                  session->address);
         rdb_write_end(last, export->crc);
-        buf_append_text(last, export->mark);
+        buf_append_text(last, export->delimiter);
     }
     if (export->stage != STAGE_BEGIN) {
         session_end(session);
@@ -556,8 +556,8 @@ void export_start(struct call *call)
     export->connection = connection;
     export->join = (struct join){.worker = worker, .owner = export, .at_most_once = true};
     export->started_ms = clock_monotonic_ms();
-    for (size_t i = 0; i < RDB_SYNC_MARK_SIZE; i++) {
-        export->mark[i] = "0123456789abcdef"[prng_below(&worker->prng, 16)];
+    for (size_t i = 0; i < RDB_SYNC_DELIMITER_SIZE; i++) {
+        export->delimiter[i] = "0123456789abcdef"[prng_below(&worker->prng, 16)];
     }
     call->session->export = export;
     ev_timer_init(&export->timer, on_timer, 0, 0);

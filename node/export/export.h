@@ -17,8 +17,8 @@ struct call;
 
 /* In session->export_options. */
 enum export_option {
-    EXPORT_WITH_MARK = 1 << 0, /* the client takes a file that ends with a mark */
-    EXPORT_ALONE = 1 << 1,     /* the client expects no stream of writes after the file */
+    EXPORT_WITH_DELIMITER = 1 << 0, /* the client takes a file that ends with a delimiter */
+    EXPORT_ALONE = 1 << 1,          /* the client expects no stream of writes after the file */
     EXPORT_FUNCTIONS_ONLY = 1 << 2,
     EXPORT_FOR_VALKEY = 1 << 3,
     EXPORT_FOR_REDIS_7_0 = 1 << 4,

@@ -15,7 +15,7 @@ static const struct {
     const char *name, *value;
     unsigned set, clear; /* enum export_option */
 } options[] = {
-    {"capa", "eof", EXPORT_WITH_MARK, 0},
+    {"capa", "eof", EXPORT_WITH_DELIMITER, 0},
     {"rdb-only", "1", EXPORT_ALONE, 0},
     {"rdb-only", "0", 0, EXPORT_ALONE},
     {"rdb-filter-only", "functions", EXPORT_FUNCTIONS_ONLY, 0},
@@ -65,7 +65,7 @@ void replconf_command(struct call *call)
 void sync_command(struct call *call)
 {
     const struct session *session = call->session;
-    const unsigned needed = EXPORT_WITH_MARK | EXPORT_ALONE;
+    const unsigned needed = EXPORT_WITH_DELIMITER | EXPORT_ALONE;
     const unsigned pushed =
         SESSION_TRACKING | SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO | SESSION_MONITOR;
     const enum feature feature = (session->export_options & EXPORT_FOR_REDIS_7_0) != 0

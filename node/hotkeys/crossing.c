@@ -103,8 +103,8 @@ void crossing_add_key(struct crossing *crossing, struct bytes key, uint16_t slot
         key.size = MARKED_KEY_SIZE_MAX;
     }
     for (size_t i = 0; i < 2 * FRAMEWORK_COUNT; i++) {
-        if (glob_match(bytes_of(frameworks[i / 2].marks[i % 2]), key, false)) {
-            crossing->marks |= UINT32_C(1) << i;
+        if (glob_match(bytes_of(frameworks[i / 2].signatures[i % 2]), key, false)) {
+            crossing->signatures |= UINT32_C(1) << i;
         }
     }
     const size_t size = prefix_size(key);
@@ -136,7 +136,7 @@ bool crossing_finish(struct crossing *crossing, const struct framework **framewo
         return false;
     }
     for (size_t i = 0; i < FRAMEWORK_COUNT; i++) {
-        if ((crossing->marks >> 2 * i & 3) == 3) {
+        if ((crossing->signatures >> 2 * i & 3) == 3) {
             *framework = &frameworks[i];
             take_prefixes(crossing, frameworks[i].prefixes);
             return true;

@@ -31,8 +31,8 @@ struct crossing_prefix {
 /* A job framework whose key prefixes are known, although one sample shows only some of them. */
 struct framework {
     const char *name;
-    const char *marks[2]; /* patterns; a sample is from this framework if both match a key */
-    const char *prefixes; /* with blanks between them */
+    const char *signatures[2]; /* patterns; a sample is from this framework if both match a key */
+    const char *prefixes;      /* with blanks between them */
 };
 
 /* Zeroed: empty. */
@@ -40,8 +40,8 @@ struct crossing {
     size_t key_count;
     uint16_t first_slot;
     bool crosses;
-    bool is_unfit;  /* a key has no usable prefix, or there are too many prefixes */
-    uint32_t marks; /* the marks that have matched, two bits for each framework */
+    bool is_unfit;       /* a key has no usable prefix, or there are too many prefixes */
+    uint32_t signatures; /* the signatures that have matched, two bits for each framework */
     size_t prefix_count;
     struct crossing_prefix prefixes[CROSSING_PREFIXES_MAX]; /* none begins with another */
     bool is_cache[CROSSING_PREFIXES_MAX]; /* the prefix has many keys, all used as CROSSING_VALUE */

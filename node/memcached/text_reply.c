@@ -61,7 +61,7 @@ static char *put_item_flag(char *at, char flag, const struct pending *pending,
     case 'f': return put_number(put_flag(at, 'f'), item->client_flags);
     case 'l': return put_number(put_flag(at, 'l'), item->details.idle_s);
     /* Torc does not record whether an item has been read. */
-    case 'h': return put_number(put_flag(at, 'h'), (item->marks & ITEM_CREATED) == 0);
+    case 'h': return put_number(put_flag(at, 'h'), (item->state & ITEM_CREATED) == 0);
     case 's':
         return put_number(put_flag(at, 's'), pending_has(pending, TRAIT_VALUE)
                                                  ? reply->value_size
@@ -94,11 +94,11 @@ static char *put_flags(char *at, struct bytes flags, const struct pending *pendi
     return at;
 }
 
-static char *put_marks(char *at, unsigned marks)
+static char *put_state(char *at, unsigned state)
 {
-    at = (marks & ITEM_WON_BY_OTHER) != 0 ? put_flag(at, 'Z') : at;
-    at = (marks & ITEM_STALE) != 0 ? put_flag(at, 'X') : at;
-    return (marks & ITEM_WON) != 0 ? put_flag(at, 'W') : at;
+    at = (state & ITEM_WON_BY_OTHER) != 0 ? put_flag(at, 'Z') : at;
+    at = (state & ITEM_STALE) != 0 ? put_flag(at, 'X') : at;
+    return (state & ITEM_WON) != 0 ? put_flag(at, 'W') : at;
 }
 
 static const char *meta_code(const struct node_reply *reply, bool is_get)
@@ -119,7 +119,7 @@ static bool write_meta(struct buf *out, const struct pending *pending,
         write_line(out, BYTES_LITERAL(NOT_A_NUMBER));
         return false;
     }
-    const bool has_made_counter = is_done && (reply->item.marks & ITEM_CREATED) != 0 &&
+    const bool has_made_counter = is_done && (reply->item.state & ITEM_CREATED) != 0 &&
                                   (operation == OPERATION_INCR || operation == OPERATION_DECR);
     if (pending_has(pending, TRAIT_QUIET) && (is_get ? !is_done : is_done && !has_made_counter)) {
         return false;
@@ -135,7 +135,7 @@ static bool write_meta(struct buf *out, const struct pending *pending,
     at = has_value ? put_number(put_bytes(at, BYTES_LITERAL("VA ")), reply->value_size)
                    : put_bytes(at, (struct bytes){meta_code(reply, is_get), 2});
     at = put_flags(at, flags, pending, reply);
-    commit_line(out, is_get && is_done ? put_marks(at, reply->item.marks) : at);
+    commit_line(out, is_get && is_done ? put_state(at, reply->item.state) : at);
     return has_value;
 }
 

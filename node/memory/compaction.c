@@ -168,7 +168,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
         .is_wanted = (unused > COMPACT_BYTES_MIN || pressed) &&
                      unused * 100 > stats->allocated * unused_percent_max(node),
         .is_pressed = pressed,
-        .limit = ledger_mark(node, MARK_LIMIT),
+        .limit = ledger_watermark(node, WATERMARK_LIMIT),
         .active = stats->active,
         .unused = unused,
         .keys = node_key_count(node),
@@ -184,9 +184,9 @@ static void watch_fragmentation(struct node *node, bool pressed,
 int64_t compaction_watch(struct node *node, int64_t needed)
 {
     struct compaction_watch *watch = &node->compaction_watch;
-    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     const bool is_near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
-    const bool pressed = limit != 0 && needed > budget_mark(limit, MARK_OVER);
+    const bool pressed = limit != 0 && needed > budget_watermark(limit, WATERMARK_OVER);
     const bool is_due = ++watch->looks >= COMPACT_LOOKS || pressed;
     struct allocator_stats stats;
     if (!(is_near || is_due) || !allocator_stats(&stats)) {

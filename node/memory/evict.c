@@ -120,7 +120,8 @@ bool evict_should_wait(const struct node *node)
 
 bool evict_holds_writes(const struct node *node)
 {
-    const int64_t margin = (int64_t)(ledger_mark(node, MARK_OVER) - ledger_mark(node, MARK_LIMIT));
+    const int64_t margin =
+        (int64_t)(ledger_watermark(node, WATERMARK_OVER) - ledger_watermark(node, WATERMARK_LIMIT));
     return evict_should_wait(node) &&
            node_led_memory(node) - margin >
                atomic_load_explicit(&node->ledger.led_max, memory_order_relaxed);

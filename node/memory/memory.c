@@ -72,7 +72,7 @@ struct capacity memory_capacity(struct node *node)
     }
     const bool lacks_room = budget_credit(&books) < books.stock.awaited || books.refused > 0;
     return (struct capacity){.unevictable_bytes = (uint64_t)books.stock.unevictable,
-                             .bytes_max = (uint64_t)budget_data_part(&books, MARK_BUSY),
+                             .bytes_max = (uint64_t)budget_data_part(&books, WATERMARK_BUSY),
                              .holds_moved_slots = books.stock.has_moved_slots && lacks_room};
 }
 
@@ -108,7 +108,8 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     return done;
 }
 
-/* Its door has evicted for a large write. False: the keys that may not be evicted leave no room. */
+/* Its admission point has evicted for a large write. False: the keys that may not be evicted leave
+ * no room. */
 static bool holds_large(struct node *node, uint64_t size)
 {
     const int64_t kept =
@@ -142,9 +143,9 @@ static bool make_room(struct worker *worker, int64_t size)
     }
     /* Refuse only if nothing can be evicted; otherwise the node will get back below its limit. One
      * pass over protected keys takes the steps of several writes. */
-    const int64_t margin = (int64_t)(ledger_mark(node, MARK_OVER) - limit_of(node));
+    const int64_t margin = (int64_t)(ledger_watermark(node, WATERMARK_OVER) - limit_of(node));
     const bool waits = evict_should_wait(node);
-    if (waits && above < (int64_t)(ledger_mark(node, MARK_BUSY) - limit_of(node))) {
+    if (waits && above < (int64_t)(ledger_watermark(node, WATERMARK_BUSY) - limit_of(node))) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
     const int64_t bytes = waits && size <= above ? size : above + 1;
@@ -286,7 +287,7 @@ static bool look_at_process(struct node *node, uint64_t now_ms, bool is_stuck)
     /* Pages that were freed a moment ago would count as overhead, and cause more evictions. */
     const bool moves = books.stock.awaited + books.stock.leaving + books.stock.missing > 0;
     if (books.limit != 0 && (moves || ledger_has_waiters(ledger) ||
-                             needed_size(ledger) > budget_mark(books.limit, MARK_OVER))) {
+                             needed_size(ledger) > budget_watermark(books.limit, WATERMARK_OVER))) {
         allocator_purge();
         ledger_measure(node);
     }

@@ -29,7 +29,7 @@ void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_sl
     atomic_store(&ledger->least_kept, INT64_MAX);
     atomic_store(&ledger->is_lenient, true);
     atomic_store(&node->room_request, 0); /* it was for other slots */
-    atomic_store(&ledger->stock_is_due, ledger_mark(node, MARK_LIMIT) != 0);
+    atomic_store(&ledger->stock_is_due, ledger_watermark(node, WATERMARK_LIMIT) != 0);
     spin_lock(&ledger->lock);
     ledger->stock.even_permille = 1000 / copies;
     ledger->stock.led_permille =
@@ -88,7 +88,7 @@ static void end_lenience_if_grown(struct node *node, int64_t kept, bool slots_ar
     const int64_t least = atomic_load(&ledger->least_kept);
     if (slots_arrive || kept < least) {
         atomic_store(&ledger->least_kept, slots_arrive ? INT64_MAX : kept);
-    } else if (kept - (int64_t)ledger_mark(node, MARK_LIMIT) / 100 > least) {
+    } else if (kept - (int64_t)ledger_watermark(node, WATERMARK_LIMIT) / 100 > least) {
         atomic_store(&ledger->is_lenient, false);
     }
 }

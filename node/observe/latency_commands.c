@@ -174,7 +174,7 @@ static bool write_histogram(struct reply_writer *reply, const char *name,
 }
 
 /* Marks the command with that name by its number. A container stands for its subcommands. */
-static void mark_named(const struct command_table *table, struct bytes name, bool *marks)
+static void note_named(const struct command_table *table, struct bytes name, bool *named)
 {
     const char *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
     const struct bytes first = {name.data, bar == NULL ? name.size : (size_t)(bar - name.data)};
@@ -183,11 +183,11 @@ static void mark_named(const struct command_table *table, struct bytes name, boo
         return;
     }
     if (bar == NULL) {
-        marks[command->number] = true;
+        named[command->number] = true;
     }
     for (size_t i = 0, count = command_subcommand_count(command); i < count; i++) {
         if (bar == NULL || bytes_equal_nocase(name, command->subcommands[i].name)) {
-            marks[command->subcommands[i].number] = true;
+            named[command->subcommands[i].number] = true;
         }
     }
 }
@@ -200,7 +200,7 @@ void latency_histogram_command(struct call *call)
     struct reply_writer writer = {.out = &body, .protocol = call->reply->protocol};
     size_t count = 0;
     for (size_t i = 2; i < call->argc; i++) {
-        mark_named(node->commands, call->argv[i], named);
+        note_named(node->commands, call->argv[i], named);
     }
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
         const struct command *command = command_of_number(node->commands, i);

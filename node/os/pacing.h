@@ -24,13 +24,13 @@ struct pacing {
     uint32_t from_clients, from_peers; /* receives in the window */
 };
 
-/* Counts a receive. `mark` belongs to the connection, and begins at 0. */
-static inline void pacing_note(struct pacing *pacing, uint32_t *mark, bool from_peer)
+/* Counts a receive. `last_window` belongs to the connection, and begins at 0. */
+static inline void pacing_note(struct pacing *pacing, uint32_t *last_window, bool from_peer)
 {
     pacing->from_peers += from_peer;
     pacing->from_clients += !from_peer;
-    pacing->clients += !from_peer && *mark != pacing->window + 1;
-    *mark = pacing->window + 1;
+    pacing->clients += !from_peer && *last_window != pacing->window + 1;
+    *last_window = pacing->window + 1;
 }
 
 /* Call it each round. Returns the least time from the start of one round to the next: 0, or at

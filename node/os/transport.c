@@ -433,7 +433,7 @@ static size_t ask_for_room(struct transports *all, struct transport_queues *queu
         struct transfer *transfer = &transfers[count];
         char *shared = all->shared + count * (share + SHARE_GAP);
         leave_ready(transport);
-        pacing_note(&all->pacing, &transport->pacing_mark, transport->owner->urgent);
+        pacing_note(&all->pacing, &transport->pacing_window, transport->owner->urgent);
         begin_transfer(transfer, transport);
         transfer->call.data = shared;
         transfer->call.size = share;

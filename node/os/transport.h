@@ -102,7 +102,7 @@ struct transport {
     struct ahead_block *ahead;                         /* see transport_read_ahead; owned */
     size_t ahead_size;                                 /* bytes in those blocks */
     int fd;                                            /* -1 in a channel */
-    uint32_t pacing_mark;
+    uint32_t pacing_window;
     bool reading;
     bool blocked;   /* nothing is sent until the socket is writable */
     bool undecoded; /* the codec may hold bytes for which the owner had no room */

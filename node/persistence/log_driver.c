@@ -282,9 +282,9 @@ static bool updates_manifest(const struct log_driver *log)
     return log->report.updated != log->orders.update.number;
 }
 
-/* The *stop mark* is WHOLE_BY_STOP in the manifest. A node removes it before it serves. True if the
+/* The *stop flag* is WHOLE_BY_STOP in the manifest. A node removes it before it serves. True if the
  * node has done that, and has not come up after all. */
-static bool lacks_stop_mark(const struct persistence_driver *driver)
+static bool lacks_stop_flag(const struct persistence_driver *driver)
 {
     const struct writer_orders *orders = &driver->log.orders;
     const struct manifest *found = &driver->recovery.loader.manifest;
@@ -302,7 +302,7 @@ static void follow_manifest(struct persistence_driver *driver, uint64_t now_ms)
     if (updates_manifest(log)) {
         return;
     }
-    if (lacks_stop_mark(driver)) {
+    if (lacks_stop_flag(driver)) {
         set_whole(driver, WHOLE_BY_STOP, false);
     } else if (mode_of(driver) == PERSIST_ALWAYS && has_all_slots(log) &&
                (whole != wanted || holds_acks(&driver->node->disk))) {
@@ -611,7 +611,7 @@ bool log_driver_finish(struct persistence_driver *driver)
                       "cannot write to %s (--data-dir): %s. The files lack the last writes",
                       node->config.data_dir, strerror(writer_report(node).error));
         }
-    } else if (lacks_stop_mark(driver)) {
+    } else if (lacks_stop_flag(driver)) {
         set_whole(driver, WHOLE_BY_STOP, false);
     }
     writer_stop(node);

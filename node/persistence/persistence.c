@@ -246,7 +246,7 @@ bool persistence_may_complete(struct persistence_driver *driver)
         cuts_driver_claim_return(driver);
         driver->complete_position = disk_position(&driver->node->disk);
         log_driver_order(driver);
-        disk_wake_control(&driver->node->disk); /* to remove the stop mark */
+        disk_wake_control(&driver->node->disk); /* to remove the stop flag */
     }
     const bool is_ready = log_driver_is_ready(driver, driver->complete_position);
     driver->has_completed = driver->has_completed || is_ready;

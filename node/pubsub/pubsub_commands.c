@@ -19,13 +19,13 @@ static void list(struct call *call, enum listen_kind kind)
     struct channels *channels = worker_node(call->worker)->pubsub->channels;
     struct name_filter names = {.pattern = call->argc > 2 ? &call->argv[2] : NULL,
                                 .writer = call->reply};
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     if (call_defer(call, channels_total(channels, kind))) {
         return;
     }
     channels_visit(channels, kind, list_one, &names);
     if (name_filter_settle(&names, call)) {
-        reply_array_before(call, mark, names.count);
+        reply_array_before(call, savepoint, names.count);
     }
 }
 

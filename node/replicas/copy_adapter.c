@@ -527,7 +527,7 @@ static uint64_t refill_size(void *context, uint16_t index)
     const struct copy_adapter *adapter = context;
     const struct slot *slot = slot_of(adapter, index);
     const uint64_t size = databases_memory(slot_keys(slot));
-    const uint64_t share = ledger_mark(adapter->node, MARK_LIMIT) / LARGE_SLOT_SHARE;
+    const uint64_t share = ledger_watermark(adapter->node, WATERMARK_LIMIT) / LARGE_SLOT_SHARE;
     const bool is_large = size >= LARGE_SLOT_BYTES || (share > 0 && size >= share);
     return is_large && level_has(slot->copy.level, FEATURE_CAPACITY) ? size : 0;
 }
@@ -657,7 +657,7 @@ static void on_resolved(void *context, uint16_t slot)
 {
     const struct copy_adapter *adapter = context;
     slot_advance_clock(slot_of(adapter, slot), clock_wall_us()); /* another node has served it */
-    refills_mark(adapter->node, slot);
+    refills_note_due(adapter->node, slot);
 }
 
 void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct worker *worker)

@@ -45,7 +45,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
  * eviction and no refused write. */
 static uint64_t spare_bytes(const struct node *node, uint64_t slot_bytes)
 {
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     if (limit == 0) {
         return UINT64_MAX;
     }

@@ -76,7 +76,7 @@ static void set_fill(struct refill_set *set, uint32_t count)
     set->count = count;
 }
 
-void refills_mark(struct node *node, uint16_t slot)
+void refills_note_due(struct node *node, uint16_t slot)
 {
     struct refills *refills = node->workers[slot % node->worker_count]->refills;
     unsigned place = slot / node->worker_count;

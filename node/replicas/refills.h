@@ -74,7 +74,7 @@ static inline bool refills_wanted(const struct refills *refills)
 }
 /* Any thread: the slot may have members to attach. The caller wakes the slot's worker if that is
  * urgent. */
-void refills_mark(struct node *node, uint16_t slot);
+void refills_note_due(struct node *node, uint16_t slot);
 /* The limit for a stream's backlog above which a refill adds nothing to it. It bounds the memory
  * for a replica that is out of reach. While there are clients it is lower, because their writes are
  * acknowledged only after everything in front of them in the stream. `worker` may be NULL. */

@@ -124,7 +124,7 @@ static void stop(struct node *node, uint64_t cut, const char *failure)
 /* Nothing is evicted or refused for a snapshot: it gets what is free, and part of the overshoot. */
 static uint64_t room_of(const struct node *node)
 {
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     const uint64_t data = node_memory(node);
     if (limit == 0) {
         return data > UNLIMITED_BYTES_MIN ? data : UNLIMITED_BYTES_MIN;

@@ -278,7 +278,7 @@ static bool read_folders(struct data_export *export)
         struct offline_node *node = &export->nodes[i];
         node->files.is_whole = is_whole(&source->manifest, export->output.view);
         const int result = node->files.is_whole && export->count > 1
-                               ? offline_read_standings(node, &source->files.source)
+                               ? offline_read_positions(node, &source->files.source)
                                : TORC_OK;
         if (result != TORC_OK) {
             stopped_node_say_unreadable(source, SAYS, result);

@@ -202,7 +202,7 @@ enum load_result called_script_init(struct called_script *called, struct call *c
         (struct called_script){.call = call, .request = *request, .tally = &call->worker->tally};
     called->database = call->keys == NULL ? call->database : (uint16_t)keyspace_number(call->keys);
     struct bytes user = request->caller;
-    called->at_replica_port = script_access_take_replica_mark(&user) ||
+    called->at_replica_port = script_access_take_replica_suffix(&user) ||
                               (call->session != NULL && call->session->is_replica);
     if (!script_access_init(&called->access, call->worker->node, user, call->reply)) {
         return LOAD_REFUSED;

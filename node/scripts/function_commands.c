@@ -180,7 +180,7 @@ void function_list_command(struct call *call)
     if (set == NULL) {
         return;
     }
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     size_t count = 0;
     for (size_t i = 0; i < set->library_count && !call_is_deferred(call); i++) {
         if (pattern == NULL ||
@@ -189,7 +189,7 @@ void function_list_command(struct call *call)
             count++;
         }
     }
-    reply_array_before(call, mark, count);
+    reply_array_before(call, savepoint, count);
 }
 
 void function_kill_command(struct call *call)

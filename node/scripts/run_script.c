@@ -309,7 +309,7 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     if (!briefly) {
         execution->first_footprint = footprint(call);
     }
-    const struct messages_mark messages = worker_mark_messages(call->worker);
+    const struct messages_savepoint messages = worker_save_messages(call->worker);
     const size_t reply_at = buf_size(call->reply->out);
     const enum engine_result result =
         engine_run(own->engine, execution->called.script, &arguments, &host, call->reply);

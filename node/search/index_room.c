@@ -7,8 +7,9 @@
  * vector in a graph. */
 #define CREDIT_FACTOR 32
 #define CREDIT_SIZE_MIN 128
-#define EXCESS_SHARE 16  /* of --memory */
-#define WORKING_SHARE 64 /* of --memory: what a document may take of the margin above MARK_FULL */
+#define EXCESS_SHARE 16 /* of --memory */
+#define WORKING_SHARE                                                                              \
+    64 /* of --memory: what a document may take of the margin above WATERMARK_FULL */
 #define DEFINITIONS_SHARE 4 /* of --memory */
 
 uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t size)
@@ -29,13 +30,13 @@ uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t 
 
 bool index_room_for_definitions(const struct node *node)
 {
-    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     return limit == 0 || atomic_load(&node->search->bare_bytes) < limit / DEFINITIONS_SHARE;
 }
 
 size_t index_room_bytes(const struct search_index *index, struct index_need need)
 {
-    const size_t margin = ledger_mark(index->search->node, MARK_LIMIT) / WORKING_SHARE;
+    const size_t margin = ledger_watermark(index->search->node, WATERMARK_LIMIT) / WORKING_SHARE;
     return need.growth + (need.working > margin ? need.working - margin : 0);
 }
 
@@ -49,7 +50,7 @@ static size_t excess_with(const struct search_index *index, size_t more, size_t 
 enum index_room index_room_judge(const struct search_index *index, struct index_need need)
 {
     const struct node *node = index->search->node;
-    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     const size_t needed = index_room_bytes(index, need);
     if (limit == 0 || needed <= need.credit / CREDIT_FACTOR / 2) {
         return INDEX_ROOM_FREE; /* whatever has admitted the key covers so little too */

@@ -35,7 +35,7 @@ bool index_room_for_definitions(const struct node *node);
 
 /* These are for the thread that may change the entries. */
 enum index_room index_room_judge(const struct search_index *index, struct index_need need);
-/* The bytes of the need that must fit below MARK_FULL. */
+/* The bytes of the need that must fit below WATERMARK_FULL. */
 size_t index_room_bytes(const struct search_index *index, struct index_need need);
 /* Enters the index's size in the node's memory, and with it `rebuild.awaited`. Without `entries`,
  * takes them out. */

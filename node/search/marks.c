@@ -68,7 +68,7 @@ static bool set_crowded_locked(struct search_index *index, enum mark_queue queue
 static bool end_crowds_locked(struct search_index *index, size_t count_max)
 {
     bool has_ended = false;
-    for (unsigned queue = 0; queue < MARK_QUEUES; queue++) {
+    for (unsigned queue = 0; queue < STAMP_QUEUES; queue++) {
         has_ended |=
             index->marks.counts[queue] <= count_max && set_crowded_locked(index, queue, false);
     }
@@ -77,7 +77,7 @@ static bool end_crowds_locked(struct search_index *index, size_t count_max)
 
 static size_t crowd_max(const struct search_index *index)
 {
-    const uint64_t room = ledger_mark(index->search->node, MARK_LIMIT) / MEMORY_SHARE;
+    const uint64_t room = ledger_watermark(index->search->node, WATERMARK_LIMIT) / MEMORY_SHARE;
     const size_t entries = atomic_load(&index->entry_count);
     const size_t most = index->has_graph ? CROWD_GRAPH_MAX : CROWD_MAX;
     if (room == 0 || entries < CROWD_MIN) {
@@ -90,7 +90,7 @@ static size_t crowd_max(const struct search_index *index)
 static bool has_room_locked(const struct search_index *index, size_t bytes)
 {
     const struct node *node = index->search->node;
-    const uint64_t share = ledger_mark(node, MARK_LIMIT) / MEMORY_SHARE;
+    const uint64_t share = ledger_watermark(node, WATERMARK_LIMIT) / MEMORY_SHARE;
     const uint64_t most = share != 0 && share < MARKS_BYTES_MAX ? share : MARKS_BYTES_MAX;
     return ledger_balance(&node->ledger, ACCOUNT_INDEXING) + bytes <=
            (index->marks.bytes + bytes <= MARKS_BYTES_FEW ? 2 * most + MARKS_BYTES_FEW : most);
@@ -303,7 +303,7 @@ bool marks_end_locked(struct search_index *index)
 void marks_deinit(struct search_index *index)
 {
     struct marks *marks = &index->marks;
-    for (size_t queue = 0; queue < MARK_QUEUES; queue++) {
+    for (size_t queue = 0; queue < STAMP_QUEUES; queue++) {
         for (struct mark *at = marks->queues[queue], *next; at != NULL; at = next) {
             next = at->next;
             free(at);
@@ -492,11 +492,12 @@ static void remove_done_locked(struct search_index *index, struct mark_batch *ba
     }
 }
 
-/* MARK_QUEUES if there is no next mark. */
-static unsigned choose_queue(struct mark *const next[MARK_QUEUES], const size_t taken[MARK_QUEUES])
+/* STAMP_QUEUES if there is no next mark. */
+static unsigned choose_queue(struct mark *const next[STAMP_QUEUES],
+                             const size_t taken[STAMP_QUEUES])
 {
-    unsigned oldest = MARK_QUEUES;
-    for (unsigned queue = 0; queue < MARK_QUEUES; queue++) {
+    unsigned oldest = STAMP_QUEUES;
+    for (unsigned queue = 0; queue < STAMP_QUEUES; queue++) {
         if (next[queue] == NULL) {
             continue;
         }
@@ -504,7 +505,7 @@ static unsigned choose_queue(struct mark *const next[MARK_QUEUES], const size_t 
             return queue;
         }
         oldest =
-            oldest == MARK_QUEUES || next[queue]->number < next[oldest]->number ? queue : oldest;
+            oldest == STAMP_QUEUES || next[queue]->number < next[oldest]->number ? queue : oldest;
     }
     return oldest;
 }
@@ -512,10 +513,10 @@ static unsigned choose_queue(struct mark *const next[MARK_QUEUES], const size_t 
 bool marks_next_batch(struct search_index *index, struct marks_goal goal, struct mark_batch *batch)
 {
     const struct marks *marks = &index->marks;
-    struct mark *next[MARK_QUEUES];
+    struct mark *next[STAMP_QUEUES];
     spin_lock(&index->search->lock);
     remove_done_locked(index, batch);
-    for (size_t queue = 0; queue < MARK_QUEUES; queue++) {
+    for (size_t queue = 0; queue < STAMP_QUEUES; queue++) {
         const struct mark *passed = batch->passed[queue];
         next[queue] = if_wanted(passed == NULL ? marks->queues[queue] : passed->next, goal);
     }
@@ -523,9 +524,9 @@ bool marks_next_batch(struct search_index *index, struct marks_goal goal, struct
     if (next[MARKS_DELETED] != NULL && evict_holds_writes(index->search->node)) {
         next[MARKS_LED] = next[MARKS_COPIED] = NULL; /* their entries would need more memory */
     }
-    size_t taken[MARK_QUEUES] = {0};
+    size_t taken[STAMP_QUEUES] = {0};
     for (unsigned queue;
-         batch->count < MARK_BATCH_MAX && (queue = choose_queue(next, taken)) != MARK_QUEUES;
+         batch->count < MARK_BATCH_MAX && (queue = choose_queue(next, taken)) != STAMP_QUEUES;
          taken[queue]++) {
         batch->is_done[batch->count] = false;
         batch->marks[batch->count++] = next[queue];

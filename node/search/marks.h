@@ -79,7 +79,7 @@ struct mark_batch {
     struct mark *marks[MARK_BATCH_MAX];
     bool is_done[MARK_BATCH_MAX]; /* set by the feed */
     size_t count;
-    struct mark *passed[MARK_QUEUES]; /* the last mark that was left in each queue */
+    struct mark *passed[STAMP_QUEUES]; /* the last mark that was left in each queue */
 };
 
 /* Removes the batch's marks that are done, and fills the batch with the marks that follow. False if

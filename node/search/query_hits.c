@@ -256,7 +256,7 @@ static int unlock_and_visit(struct walk *walk, const struct hits *hits)
 /* So many hits need no room under --memory. */
 static size_t hits_at_once(const struct query_part *part)
 {
-    const uint64_t limit = ledger_mark(part->call->worker->node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(part->call->worker->node, WATERMARK_LIMIT);
     const uint64_t fitting = limit == 0 ? HITS_AT_ONCE_MAX : limit / HITS_MEMORY_SHARE / HIT_BYTES;
     return fitting < HITS_AT_ONCE_MIN   ? HITS_AT_ONCE_MIN
            : fitting > HITS_AT_ONCE_MAX ? HITS_AT_ONCE_MAX

@@ -24,13 +24,13 @@ enum mark_queue {
     MARKS_DELETED, /* keys of led slots that were deleted; eviction may be waiting for these */
     MARKS_LED,     /* other keys of led slots */
     MARKS_COPIED,  /* keys of replicas, for which a query need not wait */
-    MARK_QUEUES
+    STAMP_QUEUES
 };
 
 /* The keys and slots that must be indexed again: see marks.h. */
 struct marks {
-    struct mark *queues[MARK_QUEUES]; /* each by number, so the oldest mark first */
-    size_t counts[MARK_QUEUES];
+    struct mark *queues[STAMP_QUEUES]; /* each by number, so the oldest mark first */
+    size_t counts[STAMP_QUEUES];
     struct chains by_key;
     size_t bytes;
     uint64_t next_number;
@@ -38,7 +38,7 @@ struct marks {
     struct slot_set slots;        /* marked as a whole */
     unsigned slot_count;
     size_t count_max; /* with more marks, a queue of led slots is crowded */
-    bool is_crowded[MARK_QUEUES];
+    bool is_crowded[STAMP_QUEUES];
     struct mark_trace *traces;
 };
 

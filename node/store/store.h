@@ -196,7 +196,7 @@ static inline bool object_has_fields_due(const struct object *object, uint64_t n
  * object between these two calls is gone after the second.
  */
 size_t object_begin_read(const struct object *object);
-void object_end_read(size_t mark);
+void object_end_read(size_t savepoint);
 bool object_is_compressed(const struct object *object);
 
 /* The usual string, which is stored as its text and nothing else. Otherwise `data` is NULL. */

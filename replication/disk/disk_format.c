@@ -33,8 +33,8 @@ uint64_t segment_seed(const struct segment_header *header)
                                 header->on_epoch << 24 ^ header->number);
 }
 
-uint64_t segment_mark_encode(uint64_t seed, uint64_t synced, unsigned turn,
-                             char out[SEGMENT_MARK_SIZE])
+uint64_t segment_sync_point_encode(uint64_t seed, uint64_t synced, unsigned turn,
+                                   char out[SEGMENT_SYNC_POINT_SIZE])
 {
     put_u64(out, synced);
     put_u64(out + 8, XXH3_64bits_withSeed(out, 8, seed));
@@ -56,10 +56,10 @@ void segment_header_encode(const struct segment_header *header, struct buf *out)
     buf_append(out, header->node_id.bytes, NODE_ID_SIZE);
     put_u64(start + CHECKED_SIZE, XXH3_64bits(start, CHECKED_SIZE));
     for (unsigned turn = 0; turn < 2; turn++) {
-        char mark[SEGMENT_MARK_SIZE];
+        char sync_point[SEGMENT_SYNC_POINT_SIZE];
         const uint64_t at =
-            segment_mark_encode(segment_seed(header), SEGMENT_BATCHES_AT, turn, mark);
-        memcpy(start + at, mark, sizeof(mark));
+            segment_sync_point_encode(segment_seed(header), SEGMENT_BATCHES_AT, turn, sync_point);
+        memcpy(start + at, sync_point, sizeof(sync_point));
     }
     buf_commit(out, SEGMENT_BATCHES_AT - (size_t)(buf_tail(out) - start));
 }
@@ -82,10 +82,10 @@ int segment_header_decode(struct bytes input, struct segment_header *header, uin
     read_raw(&reader, header->node_id.bytes, NODE_ID_SIZE);
     *synced = 0;
     for (size_t turn = 0; turn < 2 && input.size >= SEGMENT_BATCHES_AT; turn++) {
-        const char *mark = input.data + SEGMENT_SECTOR_SIZE * (1 + turn);
-        if (get_u64(mark + 8) == XXH3_64bits_withSeed(mark, 8, segment_seed(header)) &&
-            get_u64(mark) > *synced) {
-            *synced = get_u64(mark);
+        const char *sync_point = input.data + SEGMENT_SECTOR_SIZE * (1 + turn);
+        if (get_u64(sync_point + 8) == XXH3_64bits_withSeed(sync_point, 8, segment_seed(header)) &&
+            get_u64(sync_point) > *synced) {
+            *synced = get_u64(sync_point);
         }
     }
     return *synced >= SEGMENT_BATCHES_AT ? TORC_OK : TORC_ECORRUPT;

@@ -2,10 +2,11 @@
  * The bytes of the data files. A node's files are numbered *segments* of one log. They hold the
  * operations of replication (op.h), in batches with checksums. Pure.
  *
- *      header | mark | mark | batch | batch | ...
+ *      header | sync point | sync point | batch | batch | ...
  *
- * The marks say how far the file was synced. A bad batch before that offset is damage. A bad batch
- * after it is the torn end of the file. docs/internals/protocol.md, "Data files", is normative.
+ * The sync points say how far the file was synced. A bad batch before that offset is damage. A bad
+ * batch after it is the torn end of the file. docs/internals/protocol.md, "Data files", is
+ * normative.
  */
 #ifndef TORC_REPLICATION_DISK_DISK_FORMAT_H
 #define TORC_REPLICATION_DISK_DISK_FORMAT_H
@@ -19,9 +20,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SEGMENT_SECTOR_SIZE 512 /* the header and each mark have their own */
+#define SEGMENT_SECTOR_SIZE 512 /* the header and each sync point have their own */
 #define SEGMENT_BATCHES_AT 4096
-#define SEGMENT_MARK_SIZE 16
+#define SEGMENT_SYNC_POINT_SIZE 16
 #define SEGMENT_NUMBER_MAX ((UINT32_C(1) << 24) - 2)
 #define BATCH_HEADER_SIZE 16
 
@@ -56,14 +57,15 @@ struct segment_header {
 
 /* Appends all that comes before the batches. */
 void segment_header_encode(const struct segment_header *header, struct buf *out);
-/* Decodes the header, and the higher of the marks. TORC_ECORRUPT, TORC_EVERSION. */
+/* Decodes the header, and the higher of the sync points. TORC_ECORRUPT, TORC_EVERSION. */
 int segment_header_decode(struct bytes input, struct segment_header *header,
                           uint64_t *synced) TORC_MUST_USE;
 /* The seed of all checksums in the file, so that bytes of other files never pass. */
 uint64_t segment_seed(const struct segment_header *header);
-/* The marks take turns, so that a torn write leaves the other one. Returns the mark's offset. */
-uint64_t segment_mark_encode(uint64_t seed, uint64_t synced, unsigned turn,
-                             char out[SEGMENT_MARK_SIZE]);
+/* The sync points take turns, so that a torn write leaves the other one. Returns the sync point's
+ * offset. */
+uint64_t segment_sync_point_encode(uint64_t seed, uint64_t synced, unsigned turn,
+                                   char out[SEGMENT_SYNC_POINT_SIZE]);
 
 enum batch_kind { BATCH_OPS = 1, BATCH_CLAIM = 2 };
 

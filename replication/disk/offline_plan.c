@@ -13,17 +13,17 @@ struct survey {
     uint64_t cut;                   /* the best cut; 0 = none */
 };
 
-/* ---- standings ---- */
+/* ---- positions ---- */
 
-static void note_standing(void *context, const struct op *op)
+static void note_position(void *context, const struct op *op)
 {
-    struct standing *standing = &((struct offline_node *)context)->standings[op->slot];
+    struct copy_position *position = &((struct offline_node *)context)->positions[op->slot];
     if (op->kind == OP_EFFECT || op->kind == OP_REFILL_END) {
-        *standing = (struct standing){true, op->epoch, op->sequence};
+        *position = (struct copy_position){true, op->epoch, op->sequence};
     }
 }
 
-int offline_read_standings(struct offline_node *node, const struct disk_source *source)
+int offline_read_positions(struct offline_node *node, const struct disk_source *source)
 {
     struct disk_target *targets = calloc(SLOT_COUNT, sizeof(*targets));
     if (targets == NULL) {
@@ -34,7 +34,7 @@ int offline_read_standings(struct offline_node *node, const struct disk_source *
             targets[slot] = disk_index_all(node->index);
         }
     }
-    const int result = disk_index_visit(node->index, source, targets, note_standing, node);
+    const int result = disk_index_visit(node->index, source, targets, note_position, node);
     free(targets);
     return result;
 }
@@ -177,7 +177,7 @@ static struct offline_choice choose(const struct survey *survey, size_t node, ui
 static bool is_ahead(const struct offline_node *node, const struct offline_node *other,
                      uint16_t slot)
 {
-    return standing_compare(&node->standings[slot], &other->standings[slot]) > 0;
+    return copy_position_compare(&node->positions[slot], &other->positions[slot]) > 0;
 }
 
 static struct offline_choice from_whole_files(const struct survey *survey, uint16_t slot)

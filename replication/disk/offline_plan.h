@@ -4,7 +4,7 @@
  *
  * The choice is that of a recovery, as far as the nodes that are there allow it:
  *
- *      1. Whole files, if every slot of the best cut has them. Of several, the highest standing.
+ *      1. Whole files, if every slot of the best cut has them. Of several, the highest position.
  *      2. Otherwise the *best cut*: the cut that has most slots, and of several the highest. It is
  *         never below a cut that some node knew to be durable.
  *
@@ -20,10 +20,10 @@
 
 struct offline_node {
     struct node_id id;
-    const struct disk_index *index;        /* borrowed */
-    struct holdings files;                 /* holdings_read_index, and is_whole */
-    struct slot_set unfit;                 /* slots whose chains could not be applied */
-    struct standing standings[SLOT_COUNT]; /* of whole files: see offline_read_standings */
+    const struct disk_index *index;             /* borrowed */
+    struct holdings files;                      /* holdings_read_index, and is_whole */
+    struct slot_set unfit;                      /* slots whose chains could not be applied */
+    struct copy_position positions[SLOT_COUNT]; /* of whole files: see offline_read_positions */
 };
 
 struct offline_choice {
@@ -39,8 +39,8 @@ struct offline_plan {
     struct offline_choice slots[SLOT_COUNT];
 };
 
-/* Reads the files once more, and sets node->standings. Errors are those of disk_index_visit. */
-int offline_read_standings(struct offline_node *node,
+/* Reads the files once more, and sets node->positions. Errors are those of disk_index_visit. */
+int offline_read_positions(struct offline_node *node,
                            const struct disk_source *source) TORC_MUST_USE;
 /* False if the files have a cut of a later view, so that `view` says nothing about them. */
 bool offline_view_is_current(const struct view *view, const struct offline_node *nodes,

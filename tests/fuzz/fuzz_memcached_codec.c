@@ -29,7 +29,7 @@ static void reply_with_item(struct reply_writer *writer, uint64_t choice, bool i
 {
     static const char filler[200];
     const struct item_reply item = {.status = is_counter ? choice >> 8 & 3 : 0,
-                                    .marks = (choice >> 10 & 15) | ITEM_HAS_DETAILS,
+                                    .state = (choice >> 10 & 15) | ITEM_HAS_DETAILS,
                                     .client_flags = (uint32_t)choice,
                                     .token = choice,
                                     .details = {UINT32_MAX, UINT32_MAX, INT64_MIN, INT64_MIN}};

@@ -13,10 +13,10 @@ void check_equal(struct cluster *cluster)
         for (size_t i = 1; i < count; i++) {
             const struct sim_node *primary = sim_find(cluster, &view->nodes[owners[0]].id);
             const struct sim_node *replica = sim_find(cluster, &view->nodes[owners[i]].id);
-            struct standing ours = copy_standing(&primary->copies[slot]);
-            struct standing theirs = copy_standing(&replica->copies[slot]);
+            struct copy_position ours = copy_position(&primary->copies[slot]);
+            struct copy_position theirs = copy_position(&replica->copies[slot]);
             if (sim_digest(primary, slot) != sim_digest(replica, slot) ||
-                standing_compare(&ours, &theirs) != 0) {
+                copy_position_compare(&ours, &theirs) != 0) {
                 cluster_fail(cluster,
                              "copies: slot %u differs between its primary, node %u (%llu.%llu, "
                              "%zu keys), and node %u (%llu.%llu, %zu keys)",

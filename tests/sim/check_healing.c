@@ -53,11 +53,11 @@ void check_healed(struct cluster *cluster, char *why, size_t size)
         }
         for (size_t i = 1; primary != NULL && i < count && why[0] == '\0'; i++) {
             const struct sim_node *replica = sim_find(cluster, &view->nodes[owners[i]].id);
-            struct standing ours = copy_standing(&primary->copies[slot]);
-            struct standing theirs = copy_standing(&replica->copies[slot]);
+            struct copy_position ours = copy_position(&primary->copies[slot]);
+            struct copy_position theirs = copy_position(&replica->copies[slot]);
             if (!copy_is_ready(&replica->copies[slot])) {
                 snprintf(why, size, "slot %u is not ready at node %u", slot, replica->index);
-            } else if (standing_compare(&ours, &theirs) != 0) {
+            } else if (copy_position_compare(&ours, &theirs) != 0) {
                 snprintf(why, size,
                          "slot %u goes less far at node %u (%llu.%llu) than at %u "
                          "(%llu.%llu)",

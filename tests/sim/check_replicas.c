@@ -2,7 +2,7 @@
  * and no more than the others that would. Clients ask too seldom to notice. */
 #include "tests/sim/cluster_node.h"
 
-void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen)
+void check_replicas(struct cluster *cluster, uint16_t slot, struct copy_position seen)
 {
     const struct sim_node *first = NULL;
     for (size_t i = 0; i < cluster->node_count; i++) {
@@ -10,10 +10,10 @@ void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen
         if (node->state != SIM_RUNNING || !sim_is_readable(node, slot, sim_has_lease(node))) {
             continue;
         }
-        const struct standing ours = copy_standing(&node->copies[slot]);
+        const struct copy_position ours = copy_position(&node->copies[slot]);
         first = first == NULL ? node : first;
-        const struct standing theirs = copy_standing(&first->copies[slot]);
-        if (standing_compare(&ours, &seen) < 0 || standing_compare(&ours, &theirs) != 0) {
+        const struct copy_position theirs = copy_position(&first->copies[slot]);
+        if (copy_position_compare(&ours, &seen) < 0 || copy_position_compare(&ours, &theirs) != 0) {
             cluster_fail(cluster, "replicas: node %u would answer from another state of slot %u",
                          node->index, slot);
         }

@@ -439,7 +439,7 @@ static void reply_later(struct sim_node *node, uint16_t slot, struct packet *pac
     reply->term = node->term;
     reply->slot = slot;
     if ((read == NULL && copy_leads(copy)) || copy->readable) {
-        reply->seen = copy_standing(copy);
+        reply->seen = copy_position(copy);
     }
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];

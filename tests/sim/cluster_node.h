@@ -68,8 +68,8 @@ struct sim_reply {
     struct packet *packet; /* owned */
     uint64_t term;
     uint16_t slot;
-    struct standing seen; /* all of which it rests on; not complete: only some of it */
-    bool needs_no_lease;  /* by a planted fault */
+    struct copy_position seen; /* all of which it rests on; not complete: only some of it */
+    bool needs_no_lease;       /* by a planted fault */
     size_t wait_count;
     struct {
         struct replica_stream *stream;
@@ -237,7 +237,7 @@ struct sim_answer {
 
 /* True if the node would answer reads of the slot as a replica. */
 bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased);
-void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen);
+void check_replicas(struct cluster *cluster, uint16_t slot, struct copy_position seen);
 /* After a view: the node's replies wait for every replica that answers reads. */
 void check_replicas_awaited(struct cluster *cluster, const struct sim_node *primary);
 

@@ -16,7 +16,7 @@ foreach(library replication commands node client)
   target_link_libraries(unit_${library}_support PUBLIC torc_${library} PkgConfig::CHECK)
 endforeach()
 # The table of all commands. Handlers that need a node are replaced by the support.
-target_sources(unit_commands_support PRIVATE $<TARGET_OBJECTS:torc_table>)
+target_sources(unit_commands_support PRIVATE $<TARGET_OBJECTS:torc_command_table>)
 target_link_libraries(unit_commands_support PUBLIC torc_requests)
 
 foreach(library base ring replication os resp store index rdb config security commands memcached core bus replicas memory requests

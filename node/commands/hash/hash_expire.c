@@ -142,7 +142,7 @@ static void change_fields(struct call *call, struct object *object, enum action 
                           const struct field_options *options, bool values)
 {
     const struct bytes key = call->argv[1];
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     struct effect effect;
     if ((values && object != NULL && defer_values(call, object, action, options)) ||
         !effect_begin(call, &effect)) {
@@ -166,7 +166,7 @@ static void change_fields(struct call *call, struct object *object, enum action 
             continue;
         } else if (keyspace_hash_set_expiry(call->keys, key, call->hash, name,
                                             options->expire_at_ms) != TORC_OK) {
-            reply_undo(call, mark);
+            reply_undo(call, savepoint);
             call_reply_no_memory(call);
             break;
         }

@@ -117,10 +117,10 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "so are the format's nu
 size_t item_reply_encode_head(const struct item_reply *reply, char out[ITEM_REPLY_HEAD_SIZE_MAX])
 {
     out[0] = (char)reply->status;
-    out[1] = (char)reply->marks;
+    out[1] = (char)reply->state;
     memcpy(out + 2, &reply->client_flags, sizeof(reply->client_flags));
     memcpy(out + 6, &reply->token, sizeof(reply->token));
-    if ((reply->marks & ITEM_HAS_DETAILS) == 0) {
+    if ((reply->state & ITEM_HAS_DETAILS) == 0) {
         return HEAD_SIZE;
     }
     memcpy(out + HEAD_SIZE, &reply->details, DETAILS_SIZE);
@@ -133,12 +133,12 @@ bool item_reply_decode(struct bytes bulk, struct item_reply *out)
         return false;
     }
     out->status = (enum item_status)bulk.data[0];
-    out->marks = (uint8_t)bulk.data[1];
+    out->state = (uint8_t)bulk.data[1];
     memcpy(&out->client_flags, bulk.data + 2, sizeof(out->client_flags));
     memcpy(&out->token, bulk.data + 6, sizeof(out->token));
     out->details = (struct item_details){0};
     size_t head_size = HEAD_SIZE;
-    if ((out->marks & ITEM_HAS_DETAILS) != 0) {
+    if ((out->state & ITEM_HAS_DETAILS) != 0) {
         head_size += DETAILS_SIZE;
         if (bulk.size < head_size) {
             return false;

@@ -73,7 +73,7 @@ enum item_status {
     ITEM_NOT_NUMBER, /* of ITEM.INCR */
 };
 
-enum item_mark {
+enum item_state {
     ITEM_WON = 1 << 0,          /* W: the caller is to compute the value again */
     ITEM_WON_BY_OTHER = 1 << 1, /* Z */
     ITEM_STALE = 1 << 2,        /* X */
@@ -94,7 +94,7 @@ struct item_details {
  * ITEM.SET and ITEM.DEL reply with no value. */
 struct item_reply {
     enum item_status status;
-    unsigned marks; /* enum item_mark */
+    unsigned state; /* enum item_state */
     uint32_t client_flags;
     uint64_t token;
     struct item_details details; /* with ITEM_HAS_DETAILS; otherwise zero */

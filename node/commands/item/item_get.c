@@ -62,7 +62,7 @@ static void reply_created(const struct fetch *fetch)
         return;
     }
     const unsigned details = has(fetch, ITEM_DETAILS) ? ITEM_HAS_DETAILS : 0;
-    item_reply(call, &(struct item_reply){.marks = ITEM_WON | ITEM_CREATED | details,
+    item_reply(call, &(struct item_reply){.state = ITEM_WON | ITEM_CREATED | details,
                                           .token = change.item.token,
                                           .details.ttl_before_s = ITEM_NO_TTL,
                                           .details.ttl_s = item_ttl_s(call, change.expire_at_ms)});
@@ -109,19 +109,19 @@ reply_and_change(const struct fetch *fetch, struct object *object, struct item_r
         change.item.has_client_token = false;
     }
     if (wins && changes) {
-        reply->marks |= ITEM_WON;
+        reply->state |= ITEM_WON;
         change.item.has_winner = true;
     }
     reply->details.ttl_before_s = has(fetch, ITEM_DETAILS) ? item_ttl_s(call, old_ms) : 0;
     reply->details.ttl_s = has(fetch, ITEM_DETAILS) ? item_ttl_s(call, new_ms) : 0;
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     item_reply(call, reply);        /* before the value moves */
     if (call->reply->dropped > 0) { /* the meter has stopped the call, which will run again */
         return;
     }
     if (changes ? !item_write(call, fetch->key, fetch->hash, &change, NULL)
                 : new_ms != old_ms && !touch(fetch, new_ms)) {
-        reply_undo(call, mark);
+        reply_undo(call, savepoint);
         call_reply_no_memory(call);
     }
 }
@@ -150,7 +150,7 @@ static void reply_found(const struct fetch *fetch, struct object *string, struct
     char scratch[OBJECT_SCRATCH_SIZE];
     struct item item;
     const struct bytes text = object_string_and_item(string, scratch, &item);
-    reply->marks = (item.is_stale ? ITEM_STALE : 0u) | (item.has_winner ? ITEM_WON_BY_OTHER : 0u) |
+    reply->state = (item.is_stale ? ITEM_STALE : 0u) | (item.has_winner ? ITEM_WON_BY_OTHER : 0u) |
                    (has(fetch, ITEM_DETAILS) ? ITEM_HAS_DETAILS : 0u);
     reply->client_flags = item.client_flags;
     reply->token = item.token;
@@ -181,9 +181,9 @@ static void fetch_key(const struct fetch *fetch)
         reply_null(call->reply);
         return;
     }
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     reply_found(fetch, object, &reply);
-    object_end_read(mark);
+    object_end_read(savepoint);
 }
 
 static void fetch_one(struct call *call, unsigned allowed)

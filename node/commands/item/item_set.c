@@ -57,7 +57,7 @@ static void write_and_reply(struct call *call, const struct item_options *option
     reply->client_flags = change->item.client_flags;
     reply->token = change->item.token;
     if (has(options, ITEM_DETAILS)) {
-        reply->marks |= ITEM_HAS_DETAILS;
+        reply->state |= ITEM_HAS_DETAILS;
         reply->details.ttl_s = item_ttl_s(call, change->expire_at_ms);
     }
     item_reply(call, reply);
@@ -261,7 +261,7 @@ void item_incr_command(struct call *call)
         change.expire_at_ms =
             item_expire_at_ms(call, old.is_absent ? options.vivify : options.expiry);
     }
-    struct item_reply reply = {.marks = old.is_absent ? ITEM_CREATED : 0,
+    struct item_reply reply = {.state = old.is_absent ? ITEM_CREATED : 0,
                                .details.size = (uint32_t)change.text.size,
                                .details.ttl_before_s = has(&options, ITEM_DETAILS)
                                                            ? item_ttl_s(call, old.expire_at_ms)

@@ -10,7 +10,7 @@
 void json_call_init(struct json_call *json, struct call *call)
 {
     json->call = call;
-    json->mark = reply_mark(call);
+    json->savepoint = reply_savepoint(call);
     json->budget = (struct json_budget){JSON_PATH_STEPS_MAX, call_meter(call)};
     json->bytes_spent = 0;
     json->object = NULL;
@@ -34,7 +34,7 @@ void json_call_deinit(struct json_call *json)
 
 static struct reply_writer *begin_error(struct json_call *json)
 {
-    reply_undo(json->call, json->mark);
+    reply_undo(json->call, json->savepoint);
     return json->call->reply;
 }
 
@@ -129,7 +129,7 @@ bool json_call_find(struct json_call *json, size_t index)
     struct call *call = json->call;
     json->key = call->argv[index];
     json->hash = key_argument_hash(call, index, (size_t)call->command->first_key);
-    assert(reply_mark(call) == json->mark);
+    assert(reply_savepoint(call) == json->savepoint);
     bool wrong;
     json->object = (call->command->flags & COMMAND_READONLY) != 0
                        ? find_typed_read(call, json->key, json->hash, OBJECT_JSON, &wrong)

@@ -21,7 +21,7 @@
 /* Must not be moved. */
 struct json_call {
     struct call *call;
-    size_t mark; /* where the reply begins */
+    size_t savepoint; /* where the reply begins */
     struct json_budget budget;
     uint64_t bytes_spent; /* see json_call_spend_bytes */
     struct bytes key;

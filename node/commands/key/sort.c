@@ -81,7 +81,7 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     if (object_type(object) != (field.size == 0 ? OBJECT_STRING : OBJECT_HASH)) {
         return none;
     }
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     char scratch[OBJECT_SCRATCH_SIZE];
     struct hash_field found;
     struct bytes value = none;
@@ -91,7 +91,7 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     } else if (find_live_field(call, object, field, &found)) {
         value = object_is_compressed(object) ? copy_text(sort, found.value) : found.value;
     }
-    object_end_read(mark);
+    object_end_read(savepoint);
     return value;
 }
 

@@ -98,16 +98,16 @@ static void combine(struct call *call, enum set_operation operation)
     }
     const struct set_inputs inputs = {sets, call->argc - 1, call_meter(call)};
     struct result result = {.reply = call->reply};
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     const int error = set_combine(operation, inputs, collect, &result);
     free(sets);
     if (error == TORC_ENOMEM) {
         call_reply_no_memory(call);
         return;
     }
-    const size_t end = reply_mark(call);
+    const size_t end = reply_savepoint(call);
     reply_set(call->reply, result.count);
-    reply_header_before(call, mark, end);
+    reply_header_before(call, savepoint, end);
 }
 
 void sunion_command(struct call *call)

@@ -50,15 +50,16 @@ static void scan_member(void *context, struct bytes member, struct bytes value)
     scan->elements += scan->values ? 2 : 1;
 }
 
-/* What comes before the members depends on them. They stand in the reply from `mark` on. */
-static void reply_cursor_before(struct call *call, size_t mark, uint64_t cursor, size_t elements)
+/* What comes before the members depends on them. They stand in the reply from `savepoint` on. */
+static void reply_cursor_before(struct call *call, size_t savepoint, uint64_t cursor,
+                                size_t elements)
 {
     char text[NUMBER_INT64_SIZE];
-    const size_t end = reply_mark(call);
+    const size_t end = reply_savepoint(call);
     reply_array(call->reply, 2);
     reply_bulk(call->reply, (struct bytes){text, format_uint64(text, cursor)});
     reply_array(call->reply, elements);
-    reply_header_before(call, mark, end);
+    reply_header_before(call, savepoint, end);
 }
 
 void members_scan_command(struct call *call, enum object_type type,
@@ -74,9 +75,9 @@ void members_scan_command(struct call *call, enum object_type type,
     if (wrong) {
         return;
     }
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     if (object == NULL) {
-        reply_cursor_before(call, mark, 0, 0); /* whatever else it was told */
+        reply_cursor_before(call, savepoint, 0, 0); /* whatever else it was told */
         return;
     }
     if (!scan_options_parse(call, 3, &options)) {
@@ -92,7 +93,7 @@ void members_scan_command(struct call *call, enum object_type type,
     }
     struct member_scan scan = {call, &options, values && !options.names_only, 0};
     const uint64_t next = source_scan(object, source, cursor, options.count, scan_member, &scan);
-    reply_cursor_before(call, mark, next, scan.elements);
+    reply_cursor_before(call, savepoint, next, scan.elements);
 }
 
 /* ---- drawing ---- */
@@ -168,12 +169,12 @@ static void reply_several(struct call *call, const struct object *object,
         (count > total ? call_defer(call, count) : defer_members(call, object, count, total))) {
         return;
     }
-    size_t mark = reply_mark(call);
+    size_t savepoint = reply_savepoint(call);
     reply_array(call->reply, draw->values && call->reply->protocol < 3 ? 2 * count : count);
     if (draw->repeated) {
         draw_repeated(object, source, count, call->prng, reply_drawn, &writer);
     } else if (draw_distinct(object, source, count, call->prng, reply_drawn, &writer) != 0) {
-        reply_undo(call, mark);
+        reply_undo(call, savepoint);
         call_reply_no_memory(call);
     }
 }

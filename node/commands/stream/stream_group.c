@@ -261,7 +261,7 @@ static bool is_only_seen(struct call *call, const struct group_place *place,
 }
 
 bool group_deliver(struct call *call, const struct group_place *place, struct delivery *delivery,
-                   size_t mark)
+                   size_t savepoint)
 {
     struct stream_group *group = place->group;
     if (is_only_seen(call, place, delivery)) {
@@ -286,7 +286,7 @@ bool group_deliver(struct call *call, const struct group_place *place, struct de
     }
     keyspace_stream_changed(call->keys, stream);
     if (!delivered || delivery->count < wanted) {
-        reply_undo(call, mark);
+        reply_undo(call, savepoint);
         call_reply_no_memory(call);
         return false;
     }

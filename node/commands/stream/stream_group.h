@@ -63,9 +63,9 @@ struct delivery {
     struct stream_id last_id; /* the group's last_id is raised to at least this */
 };
 /* Delivers entries, and records the effect. Creates the consumer if it is absent. False if there is
- * no memory for all of them. Then the reply from `mark` on is replaced by that error. */
+ * no memory for all of them. Then the reply from `savepoint` on is replaced by that error. */
 bool group_deliver(struct call *call, const struct group_place *place, struct delivery *delivery,
-                   size_t mark);
+                   size_t savepoint);
 /* Sets the consumer's seen time at this copy alone, without an effect. False if that needs a real
  * change of the stream: `consumer` is NULL, or an export has yet to save the stream. */
 bool consumer_note_seen(struct call *call, struct bytes key, struct stream_consumer *consumer);

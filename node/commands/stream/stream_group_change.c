@@ -188,7 +188,7 @@ void xgroup_createconsumer_command(struct call *call)
     }
     const uint32_t before = place.group->consumer_count;
     if (group_find_consumer(place.group, call->argv[4]) != NULL ||
-        group_deliver(call, &place, &nothing, reply_mark(call))) {
+        group_deliver(call, &place, &nothing, reply_savepoint(call))) {
         reply_integer(call->reply, place.group->consumer_count - before);
     }
 }

@@ -27,9 +27,9 @@ static void claim_init(struct claim *claim, struct call *call)
     id_list_init(&claim->deleted);
 }
 
-static void reply_no_memory_instead(struct call *call, size_t mark)
+static void reply_no_memory_instead(struct call *call, size_t savepoint)
 {
-    reply_undo(call, mark);
+    reply_undo(call, savepoint);
     call_reply_no_memory(call);
 }
 
@@ -75,8 +75,8 @@ static bool consider(struct call *call, struct claim *claim, struct stream_id id
     return true;
 }
 
-/* Takes what was considered. False: the reply from `mark` on is an error. */
-static bool finish(struct call *call, struct claim *claim, size_t mark)
+/* Takes what was considered. False: the reply from `savepoint` on is an error. */
+static bool finish(struct call *call, struct claim *claim, size_t savepoint)
 {
     claim->delivery.ids = claim->taken.items;
     claim->delivery.count = claim->taken.count;
@@ -84,7 +84,7 @@ static bool finish(struct call *call, struct claim *claim, size_t mark)
         claim->delivery.deliveries = 0;
     }
     group_forget(call, &claim->place, &claim->deleted);
-    return group_deliver(call, &claim->place, &claim->delivery, mark);
+    return group_deliver(call, &claim->place, &claim->delivery, savepoint);
 }
 
 /* ---- XCLAIM ---- */
@@ -207,7 +207,7 @@ static bool defer_entries(struct call *call, const struct stream *stream, const 
 
 static void claim_these(struct call *call, struct claim *claim, struct id_list *ids)
 {
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     if (ids->count > 1 && call_time_ms(call) < claim->delivery.delivered_ms + claim->idle_ms &&
         !drop_repeated(ids)) {
         call_reply_no_memory(call);
@@ -220,12 +220,12 @@ static void claim_these(struct call *call, struct claim *claim, struct id_list *
         struct group_pending pending;
         const bool found = group_find_pending(claim->place.group, ids->items[i], &pending);
         if (!consider(call, claim, ids->items[i], found ? &pending : NULL)) {
-            reply_no_memory_instead(call, mark);
+            reply_no_memory_instead(call, savepoint);
             return;
         }
     }
-    if (finish(call, claim, mark)) {
-        reply_array_before(call, mark, claim->taken.count);
+    if (finish(call, claim, savepoint)) {
+        reply_array_before(call, savepoint, claim->taken.count);
     }
 }
 
@@ -279,24 +279,24 @@ static bool read_auto_options(struct call *call, struct claim *claim, int64_t *c
 static void claim_from(struct call *call, struct claim *claim, struct stream_id first,
                        int64_t count)
 {
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     struct group_cursor cursor = group_pending_from(claim->place.group, NULL, first);
     struct group_pending pending;
     int64_t looks = count * LOOKS_PER_ENTRY;
     bool more = group_next_pending(&cursor, &pending);
     while (more && looks-- > 0 && (int64_t)(claim->taken.count + claim->deleted.count) < count) {
         if (!consider(call, claim, pending.id, &pending)) {
-            reply_no_memory_instead(call, mark);
+            reply_no_memory_instead(call, savepoint);
             return;
         }
         more = group_next_pending(&cursor, &pending);
     }
-    if (finish(call, claim, mark)) {
-        const size_t end = reply_mark(call);
+    if (finish(call, claim, savepoint)) {
+        const size_t end = reply_savepoint(call);
         reply_array(call->reply, 3);
         reply_stream_id(call->reply, more ? pending.id : STREAM_ID_MIN);
         reply_array(call->reply, claim->taken.count);
-        reply_header_before(call, mark, end);
+        reply_header_before(call, savepoint, end);
         reply_array(call->reply, claim->deleted.count);
         for (size_t i = 0; i < claim->deleted.count; i++) {
             reply_stream_id(call->reply, claim->deleted.items[i]);

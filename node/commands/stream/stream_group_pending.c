@@ -83,7 +83,7 @@ static void reply_summary(struct call *call, const struct stream_group *group)
     }
     reply_stream_id(call->reply, group_first_pending(group));
     reply_stream_id(call->reply, group_last_pending(group));
-    size_t mark = reply_mark(call);
+    size_t savepoint = reply_savepoint(call);
     size_t count = 0;
     for (size_t i = 0; i < group->consumer_count; i++) {
         const struct stream_consumer *consumer = group_consumer_at(group, i);
@@ -94,7 +94,7 @@ static void reply_summary(struct call *call, const struct stream_group *group)
             count++;
         }
     }
-    reply_array_before(call, mark, count);
+    reply_array_before(call, savepoint, count);
 }
 
 /* Milliseconds since the last delivery; -1 for a released entry. */
@@ -117,7 +117,7 @@ static void reply_pending(struct call *call, const struct stream_group *group,
                                    : call_time_ms(call) - (uint64_t)range->idle_ms;
     struct group_cursor cursor = group_idle_from(group, consumer, range->first, latest_ms);
     struct group_pending pending;
-    size_t mark = reply_mark(call);
+    size_t savepoint = reply_savepoint(call);
     int64_t count = 0;
     while (count < range->count && group_next_idle(&cursor, latest_ms, &pending) &&
            stream_id_compare(pending.id, range->last) <= 0) {
@@ -128,7 +128,7 @@ static void reply_pending(struct call *call, const struct stream_group *group,
         reply_integer(call->reply, (int64_t)pending.deliveries);
         count++;
     }
-    reply_array_before(call, mark, (size_t)count);
+    reply_array_before(call, savepoint, (size_t)count);
 }
 
 void xpending_command(struct call *call)

@@ -189,21 +189,22 @@ static bool reply_history(struct call *call, const struct source *source,
     return true;
 }
 
-static bool fail(struct call *call, size_t mark)
+static bool fail(struct call *call, size_t savepoint)
 {
-    reply_undo(call, mark);
+    reply_undo(call, savepoint);
     call_reply_no_memory(call);
     return false;
 }
 
-/* Replies with the claimable entries, and delivers them. False: the reply from `mark` on is an
+/* Replies with the claimable entries, and delivers them. False: the reply from `savepoint` on is an
  * error. */
 static bool serve_claimed(struct call *call, const struct group_read *read,
-                          const struct source *source, const struct buf *claimable, size_t mark)
+                          const struct source *source, const struct buf *claimable,
+                          size_t savepoint)
 {
     struct id_list ids;
     id_list_init(&ids);
-    bool served = reply_claimed(call, source, claimable, &ids) || fail(call, mark);
+    bool served = reply_claimed(call, source, claimable, &ids) || fail(call, savepoint);
     if (served) {
         struct delivery delivery = {.consumer = read->options.consumer,
                                     .ids = ids.items,
@@ -211,7 +212,7 @@ static bool serve_claimed(struct call *call, const struct group_read *read,
                                     .delivered_ms = call_time_ms(call),
                                     .deliveries = 1,
                                     .counts_on = true};
-        served = group_deliver(call, &source->place, &delivery, mark);
+        served = group_deliver(call, &source->place, &delivery, savepoint);
     }
     id_list_deinit(&ids);
     return served;
@@ -219,12 +220,12 @@ static bool serve_claimed(struct call *call, const struct group_read *read,
 
 /* As serve_claimed, for all entries of one stream. */
 static bool serve(struct call *call, const struct group_read *read, const struct source *source,
-                  const struct buf *claimable, size_t mark)
+                  const struct buf *claimable, size_t savepoint)
 {
     struct id_list ids;
     size_t count = buf_size(claimable) / sizeof(struct group_pending);
-    const size_t begin = reply_mark(call);
-    if (count > 0 && !serve_claimed(call, read, source, claimable, mark)) {
+    const size_t begin = reply_savepoint(call);
+    if (count > 0 && !serve_claimed(call, read, source, claimable, savepoint)) {
         return false;
     }
     id_list_init(&ids);
@@ -237,7 +238,7 @@ static bool serve(struct call *call, const struct group_read *read, const struct
                                group_find_consumer(source->place.group, read->options.consumer),
                                read->options.limit, &ids, &count);
     }
-    if (served || fail(call, mark)) {
+    if (served || fail(call, savepoint)) {
         reply_array_before(call, begin, count);
         struct delivery delivery = {.consumer = read->options.consumer,
                                     .ids = ids.items,
@@ -248,7 +249,7 @@ static bool serve(struct call *call, const struct group_read *read, const struct
                                     .again = !source->is_new,
                                     .is_new = source->is_new,
                                     .no_ack = source->is_new && read->options.no_ack};
-        served = group_deliver(call, &source->place, &delivery, mark);
+        served = group_deliver(call, &source->place, &delivery, savepoint);
     }
     id_list_deinit(&ids);
     return served;
@@ -256,7 +257,7 @@ static bool serve(struct call *call, const struct group_read *read, const struct
 
 /* Serves a stream if it has something, and counts it in *served. False as for serve. */
 static bool visit(struct call *call, const struct group_read *read, const struct source *source,
-                  size_t mark, size_t *served)
+                  size_t savepoint, size_t *served)
 {
     struct buf claimable = {0};
     bool ok;
@@ -264,46 +265,46 @@ static bool visit(struct call *call, const struct group_read *read, const struct
         (void)find_claimable(call, read, source, UINT64_MAX, &claimable);
     }
     if (claimable.failed) {
-        ok = fail(call, mark);
+        ok = fail(call, savepoint);
     } else if (buf_size(&claimable) > 0 || has_something(source)) { /* not if it was named before */
         if (call->reply->protocol == 2) {
             reply_array(call->reply, 2);
         }
         reply_bulk(call->reply, source->place.key);
-        ok = serve(call, read, source, &claimable, mark);
+        ok = serve(call, read, source, &claimable, savepoint);
         ++*served;
     } else {
         struct delivery seen = {.consumer = read->options.consumer};
-        ok = group_deliver(call, &source->place, &seen, mark);
+        ok = group_deliver(call, &source->place, &seen, savepoint);
     }
     buf_deinit(&claimable);
     return ok;
 }
 
 /* Puts the header of the whole reply in front of what came of so many streams. */
-static void reply_streams_before(struct call *call, size_t mark, size_t served)
+static void reply_streams_before(struct call *call, size_t savepoint, size_t served)
 {
-    const size_t end = reply_mark(call);
+    const size_t end = reply_savepoint(call);
     if (call->reply->protocol == 2) {
         reply_array(call->reply, served);
     } else {
         reply_map(call->reply, served);
     }
-    reply_header_before(call, mark, end);
+    reply_header_before(call, savepoint, end);
 }
 
 /* Serves all streams that have something. False if none has, and nothing was replied. */
 static bool serve_all(struct call *call, const struct group_read *read)
 {
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     size_t served = 0;
     for (size_t i = 0; i < read->options.count; i++) {
-        if (!visit(call, read, &read->sources[i], mark, &served)) {
+        if (!visit(call, read, &read->sources[i], savepoint, &served)) {
             return true;
         }
     }
     if (served > 0) {
-        reply_streams_before(call, mark, served);
+        reply_streams_before(call, savepoint, served);
     }
     return served > 0;
 }

@@ -152,12 +152,12 @@ void xread_command(struct call *call)
 /* torc.streamids key [key ...]: what "$" means of each. */
 void torc_streamids_command(struct call *call)
 {
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     reply_array(call->reply, call->argc - 1);
     for (size_t i = 1; i < call->argc; i++) {
         const struct object *object = call_find(call, call->argv[i], key_argument_hash(call, i, 1));
         if (object != NULL && object_type(object) != OBJECT_STREAM) {
-            reply_undo(call, mark);
+            reply_undo(call, savepoint);
             call_reply_wrong_type(call);
             return;
         }

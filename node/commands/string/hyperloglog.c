@@ -130,7 +130,7 @@ static bool unite(struct call *call, struct hll_union *all)
         struct bytes text;
         const struct object *object =
             call_find_read(call, call->argv[i], key_argument_hash(call, i, 1));
-        const size_t mark = object == NULL ? 0 : object_begin_read(object);
+        const size_t savepoint = object == NULL ? 0 : object_begin_read(object);
         if (!open_value(call, object, &text) ||
             (text.size > 0 && !intact(call, hll_merge(&all->registers, text)))) {
             return false;
@@ -138,7 +138,7 @@ static bool unite(struct call *call, struct hll_union *all)
         all->first = i == 1 ? text : all->first;
         all->any_dense = all->any_dense || hll_encoding_of(text) == HLL_DENSE;
         if (object != NULL && i > 1) {
-            object_end_read(mark);
+            object_end_read(savepoint);
         }
     }
     return true;

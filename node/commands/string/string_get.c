@@ -122,12 +122,12 @@ void getex_command(struct call *call)
         !string_expiry_parse(call, options.expiry_index, options.flags, &expire_at_ms)) {
         return;
     }
-    size_t mark = reply_mark(call);
+    size_t savepoint = reply_savepoint(call);
     if (!reply_string_or_defer(call, object)) {
         return;
     }
     if (!getex_apply(call, object, options.flags, expire_at_ms)) {
-        reply_undo(call, mark);
+        reply_undo(call, savepoint);
         call_reply_no_memory(call);
     }
 }

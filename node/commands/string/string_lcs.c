@@ -50,7 +50,7 @@ static void reply_indexes(struct call *call, struct subsequence *common,
     size_t count = 0;
     reply_map(call->reply, 2);
     reply_bulk_text(call->reply, "matches");
-    const size_t mark = reply_mark(call);
+    const size_t savepoint = reply_savepoint(call);
     while (subsequence_previous(common, &match)) {
         if ((int64_t)match.size >= options->size_min) {
             count++;
@@ -62,7 +62,7 @@ static void reply_indexes(struct call *call, struct subsequence *common,
             }
         }
     }
-    reply_array_before(call, mark, count);
+    reply_array_before(call, savepoint, count);
     reply_named_count(call->reply, "len", common->length);
 }
 

@@ -65,7 +65,7 @@ static void set_conditional(struct call *call, const struct string_options *opti
 {
     const unsigned flags = options->flags;
     struct bytes key = call->argv[1];
-    size_t mark = reply_mark(call);
+    size_t savepoint = reply_savepoint(call);
     bool wrong = false;
     const struct object *old =
         (flags & STRING_RETURN_OLD) != 0   ? find_string_read(call, key, call->hash, &wrong)
@@ -91,7 +91,7 @@ static void set_conditional(struct call *call, const struct string_options *opti
         expire_at_ms = keyspace_expire_at_ms(call->keys, old);
     }
     if (!store_string(call, call->argv[2], expire_at_ms)) {
-        reply_undo(call, mark);
+        reply_undo(call, savepoint);
         call_reply_no_memory(call);
     } else if ((flags & STRING_RETURN_OLD) == 0) {
         reply_ok(call->reply);

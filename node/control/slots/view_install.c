@@ -78,7 +78,7 @@ static void assign_slot(struct node *node, const struct copy_adapter *adapter,
     assigned->copied += slot->copy.role == COPY_FOLLOWER;
     assigned->unserved += led && !slot_leads(slot);
     if (led && !slot->copy.untouched) {
-        refills_mark(node, slot->copy.index);
+        refills_note_due(node, slot->copy.index);
     }
     note_movable(&node->handovers, &slot->copy);
     if (result != TORC_OK) {

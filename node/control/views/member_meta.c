@@ -12,9 +12,9 @@
 #define FLAG_WAITS 1
 #define FLAG_REPLICA_PORTS 2
 #define FLAG_CLIENT_IP 4
-#define TLS_MARK ".tls"
+#define TLS_SUFFIX ".tls"
 #define TLS_DIGITS 8 /* two ports in hex */
-#define SENTINEL_MARK ".s"
+#define SENTINEL_SUFFIX ".s"
 #define SENTINEL_DIGITS 4
 
 static_assert(1 + 6 * 2 + 4 + 1 + 4 * 2 + HOST_SIZE_MAX + IP_TEXT_SIZE_MAX + ZONE_SIZE_MAX +
@@ -49,11 +49,11 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     if (!is_valid(meta)) {
         return TORC_EINVAL;
     }
-    char sentinel[sizeof(SENTINEL_MARK) + SENTINEL_DIGITS];
-    char tls[sizeof(TLS_MARK) + TLS_DIGITS];
+    char sentinel[sizeof(SENTINEL_SUFFIX) + SENTINEL_DIGITS];
+    char tls[sizeof(TLS_SUFFIX) + TLS_DIGITS];
     char software[sizeof(meta->software) + sizeof(sentinel) + sizeof(tls)];
-    snprintf(sentinel, sizeof(sentinel), SENTINEL_MARK "%04x", meta->sentinel_port);
-    snprintf(tls, sizeof(tls), TLS_MARK "%04x%04x", meta->tls_port, meta->tls_direct_port);
+    snprintf(sentinel, sizeof(sentinel), SENTINEL_SUFFIX "%04x", meta->sentinel_port);
+    snprintf(tls, sizeof(tls), TLS_SUFFIX "%04x%04x", meta->tls_port, meta->tls_direct_port);
     snprintf(software, sizeof(software), "%s%s%s", meta->software,
              meta->sentinel_port == 0 ? "" : sentinel, meta->tls_port == 0 ? "" : tls);
     const struct bytes software_text = bytes_of(software);
@@ -83,15 +83,15 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     return out->failed ? TORC_ENOMEM : TORC_OK;
 }
 
-/* Removes a mark and `digit_count` hex digits from the end of the software text, and returns their
- * value. 0 if they are not there. */
-static unsigned long take_ports(char *software, const char *mark, size_t digit_count)
+/* Removes a suffix and `digit_count` hex digits from the end of the software text, and returns
+ * their value. 0 if they are not there. */
+static unsigned long take_ports(char *software, const char *suffix, size_t digit_count)
 {
-    char *end = strrchr(software, mark[0]);
-    if (end == NULL || strncmp(end, mark, strlen(mark)) != 0) {
+    char *end = strrchr(software, suffix[0]);
+    if (end == NULL || strncmp(end, suffix, strlen(suffix)) != 0) {
         return 0;
     }
-    const char *digits = end + strlen(mark);
+    const char *digits = end + strlen(suffix);
     const unsigned long ports = strtoul(digits, NULL, 16);
     if (strspn(digits, "0123456789abcdef") != digit_count || digits[digit_count] != '\0' ||
         ports == 0) {
@@ -131,10 +131,10 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
         read_text16(&reader, out->client_ip, IP_TEXT_SIZE_MAX);
         reader.failed = reader.failed || out->client_ip[0] == '\0';
     }
-    const unsigned long tls_ports = take_ports(out->software, TLS_MARK, TLS_DIGITS);
+    const unsigned long tls_ports = take_ports(out->software, TLS_SUFFIX, TLS_DIGITS);
     out->tls_port = (uint16_t)(tls_ports >> 16);
     out->tls_direct_port = (uint16_t)tls_ports;
-    out->sentinel_port = (uint16_t)take_ports(out->software, SENTINEL_MARK, SENTINEL_DIGITS);
+    out->sentinel_port = (uint16_t)take_ports(out->software, SENTINEL_SUFFIX, SENTINEL_DIGITS);
     int status = reader_finish(&reader);
     if (status == TORC_OK && !is_valid(out)) {
         status = TORC_ECORRUPT;

@@ -286,9 +286,9 @@ int document_read(struct document *document, const struct schema *schema,
                                            .memory = &document->scratch};
         return read_fields(&reading, read_json_field);
     }
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     int status = read_fields(&reading, read_hash_field);
     status = status != 0 ? status : find_live_field(&reading);
-    object_end_read(mark);
+    object_end_read(savepoint);
     return status;
 }

@@ -193,12 +193,12 @@ static int read_hash(const struct hit_field *field, const struct hit_source *sou
     if (!meter_spend(source->meter, 1)) {
         return TORC_ETOOBIG;
     }
-    const size_t mark = object_begin_read(source->object);
+    const size_t savepoint = object_begin_read(source->object);
     struct hash_field found;
     const bool is_live = hash_find(source->object, field->identifier, &found) &&
                          !object_expired_at(found.expire_at_ms, source->now_ms);
     const int status = is_live ? append_text(source, found.value, out) : TORC_ENOTFOUND;
-    object_end_read(mark);
+    object_end_read(savepoint);
     return status;
 }
 
@@ -222,12 +222,12 @@ static void visit_if_live(void *context, const struct hash_field *field)
 static int visit_hash(const struct hit_source *source, member_visitor *visit, void *context)
 {
     struct hash_walk walk = {source, visit, context, false};
-    const size_t mark = object_begin_read(source->object);
+    const size_t savepoint = object_begin_read(source->object);
     uint64_t cursor = 0;
     do {
         cursor = hash_scan_fields(source->object, cursor, SCANNED_FIELDS, visit_if_live, &walk);
     } while (cursor != 0 && !walk.is_refused);
-    object_end_read(mark);
+    object_end_read(savepoint);
     return walk.is_refused ? TORC_ETOOBIG : 0;
 }
 

@@ -13,15 +13,16 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define FREE_BLOCKS 1024        /* in one step */
-#define MEASURE_SHARE 256       /* of --memory: measure again after so much growth */
-#define PASS_SHARE_MIN 32       /* of --memory: a pass may always load so much */
-#define DEFERRED_SHARE 4        /* of the active bytes: what a pass gives up when memory is short */
-#define OUTSIDE_SHARE 32        /* of --memory: the most that load.outside grows by itself */
-#define LANES_SHARE 32          /* of --memory: with less room than this, one thread loads */
-#define COMPRESS_SHARE 4        /* of --memory: with less room than this, a load compresses */
-#define NEEDED_FACTOR 1.05      /* a running node also needs buffers */
-#define MARK_SHORT MARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
+#define FREE_BLOCKS 1024   /* in one step */
+#define MEASURE_SHARE 256  /* of --memory: measure again after so much growth */
+#define PASS_SHARE_MIN 32  /* of --memory: a pass may always load so much */
+#define DEFERRED_SHARE 4   /* of the active bytes: what a pass gives up when memory is short */
+#define OUTSIDE_SHARE 32   /* of --memory: the most that load.outside grows by itself */
+#define LANES_SHARE 32     /* of --memory: with less room than this, one thread loads */
+#define COMPRESS_SHARE 4   /* of --memory: with less room than this, a load compresses */
+#define NEEDED_FACTOR 1.05 /* a running node also needs buffers */
+#define WATERMARK_SHORT                                                                            \
+    WATERMARK_STREAMS /* a full node's keys fit below it, beside the read buffer */
 
 enum slot_stage { SLOT_PENDING, SLOT_ACTIVE, SLOT_LOADED, SLOT_COUNTED };
 
@@ -122,17 +123,17 @@ static bool has_pending(const struct load *load)
 
 /* ---- memory ---- */
 
-/* The mark as a resident size; INT64_MAX if the load has no limit. */
-static int64_t mark_of(const struct load *load, enum memory_mark mark)
+/* The watermark as a resident size; INT64_MAX if the load has no limit. */
+static int64_t watermark_of(const struct load *load, enum watermark watermark)
 {
-    const uint64_t bytes = load->exceeds ? 0 : ledger_mark(load->node, mark);
+    const uint64_t bytes = load->exceeds ? 0 : ledger_watermark(load->node, watermark);
     return bytes == 0 ? INT64_MAX : (int64_t)bytes;
 }
 
-/* What the mark leaves for keys. As at run time, keys get some room however small --memory is. */
-static int64_t room_below(const struct load *load, enum memory_mark mark, int64_t overhead)
+/* What the watermark leaves for keys. As at run time, keys always get some room. */
+static int64_t room_below(const struct load *load, enum watermark watermark, int64_t overhead)
 {
-    const int64_t bytes = mark_of(load, mark);
+    const int64_t bytes = watermark_of(load, watermark);
     return bytes == INT64_MAX ? bytes : budget_room_for_keys(bytes, overhead);
 }
 
@@ -143,11 +144,11 @@ static int64_t measure(struct load *load)
     return (int64_t)(allocator_is_known() ? allocator_resident_bytes() : node_memory(load->node));
 }
 
-static bool has_room(struct load *load, enum memory_mark mark, uint64_t size)
+static bool has_room(struct load *load, enum watermark watermark, uint64_t size)
 {
     const int64_t resident = measure(load);
     const int64_t keys = (int64_t)node_memory(load->node);
-    return keys + (int64_t)size <= room_below(load, mark, resident - keys);
+    return keys + (int64_t)size <= room_below(load, watermark, resident - keys);
 }
 
 static void free_deleted(const struct load *load)
@@ -170,7 +171,7 @@ static void compact_keys(struct load *load, struct keyspace *all)
             size_t moved = 0;
             cursor = keyspace_compact(keys, cursor, &moved);
             load->grown += moved * (keyspace_memory(keys) / keyspace_count(keys));
-            if ((int64_t)load->grown >= mark_of(load, MARK_LIMIT) / MEASURE_SHARE) {
+            if ((int64_t)load->grown >= watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE) {
                 load->grown = 0;
                 allocator_purge();
             }
@@ -201,7 +202,7 @@ static bool is_hopeless(struct load *load, const struct slot_load *item)
            (load->eviction.policy == EVICTION_NONE ||
             key_groups_use_slot(load->eviction.groups, item->index, true)) &&
            (int64_t)item->bytes >
-               room_below(load, MARK_PROMISE,
+               room_below(load, WATERMARK_PROMISE,
                           measure(load) - (int64_t)(node_memory(load->node) + load->large_read));
 }
 
@@ -216,7 +217,7 @@ static bool defer_slots(struct load *load)
             first = i - 1;
         }
     }
-    if ((int64_t)bytes <= mark_of(load, MARK_LIMIT) / PASS_SHARE_MIN) {
+    if ((int64_t)bytes <= watermark_of(load, WATERMARK_LIMIT) / PASS_SHARE_MIN) {
         return false;
     }
     uint64_t freed = 0;
@@ -250,7 +251,8 @@ static void begin_compressing(struct load *load)
 static void compress_if_near(struct load *load)
 {
     if (!load->compresses && compression_is_on(load->node) &&
-        !has_room(load, MARK_LIMIT, ledger_mark(load->node, MARK_LIMIT) / COMPRESS_SHARE)) {
+        !has_room(load, WATERMARK_LIMIT,
+                  ledger_watermark(load->node, WATERMARK_LIMIT) / COMPRESS_SHARE)) {
         begin_compressing(load);
     }
     if (load->compresses) {
@@ -261,12 +263,12 @@ static void compress_if_near(struct load *load)
 /* Call it before the process grows by `size` bytes, or with 0 after it may have grown. */
 static void make_room(struct load *load, uint64_t size)
 {
-    if ((int64_t)(load->grown + size) < mark_of(load, MARK_LIMIT) / MEASURE_SHARE ||
-        has_room(load, MARK_SHORT, size)) {
+    if ((int64_t)(load->grown + size) < watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE ||
+        has_room(load, WATERMARK_SHORT, size)) {
         return;
     }
     free_deleted(load);
-    while (!has_room(load, MARK_SHORT, size) && defer_slots(load)) {
+    while (!has_room(load, WATERMARK_SHORT, size) && defer_slots(load)) {
         compact(load);
     }
 }
@@ -354,23 +356,24 @@ static bool apply_in_lane(void *context, struct worker *thread, const struct op 
 
 static bool has_room_for_lanes(struct load *load)
 {
-    const int64_t limit = mark_of(load, MARK_LIMIT);
+    const int64_t limit = watermark_of(load, WATERMARK_LIMIT);
     return limit == INT64_MAX ||
-           has_room(load, MARK_LIMIT, (uint64_t)limit / LANES_SHARE + load_lanes_memory());
+           has_room(load, WATERMARK_LIMIT, (uint64_t)limit / LANES_SHARE + load_lanes_memory());
 }
 
 static bool lanes_may_go_on(void *context, uint64_t grown)
 {
     struct load *load = context;
     load->grown += grown;
-    return (int64_t)load->grown < mark_of(load, MARK_LIMIT) / MEASURE_SHARE ||
+    return (int64_t)load->grown < watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE ||
            has_room_for_lanes(load);
 }
 
 static void begin_lanes(struct load *load)
 {
     const struct lanes_owner owner = {load, apply_in_lane, apply_alone, lanes_may_go_on,
-                                      (uint64_t)mark_of(load, MARK_LIMIT) / MEASURE_SHARE};
+                                      (uint64_t)watermark_of(load, WATERMARK_LIMIT) /
+                                          MEASURE_SHARE};
     assert(load->lanes == NULL);
     load->lanes = has_room_for_lanes(load) ? load_lanes_create(load->helper, &owner) : NULL;
 }
@@ -459,8 +462,8 @@ static int64_t measure_at_rest(struct load *load)
     const int64_t freeing = (int64_t)node_freeing(load->node);
     allocator_purge();
     const int64_t resident = measure(load);
-    const int64_t freed =
-        measure_outside(resident) - load->outside - mark_of(load, MARK_LIMIT) / OUTSIDE_SHARE;
+    const int64_t freed = measure_outside(resident) - load->outside -
+                          watermark_of(load, WATERMARK_LIMIT) / OUTSIDE_SHARE;
     return resident - freeing - (freed > 0 ? freed : 0);
 }
 
@@ -488,19 +491,19 @@ static int survey(struct load *load)
 
 /* ---- the filling ---- */
 
-/* The store's size of the keys that fit below the mark. */
-static int64_t capacity(const struct load *load, enum memory_mark mark)
+/* The store's size of the keys that fit below the watermark. */
+static int64_t capacity(const struct load *load, enum watermark watermark)
 {
-    const int64_t room = room_below(load, mark, load->overhead);
+    const int64_t room = room_below(load, watermark, load->overhead);
     return room == INT64_MAX ? room : (int64_t)((double)room / load->weight);
 }
 
-/* A full node may have been up to MARK_FULL when it ended, and must get all its keys back. */
+/* A full node may have been up to WATERMARK_FULL when it ended, and must get all its keys back. */
 static void choose_victims(struct load *load)
 {
-    const enum memory_mark most = load->eviction.below == 0 ? MARK_FULL : MARK_OVER;
+    const enum watermark most = load->eviction.below == 0 ? WATERMARK_FULL : WATERMARK_OVER;
     if ((int64_t)load->eviction.kept > capacity(load, most)) {
-        load_eviction_fit(&load->eviction, capacity(load, MARK_LIMIT));
+        load_eviction_fit(&load->eviction, capacity(load, WATERMARK_LIMIT));
     }
 }
 
@@ -555,8 +558,8 @@ static int thin_slots(struct load *load, enum slot_stage stage)
 /* One pass of the filling. Its result corrects the survey's estimate of the overhead. */
 static int fill_some(struct load *load)
 {
-    const int64_t room = mark_of(load, MARK_FULL) - measure(load);
-    const int64_t least = mark_of(load, MARK_LIMIT) / PASS_SHARE_MIN;
+    const int64_t room = watermark_of(load, WATERMARK_FULL) - measure(load);
+    const int64_t least = watermark_of(load, WATERMARK_LIMIT) / PASS_SHARE_MIN;
     int result = run_pass(load, (double)(room > least ? room : least) / load->weight);
     if (result == TORC_OK) {
         result = thin_slots(load, SLOT_ACTIVE);
@@ -575,10 +578,10 @@ static int fill(struct load *load)
     choose_victims(load);
     const int64_t kept = (int64_t)load->eviction.kept;
     /* A pass needs room beside the kept keys only if it loads keys that are then evicted. */
-    const enum memory_mark most = kept == (int64_t)all ? MARK_SHORT : MARK_FULL;
-    const int64_t promised = capacity(load, MARK_PROMISE);
+    const enum watermark most = kept == (int64_t)all ? WATERMARK_SHORT : WATERMARK_FULL;
+    const int64_t promised = capacity(load, WATERMARK_PROMISE);
     load->exceeds = kept > capacity(load, most);
-    /* Writes that were under way may have taken a full node up to MARK_PROMISE. */
+    /* Writes that were under way may have taken a full node up to WATERMARK_PROMISE. */
     if (load->exceeds && !load->may_exceed && (kept < (int64_t)all || kept > promised)) {
         const double bytes = (double)kept * (load->weight > 1 ? load->weight : 1);
         load->loader->needed_bytes = (uint64_t)(bytes * NEEDED_FACTOR + (double)load->overhead);
@@ -615,7 +618,7 @@ static void load_init(struct load *load, struct loader *loader, struct worker *h
 
 static void choose_eviction(struct load *load)
 {
-    /* Older nodes would misread the standing of a thinned copy. */
+    /* Older nodes would misread the position of a thinned copy. */
     const enum eviction_policy policy =
         (enum eviction_policy)atomic_load(&load->node->config.eviction);
     load->may_exceed = policy != EVICTION_NONE && !node_may_use(load->node, FEATURE_THINNING);
@@ -637,10 +640,10 @@ int load_targets(struct loader *loader, struct worker *helper,
     allocator_pause_background();
     load->outside = measure_outside(measure(load));
     int result = run_pass(load, INFINITY);
-    if (result == TORC_OK && !has_room(load, MARK_FULL, 0)) {
+    if (result == TORC_OK && !has_room(load, WATERMARK_FULL, 0)) {
         compact(load);
     }
-    if (result == TORC_OK && (has_pending(load) || !has_room(load, MARK_FULL, 0))) {
+    if (result == TORC_OK && (has_pending(load) || !has_room(load, WATERMARK_FULL, 0))) {
         result = survey(load);
         result = result == TORC_OK ? fill(load) : result;
     }

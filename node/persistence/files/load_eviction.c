@@ -51,7 +51,7 @@ static void measure_object(void *context, const struct object *object)
 }
 
 /* False if the slot keeps all its keys. Sparing single keys would make the thinned copy depend on
- * the key groups, which its standing does not name. */
+ * the key groups, which its position does not name. */
 static bool begin_walk(struct walk *walk, struct load_eviction *eviction, struct slot *slot)
 {
     *walk = (struct walk){.eviction = eviction};
@@ -128,7 +128,7 @@ int load_eviction_thin(struct load_eviction *eviction, struct slot *slot)
     walk_slot(&walk, slot, choose_object);
     const int result = walk.victims.failed ? TORC_ENOMEM : TORC_OK;
     buf_deinit(&walk.victims);
-    /* With the slot's own bound, nodes that have evicted the same keys get the same standing. */
+    /* With the slot's own bound, nodes that have evicted the same keys get the same position. */
     copy_note_thinned(&slot->copy, eviction_only_volatile(eviction->policy)
                                        ? (struct thinning){.expiring = walk.below}
                                        : (struct thinning){.any = walk.below});

@@ -30,7 +30,7 @@ struct load_eviction {
 void load_eviction_count(struct load_eviction *eviction, struct slot *slot);
 /* Raises `below` until `kept` is at most `room`, or no key is left to evict. */
 void load_eviction_fit(struct load_eviction *eviction, int64_t room);
-/* Thins a fully loaded slot, and changes its standing if it has lost keys. TORC_ENOMEM: the slot is
+/* Thins a fully loaded slot, and changes its position if it has lost keys. TORC_ENOMEM: the slot is
  * only partly thinned, and must not be used. */
 int load_eviction_thin(struct load_eviction *eviction, struct slot *slot) TORC_MUST_USE;
 

@@ -21,7 +21,7 @@ static int append(struct loan *loan, struct bytes piece)
     int result = data_file_write(loan->next.fd, loan->next.offset, piece);
     loan->next.offset += piece.size;
     atomic_fetch_add(&loan->disk->written, piece.size);
-    /* This sync only keeps the next one short. No mark may point into a batch. */
+    /* This sync only keeps the next one short. No sync point may point into a batch. */
     if (result == TORC_OK && loan->next.offset % DISK_SYNC_BYTES < piece.size) {
         result = data_file_sync(loan->next.fd);
         data_file_uncache(loan->next.fd);

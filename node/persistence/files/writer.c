@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MARK_PERIOD_MS 100 /* with `always`, since a mark is one more block to write */
+#define SYNC_POINT_PERIOD_MS 100 /* with `always`, since each is one more block to write */
 
 /* The segment that is being written. Sizes are in bytes. */
 struct open_segment {
@@ -24,10 +24,10 @@ struct open_segment {
     uint32_t number;
     uint64_t seed;
     uint64_t size, synced;
-    uint64_t marked;   /* the synced size that the file's last mark states */
+    uint64_t stated;   /* the synced size that the file's last sync point states */
     uint64_t uncached; /* the synced size when the page cache was last dropped */
-    uint64_t marked_ms;
-    unsigned mark_count;
+    uint64_t stated_ms;
+    unsigned sync_point_count;
 };
 
 /* A listed segment that is no longer written, and that the writer expects to find in the folder. */
@@ -112,17 +112,18 @@ static void watch_closed(struct writer *writer, uint32_t segment, uint64_t size)
 
 /* ---- the open segment ---- */
 
-static int write_mark(struct open_segment *open, uint64_t now_ms)
+static int write_sync_point(struct open_segment *open, uint64_t now_ms)
 {
-    char mark[SEGMENT_MARK_SIZE];
-    const uint64_t at = segment_mark_encode(open->seed, open->synced, open->mark_count++, mark);
-    open->marked = open->synced;
-    open->marked_ms = now_ms;
-    return data_file_write(open->fd, at, (struct bytes){mark, sizeof(mark)});
+    char sync_point[SEGMENT_SYNC_POINT_SIZE];
+    const uint64_t at =
+        segment_sync_point_encode(open->seed, open->synced, open->sync_point_count++, sync_point);
+    open->stated = open->synced;
+    open->stated_ms = now_ms;
+    return data_file_write(open->fd, at, (struct bytes){sync_point, sizeof(sync_point)});
 }
 
-/* The mark is written after the sync, and becomes durable with the next sync. */
-static int sync_segment(struct writer *writer, bool must_mark)
+/* The sync point is written after the sync, and becomes durable with the next sync. */
+static int sync_segment(struct writer *writer, bool must_state)
 {
     struct open_segment *open = &writer->open;
     if (open->fd < 0) {
@@ -141,8 +142,9 @@ static int sync_segment(struct writer *writer, bool must_mark)
         data_file_uncache(open->fd);
         open->uncached = open->synced;
     }
-    const bool is_due = must_mark || began_us / 1000 >= open->marked_ms + MARK_PERIOD_MS;
-    return is_due && open->marked < open->synced ? write_mark(open, began_us / 1000) : TORC_OK;
+    const bool is_due = must_state || began_us / 1000 >= open->stated_ms + SYNC_POINT_PERIOD_MS;
+    return is_due && open->stated < open->synced ? write_sync_point(open, began_us / 1000)
+                                                 : TORC_OK;
 }
 
 static void drop_segment(struct writer *writer)
@@ -233,7 +235,7 @@ static int begin_segment(struct writer *writer, enum segment_version version)
     writer->open = (struct open_segment){.fd = fd,
                                          .number = header.number,
                                          .seed = segment_seed(&header),
-                                         .marked = SEGMENT_BATCHES_AT};
+                                         .stated = SEGMENT_BATCHES_AT};
     enter(writer, follows_failure(writer) || header.number == writer->following.snapshot
                       ? WRITER_TRYING
                       : WRITER_WRITING);

@@ -91,7 +91,7 @@ static void refuse_arriving(struct connection *connection, size_t kept_max)
 static bool may_set_aside(const struct node *node, uint64_t bytes)
 {
     return (int64_t)(ledger_balance(&node->ledger, ACCOUNT_INPUT) + bytes) <=
-           budget_bound((int64_t)ledger_mark(node, MARK_LIMIT), ACCOUNT_CLIENT_BUFFERS);
+           budget_bound((int64_t)ledger_watermark(node, WATERMARK_LIMIT), ACCOUNT_CLIENT_BUFFERS);
 }
 
 static bool leads(const struct worker *worker, struct bytes key)
@@ -117,7 +117,7 @@ static struct need need_of(const struct connection *connection, uint64_t size)
                                             ? command_find(node->commands, head[0])
                                             : NULL;
         if (command == NULL || filters_forbid(node, session, command)) {
-            need.spared = (int64_t)ledger_mark(node, MARK_FULL);
+            need.spared = (int64_t)ledger_watermark(node, WATERMARK_FULL);
             return need;
         }
         need.peak *= command_copies(command, session_in_multi(session));
@@ -199,7 +199,7 @@ enum large_step large_request_step(struct connection *connection, size_t *size)
     struct large_request *large = &connection->large;
     uint64_t reserved = 0;
     enum room room = ROOM_GRANTED;
-    if (large->skip > 0 || ledger_mark(node, MARK_LIMIT) == 0) {
+    if (large->skip > 0 || ledger_watermark(node, WATERMARK_LIMIT) == 0) {
         ledger_stop_waiting(&large->waiter);
     } else {
         large->waiter.resume = resume;
@@ -216,7 +216,7 @@ enum large_step large_request_step(struct connection *connection, size_t *size)
         return LARGE_SKIP;
     }
     const size_t got = buf_size(&connection->in);
-    *size = ledger_mark(node, MARK_LIMIT) == 0
+    *size = ledger_watermark(node, WATERMARK_LIMIT) == 0
                 ? SIZE_MAX
                 : (reserved > got ? (size_t)reserved - got : 0) +
                       (ledger_is_short(&node->ledger) ? LEDGER_SMALL : TRANSPORT_SHARE_MAX);

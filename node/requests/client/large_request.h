@@ -1,7 +1,7 @@
 /*
- * The door for clients: reserves memory for a request of more than a few KiB while it is being
- * read (core/ledger.h). Reading waits until there is memory, or the request is refused and its
- * bytes are dropped. Smaller requests need no reservation, so that small commands always get
+ * The admission point for clients: reserves memory for a request of more than a few KiB while it is
+ * being read (core/ledger.h). Reading waits until there is memory, or the request is refused and
+ * its bytes are dropped. Smaller requests need no reservation, so that small commands always get
  * through. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_LARGE_REQUEST_H

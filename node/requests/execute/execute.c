@@ -558,7 +558,7 @@ static enum call_outcome read_locked(struct worker *worker, struct slot *slot,
                              execution->argc)) {
         return CALL_WAITS;
     }
-    const struct messages_mark messages = worker_mark_messages(worker);
+    const struct messages_savepoint messages = worker_save_messages(worker);
     bool must_wait = false;
     run.must_wait = &must_wait;
     const enum call_outcome outcome = run_in_any_mode(worker, slot, execution, run);

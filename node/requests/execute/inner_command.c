@@ -47,14 +47,14 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.inner = true;
     one.sequel = NULL;
     struct meter *outer = reply->meter;
-    const size_t mark = buf_size(reply->out);
+    const size_t savepoint = buf_size(reply->out);
     reply->meter = call_meter(&one);
     if (call->worker == NULL || !snapshot_is_on(call->worker->node) || !snapshot_defers(&one)) {
         headroom_call(&one);
     }
     reply->meter = outer;
     if (reply->dropped > 0) {
-        reply_drop(reply, mark);
+        reply_drop(reply, savepoint);
     }
     log_keys(&one);
     if (one.outcome == CALL_BLOCKS) {

@@ -12,7 +12,7 @@
 
 static bool needs_room(const struct node *node, uint64_t asked_ms, uint64_t now_ms)
 {
-    const int64_t tight = (int64_t)ledger_mark(node, MARK_LIMIT) / 100 * TIGHT_PERCENT;
+    const int64_t tight = (int64_t)ledger_watermark(node, WATERMARK_LIMIT) / 100 * TIGHT_PERCENT;
     return ledger_has_waiters(&node->ledger) ||
            (now_ms < asked_ms + HELD_MS && tight != 0 && ledger_free(node) < tight);
 }

@@ -77,7 +77,7 @@ static bool pool_may_hold(const struct worker *worker, size_t bytes)
     if (TORC_LIKELY(bytes <= SPARE_BYTES_MIN)) {
         return true;
     }
-    const uint64_t limit = ledger_mark(worker->node, MARK_LIMIT);
+    const uint64_t limit = ledger_watermark(worker->node, WATERMARK_LIMIT);
     return bytes <= SPARE_BYTES_MAX &&
            (limit == 0 || bytes * worker->node->worker_count <= limit / SPARE_SHARE);
 }

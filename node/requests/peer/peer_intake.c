@@ -32,13 +32,15 @@ static bool must_pause(const struct bus_connection *bus)
     const struct node *node = bus->worker->node;
     return bus->is_burst && ledger_is_under_pressure(&node->ledger) &&
            (bus->state == BUS_SERVING_REQUESTS ||
-            atomic_load(&node->ledger.resident) > (int64_t)ledger_mark(node, MARK_STREAMS));
+            atomic_load(&node->ledger.resident) >
+                (int64_t)ledger_watermark(node, WATERMARK_STREAMS));
 }
 
 /* What cannot be told apart from the input behind it cannot be refused either. */
 bool peer_intake_may_read(struct bus_connection *bus)
 {
-    const size_t size = ledger_mark(bus->worker->node, MARK_LIMIT) == 0 ? 0 : large_size(bus);
+    const size_t size =
+        ledger_watermark(bus->worker->node, WATERMARK_LIMIT) == 0 ? 0 : large_size(bus);
     if (TORC_LIKELY(size == 0 && !must_pause(bus))) {
         ledger_stop_waiting(&bus->read_waiter);
         return true;
@@ -92,7 +94,8 @@ static void take_parts(void *context)
     struct node *node = bus->worker->node;
     size_t got = 0;
     const size_t size = parts_size(bus->parts, &got);
-    if (size >= PEER_INTAKE_MIN && size > bus->intake.bytes && ledger_mark(node, MARK_LIMIT) != 0) {
+    if (size >= PEER_INTAKE_MIN && size > bus->intake.bytes &&
+        ledger_watermark(node, WATERMARK_LIMIT) != 0) {
         const struct need need = {.account = ACCOUNT_PEER_REQUESTS,
                                   .bytes = (int64_t)size,
                                   .peak = (int64_t)size,

@@ -1,9 +1,9 @@
 /*
- * The doors for peers and for replication streams: reserves memory for the large requests and
- * effects that other nodes send (core/ledger.h). A large request comes in parts. The peer sends
- * more parts only after FRAME_TAKEN, which this node delays until there is memory; so the peer's
- * other requests need not wait. A large effect waits simply by not being read. One thread: the
- * connection's worker.
+ * The admission points for peers and for replication streams: reserves memory for the large
+ * requests and effects that other nodes send (core/ledger.h). A large request comes in parts. The
+ * peer sends more parts only after FRAME_TAKEN, which this node delays until there is memory; so
+ * the peer's other requests need not wait. A large effect waits simply by not being read. One
+ * thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_PEER_PEER_INTAKE_H
 #define TORC_NODE_REQUESTS_PEER_PEER_INTAKE_H

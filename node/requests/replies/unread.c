@@ -129,7 +129,8 @@ static bool overfills_node(struct node *node, size_t unread, size_t size)
     if (unread < CONNECTION_TURN_BYTES) {
         return false;
     }
-    const uint64_t margin = ledger_mark(node, MARK_FULL) - ledger_mark(node, MARK_LIMIT);
+    const uint64_t margin =
+        ledger_watermark(node, WATERMARK_FULL) - ledger_watermark(node, WATERMARK_LIMIT);
     return (ledger_lacks_for_replies(node) && !node_may_evict(node)) ||
            (unread > margin && headroom_is_used_up(node, size));
 }

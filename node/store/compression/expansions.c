@@ -51,9 +51,9 @@ struct bytes expansions_add(struct expansions *expansions, struct bytes compress
     return (struct bytes){top->room, plain_size};
 }
 
-void expansions_release(struct expansions *expansions, size_t mark)
+void expansions_release(struct expansions *expansions, size_t savepoint)
 {
-    for (; expansions->depth > mark; expansions->depth--) {
+    for (; expansions->depth > savepoint; expansions->depth--) {
         struct expansion *top = expansions->top;
         expansions->top = top->below;
         free(top);

@@ -1,6 +1,7 @@
 /*
  * Scratch memory, into which a thread expands compressed values in order to read them. It is a
- * stack. A reader takes a mark, reads any values, and then releases all that came after its mark.
+ * stack. A reader takes a savepoint, reads any values, and then releases all that came after its
+ * savepoint.
  *
  * The stack belongs to the thread, like an allocator's cache, so that no reader needs a context.
  */
@@ -35,10 +36,10 @@ void expansions_deinit(struct expansions *expansions);
 struct bytes expansions_add(struct expansions *expansions, struct bytes compressed);
 /* Returns the block, or ends the process if it is NULL. */
 void *expansions_must_have(void *block);
-static inline size_t expansions_mark(const struct expansions *expansions)
+static inline size_t expansions_savepoint(const struct expansions *expansions)
 {
     return expansions->depth;
 }
-void expansions_release(struct expansions *expansions, size_t mark);
+void expansions_release(struct expansions *expansions, size_t savepoint);
 
 #endif

@@ -92,14 +92,14 @@ static uint64_t urgency(enum eviction_policy policy, const struct evictor_candid
     if (is_random(policy)) {
         return 0;
     }
-    if (candidate->mark == 0) {
+    if (candidate->stamp == 0) {
         return UINT64_MAX;
     }
     switch (eviction_kind(eviction)) {
-    case MARK_SECONDS:
-    case MARK_FINE: return mark_age_ms(eviction, candidate->mark, now_ms);
-    case MARK_QUEUES: return (eviction_clock(eviction) - candidate->mark) & MARK_TIME;
-    case MARK_FREQUENCY: return UINT8_MAX - mark_frequency(candidate->mark, now_ms);
+    case STAMP_SECONDS:
+    case STAMP_FINE: return stamp_age_ms(eviction, candidate->stamp, now_ms);
+    case STAMP_QUEUES: return (eviction_clock(eviction) - candidate->stamp) & STAMP_TIME;
+    case STAMP_FREQUENCY: return UINT8_MAX - stamp_frequency(candidate->stamp, now_ms);
     }
     return 0;
 }
@@ -170,13 +170,13 @@ static void look_at_object(void *context, const struct object *object)
     struct evictor_candidate candidate = {
         .hash = key_hash(object_key(object)),
         .expire_at_ms = keyspace_expire_at_ms(look->keys, object),
-        .mark = object_mark(object),
+        .stamp = object_stamp(object),
         .slot = look->keys->slot,
         .database = (uint16_t)keyspace_number(look->keys),
     };
     unsigned queue = 0;
     if (evictor->policy == EVICTION_S3FIFO) {
-        queue = (candidate.mark & MARK_MAIN) != 0;
+        queue = (candidate.stamp & STAMP_MAIN) != 0;
         int64_t share = queue == 0 ? SHARE_ONE : 0;
         evictor->small_seen += (share - evictor->small_seen) / look->window;
     }
@@ -232,12 +232,12 @@ unsigned evictor_choose(struct evictor *evictor, const struct store *store)
     return evictor->chosen.slot;
 }
 
-/* The object of that hash and mark; NULL if there is none any more. */
+/* The object of that hash and stamp; NULL if there is none any more. */
 static struct object *find_candidate(struct keyspace *keys,
                                      const struct evictor_candidate *candidate)
 {
     struct object *object = keyspace_find_by_hash(keys, candidate->hash);
-    return object != NULL && object_mark(object) == candidate->mark &&
+    return object != NULL && object_stamp(object) == candidate->stamp &&
                    keyspace_expire_at_ms(keys, object) == candidate->expire_at_ms
                ? object
                : NULL;
@@ -246,13 +246,13 @@ static struct object *find_candidate(struct keyspace *keys,
 /* True if the object has another chance: it goes to the main queue, or once more through it. */
 static bool spare(struct eviction *eviction, struct object *object)
 {
-    uint32_t mark = object_mark(object);
-    uint32_t hits = mark_hits(mark);
-    if ((mark & MARK_MAIN) == 0 ? hits < HITS_PROMOTING : hits == 0) {
+    uint32_t stamp = object_stamp(object);
+    uint32_t hits = stamp_hits(stamp);
+    if ((stamp & STAMP_MAIN) == 0 ? hits < HITS_PROMOTING : hits == 0) {
         return false;
     }
-    hits = (mark & MARK_MAIN) == 0 ? 0 : hits - 1;
-    object_set_mark(object, mark_of(MARK_MAIN, hits, eviction_clock(eviction)));
+    hits = (stamp & STAMP_MAIN) == 0 ? 0 : hits - 1;
+    object_set_stamp(object, stamp_of(STAMP_MAIN, hits, eviction_clock(eviction)));
     return true;
 }
 
@@ -266,15 +266,15 @@ struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, ui
         return NULL;
     }
     *keys = there;
-    if (chosen->mark == 0) {
-        object_set_mark(object, eviction_touch(eviction, 0, object, now_ms));
+    if (chosen->stamp == 0) {
+        object_set_stamp(object, eviction_touch(eviction, 0, object, now_ms));
     }
     if (evictor->policy == EVICTION_S3FIFO) {
-        if (chosen->mark == 0 || spare(eviction, object)) {
+        if (chosen->stamp == 0 || spare(eviction, object)) {
             return NULL;
         }
-        eviction_remember(eviction, chosen->mark, chosen->hash);
-    } else if (chosen->mark == 0 && evictor->policy != EVICTION_TTL &&
+        eviction_remember(eviction, chosen->stamp, chosen->hash);
+    } else if (chosen->stamp == 0 && evictor->policy != EVICTION_TTL &&
                !is_random(evictor->policy)) {
         return NULL;
     }

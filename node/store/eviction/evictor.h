@@ -27,7 +27,7 @@
 struct evictor_candidate {
     uint64_t hash;
     uint64_t expire_at_ms;
-    uint32_t mark; /* as seen; a different mark now: accessed since, no candidate */
+    uint32_t stamp; /* as seen; a different stamp now: accessed since, no candidate */
     uint16_t slot;
     uint16_t database;
 };

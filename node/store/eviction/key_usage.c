@@ -8,28 +8,28 @@ static struct eviction *eviction_of(struct keyspace *keys)
     return keyspace_database(keys)->eviction;
 }
 
-static bool tells_time(enum mark_kind kind)
+static bool tells_time(enum stamp_kind kind)
 {
-    return kind == MARK_SECONDS || kind == MARK_FINE;
+    return kind == STAMP_SECONDS || kind == STAMP_FINE;
 }
 
 void store_set_eviction(struct store *store, enum eviction_policy policy, bool limited)
 {
-    enum mark_kind kind = MARK_SECONDS;
+    enum stamp_kind kind = STAMP_SECONDS;
     switch (policy) {
-    case EVICTION_S3FIFO: kind = MARK_QUEUES; break;
+    case EVICTION_S3FIFO: kind = STAMP_QUEUES; break;
     case EVICTION_LRU:
-    case EVICTION_VOLATILE_LRU: kind = MARK_FINE; break;
+    case EVICTION_VOLATILE_LRU: kind = STAMP_FINE; break;
     case EVICTION_LFU:
-    case EVICTION_VOLATILE_LFU: kind = MARK_FREQUENCY; break;
+    case EVICTION_VOLATILE_LFU: kind = STAMP_FREQUENCY; break;
     case EVICTION_NONE:
     case EVICTION_TTL:
     case EVICTION_RANDOM:
     case EVICTION_VOLATILE_RANDOM: break;
     }
     /* Whoever selects LFU may only want to know what is used often. */
-    bool noted = limited || kind == MARK_FREQUENCY;
-    eviction_set_kind(store->eviction, noted ? kind : MARK_SECONDS);
+    bool noted = limited || kind == STAMP_FREQUENCY;
+    eviction_set_kind(store->eviction, noted ? kind : STAMP_SECONDS);
 }
 
 void store_fit_eviction(struct store *store, size_t key_count)
@@ -46,50 +46,50 @@ size_t store_eviction_memory(const struct store *store)
 
 void keyspace_touch(struct keyspace *keys, struct object *object, uint64_t now_ms)
 {
-    uint32_t mark = object_mark(object);
-    uint32_t touched = eviction_touch(eviction_of(keys), mark, object, now_ms);
-    if (touched != mark) {
-        object_set_mark(object, touched); /* else its cache line stays clean */
+    uint32_t stamp = object_stamp(object);
+    uint32_t touched = eviction_touch(eviction_of(keys), stamp, object, now_ms);
+    if (touched != stamp) {
+        object_set_stamp(object, touched); /* else its cache line stays clean */
     }
 }
 
 bool keyspace_idle_ms(struct keyspace *keys, const struct object *object, uint64_t now_ms,
                       uint64_t *idle_ms)
 {
-    *idle_ms = mark_age_ms(eviction_of(keys), object_mark(object), now_ms);
+    *idle_ms = stamp_age_ms(eviction_of(keys), object_stamp(object), now_ms);
     return tells_time(eviction_kind(eviction_of(keys)));
 }
 
 void keyspace_set_idle(struct keyspace *keys, struct object *object, uint64_t then_ms)
 {
     if (tells_time(eviction_kind(eviction_of(keys)))) {
-        object_set_mark(object, mark_of_time(eviction_of(keys), then_ms));
+        object_set_stamp(object, stamp_of_time(eviction_of(keys), then_ms));
     }
 }
 
 bool keyspace_frequency(struct keyspace *keys, const struct object *object, uint64_t now_ms,
                         unsigned *frequency)
 {
-    *frequency = mark_frequency(object_mark(object), now_ms);
-    return eviction_kind(eviction_of(keys)) == MARK_FREQUENCY;
+    *frequency = stamp_frequency(object_stamp(object), now_ms);
+    return eviction_kind(eviction_of(keys)) == STAMP_FREQUENCY;
 }
 
 void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency,
                             uint64_t now_ms)
 {
-    if (eviction_kind(eviction_of(keys)) == MARK_FREQUENCY) {
-        object_set_mark(object, mark_of_frequency(frequency, now_ms));
+    if (eviction_kind(eviction_of(keys)) == STAMP_FREQUENCY) {
+        object_set_stamp(object, stamp_of_frequency(frequency, now_ms));
     }
 }
 
 bool keyspace_is_hot(struct keyspace *keys, const struct object *object, uint64_t now_ms)
 {
-    const uint32_t mark = object_mark(object);
+    const uint32_t stamp = object_stamp(object);
     switch (eviction_kind(eviction_of(keys))) {
-    case MARK_QUEUES: return mark_hits(mark) >= HITS_PROMOTING;
-    case MARK_FREQUENCY: return mark_frequency(mark, now_ms) > FREQUENCY_NEW + 1;
-    case MARK_SECONDS:
-    case MARK_FINE: break;
+    case STAMP_QUEUES: return stamp_hits(stamp) >= HITS_PROMOTING;
+    case STAMP_FREQUENCY: return stamp_frequency(stamp, now_ms) > FREQUENCY_NEW + 1;
+    case STAMP_SECONDS:
+    case STAMP_FINE: break;
     }
-    return mark != 0 && mark_age_ms(eviction_of(keys), mark, now_ms) < HOT_MS;
+    return stamp != 0 && stamp_age_ms(eviction_of(keys), stamp, now_ms) < HOT_MS;
 }

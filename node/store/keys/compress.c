@@ -62,13 +62,13 @@ void keyspace_compress(struct keyspace *keys, const struct object *object, struc
 struct object *keyspace_expand(struct keyspace *keys, const struct object *object)
 {
     assert(object_is_compressed(object));
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     const struct object_draft draft = {.type = object_type(object),
                                        .encoding = object_encoding(object),
                                        .key = object_key(object),
                                        .value = object_value(object)};
     struct object *plain = expansions_must_have(object_create(&draft));
-    object_end_read(mark);
+    object_end_read(savepoint);
     exchange(keys, object, plain);
     return plain;
 }

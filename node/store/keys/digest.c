@@ -54,9 +54,9 @@ void digest_add_members(const struct object *object, struct digest_part *part, d
 
 static uint64_t value_digest(const struct object *object, struct digest_part part)
 {
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     value_type_of(object)->digest(object, &part);
-    object_end_read(mark);
+    object_end_read(savepoint);
     return part.digest;
 }
 

@@ -48,10 +48,10 @@ void object_dump(const struct object *object, struct buf *out)
 {
     size_t before = buf_size(out);
     const uint8_t type = dump_type(object);
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     dump_begin(out, type);
     value_format_find(type)->dump(object, out);
-    object_end_read(mark);
+    object_end_read(savepoint);
     dump_seal(out, before);
 }
 

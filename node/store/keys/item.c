@@ -6,10 +6,10 @@
 #include "node/store/keys/keyspace.h"
 
 /* Bits of the trailer's last byte. They never change. */
-#define MARK_STALE 0x01u
-#define MARK_WINNER 0x02u
-#define MARK_CLIENT_TOKEN 0x04u
-#define MARK_UNKNOWN 0x18u
+#define STATE_STALE 0x01u
+#define STATE_WINNER 0x02u
+#define STATE_CLIENT_TOKEN 0x04u
+#define STATE_UNKNOWN 0x18u
 
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the trailer's numbers are little-endian");
 
@@ -24,9 +24,9 @@ size_t item_write_trailer(const struct item *item, char out[ITEM_TRAILER_SIZE_MA
     memcpy(out, &item->token, ITEM_TOKEN_SIZE);
     memcpy(out + ITEM_TOKEN_SIZE, &item->client_flags, sizeof(item->client_flags));
     out[ITEM_TOKEN_SIZE + size] =
-        (char)(size << ITEM_FLAGS_SIZE_SHIFT | (item->is_stale ? MARK_STALE : 0) |
-               (item->has_winner ? MARK_WINNER : 0) |
-               (item->has_client_token ? MARK_CLIENT_TOKEN : 0));
+        (char)(size << ITEM_FLAGS_SIZE_SHIFT | (item->is_stale ? STATE_STALE : 0) |
+               (item->has_winner ? STATE_WINNER : 0) |
+               (item->has_client_token ? STATE_CLIENT_TOKEN : 0));
     return ITEM_TOKEN_SIZE + size + 1;
 }
 
@@ -34,11 +34,11 @@ size_t item_write_trailer(const struct item *item, char out[ITEM_TRAILER_SIZE_MA
 static struct item read_trailer(struct bytes bytes)
 {
     const char *last = bytes.data + bytes.size - 1;
-    const unsigned marks = (uint8_t)*last;
-    const unsigned size = marks >> ITEM_FLAGS_SIZE_SHIFT;
-    struct item item = {.is_stale = (marks & MARK_STALE) != 0,
-                        .has_winner = (marks & MARK_WINNER) != 0,
-                        .has_client_token = (marks & MARK_CLIENT_TOKEN) != 0};
+    const unsigned state = (uint8_t)*last;
+    const unsigned size = state >> ITEM_FLAGS_SIZE_SHIFT;
+    struct item item = {.is_stale = (state & STATE_STALE) != 0,
+                        .has_winner = (state & STATE_WINNER) != 0,
+                        .has_client_token = (state & STATE_CLIENT_TOKEN) != 0};
     /* One load for any size: the flags are the top bytes of the word before the last byte. */
     uint32_t word;
     memcpy(&word, last - sizeof(word), sizeof(word));
@@ -51,7 +51,7 @@ size_t item_read_trailer(struct bytes bytes, struct item *out)
 {
     const size_t size = bytes.size == 0 ? SIZE_MAX : item_trailer_size(bytes);
     if (size > bytes.size || size > ITEM_TRAILER_SIZE_MAX ||
-        ((uint8_t)bytes.data[bytes.size - 1] & MARK_UNKNOWN) != 0) {
+        ((uint8_t)bytes.data[bytes.size - 1] & STATE_UNKNOWN) != 0) {
         return 0;
     }
     *out = read_trailer(bytes);
@@ -69,9 +69,9 @@ struct item object_item(const struct object *object)
     if (!object_is_item(object)) {
         return (struct item){0};
     }
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     const struct item item = read_trailer(object_value(object));
-    object_end_read(mark);
+    object_end_read(savepoint);
     return item;
 }
 

@@ -3,7 +3,7 @@
  * compare-and-swap, and the state that protects against stampedes. These follow the text as a
  * trailer, so that an item becomes a plain string without moving:
  *
- *      text   token   client flags    marks, and the size of the flags
+ *      text   token   client flags    state, and the size of the flags
  *             8       0, 1, 2 or 4    1
  *
  * All functions for strings see only the text, and those that write a string make it plain. Source

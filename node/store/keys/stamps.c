@@ -22,7 +22,7 @@ static uint32_t seconds_mark(uint64_t now_ms)
 
 void eviction_init(struct eviction *eviction)
 {
-    atomic_init(&eviction->kind, MARK_SECONDS);
+    atomic_init(&eviction->kind, STAMP_SECONDS);
     atomic_init(&eviction->clock, 1);
     atomic_init(&eviction->clock_mask, 0);
     atomic_init(&eviction->share_step, 0);
@@ -39,7 +39,7 @@ void eviction_deinit(struct eviction *eviction)
     ghosts_deinit(&eviction->main);
 }
 
-void eviction_set_kind(struct eviction *eviction, enum mark_kind kind)
+void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind)
 {
     if (kind != eviction_kind(eviction)) {
         atomic_store_explicit(&eviction->kind, (int)kind, memory_order_relaxed);
@@ -57,7 +57,7 @@ void eviction_resize(struct eviction *eviction, size_t key_count)
     atomic_store_explicit(&eviction->share_step, (uint32_t)(UINT32_MAX / keys),
                           memory_order_relaxed);
     atomic_store_explicit(&eviction->key_count, (uint32_t)keys, memory_order_relaxed);
-    if (eviction_kind(eviction) != MARK_QUEUES) {
+    if (eviction_kind(eviction) != STAMP_QUEUES) {
         return;
     }
     ghosts_resize(&eviction->small, keys * GHOSTS_SMALL / 100);
@@ -72,26 +72,26 @@ static void change_share(struct eviction *eviction, int64_t delta)
     atomic_store_explicit(&eviction->small_share, (uint32_t)share, memory_order_relaxed);
 }
 
-/* The mark of a key that is new. One that was here of late was evicted too soon: it goes to the
+/* The stamp of a key that is new. One that was here of late was evicted too soon: it goes to the
  * main queue, and the queue that it fell out of gets more room. A key falls out of the smaller
  * ghosts sooner, so that one found there counts for more. */
 static uint32_t admit(struct eviction *eviction, uint64_t hash)
 {
     uint32_t clock = eviction_clock(eviction);
     if ((hash & atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed)) == 0) {
-        clock = clock == MARK_TIME ? 1 : clock + 1;
+        clock = clock == STAMP_TIME ? 1 : clock + 1;
         atomic_store_explicit(&eviction->clock, clock, memory_order_relaxed);
     }
     int64_t step = atomic_load_explicit(&eviction->share_step, memory_order_relaxed);
     if (ghosts_take(&eviction->small, hash)) {
         change_share(eviction, step);
-        return mark_of(MARK_MAIN, 0, clock);
+        return stamp_of(STAMP_MAIN, 0, clock);
     }
     if (ghosts_take(&eviction->main, hash)) {
         change_share(eviction, -step * GHOSTS_SMALL / GHOSTS_MAIN);
-        return mark_of(MARK_MAIN, 0, clock);
+        return stamp_of(STAMP_MAIN, 0, clock);
     }
-    return mark_of(0, 0, clock);
+    return stamp_of(0, 0, clock);
 }
 
 /* Not inlined, so that most touches need no stack. */
@@ -101,16 +101,16 @@ static __attribute__((noinline)) uint32_t touch_first(struct eviction *eviction,
     return admit(eviction, key_hash(object_key(object)));
 }
 
-static uint32_t touch_queues(struct eviction *eviction, uint32_t mark, const struct object *object)
+static uint32_t touch_queues(struct eviction *eviction, uint32_t stamp, const struct object *object)
 {
-    if (TORC_UNLIKELY(mark == 0)) {
+    if (TORC_UNLIKELY(stamp == 0)) {
         return touch_first(eviction, object);
     }
-    uint32_t hits = mark_hits(mark);
-    hits = hits == MARK_HITS_MAX ? hits : hits + 1;
+    uint32_t hits = stamp_hits(stamp);
+    hits = hits == STAMP_HITS_MAX ? hits : hits + 1;
     /* In the small queue it starts anew, in the main one it keeps its place. */
-    uint32_t time = (mark & MARK_MAIN) != 0 ? mark & MARK_TIME : eviction_clock(eviction);
-    return mark_of(mark & MARK_MAIN, hits, time);
+    uint32_t time = (stamp & STAMP_MAIN) != 0 ? stamp & STAMP_TIME : eviction_clock(eviction);
+    return stamp_of(stamp & STAMP_MAIN, hits, time);
 }
 
 /* Uniform below the bound; threads that draw at once may draw the same. */
@@ -122,60 +122,60 @@ static uint32_t draw_noise(struct eviction *eviction, uint32_t bound)
     return (uint32_t)(((noise >> 32) * bound) >> 32);
 }
 
-unsigned mark_frequency(uint32_t mark, uint64_t now_ms)
+unsigned stamp_frequency(uint32_t stamp, uint64_t now_ms)
 {
-    uint32_t minutes = (uint32_t)(now_ms / MINUTE_MS - (mark >> 8)) & 0xffff;
-    unsigned frequency = mark & FREQUENCY_MAX;
+    uint32_t minutes = (uint32_t)(now_ms / MINUTE_MS - (stamp >> 8)) & 0xffff;
+    unsigned frequency = stamp & FREQUENCY_MAX;
     return minutes >= frequency ? 0 : frequency - minutes;
 }
 
-uint32_t mark_of_frequency(unsigned frequency, uint64_t now_ms)
+uint32_t stamp_of_frequency(unsigned frequency, uint64_t now_ms)
 {
     return (uint32_t)(now_ms / MINUTE_MS & 0xffff) << 8 | frequency;
 }
 
-static __attribute__((noinline)) uint32_t touch_frequency(struct eviction *eviction, uint32_t mark,
+static __attribute__((noinline)) uint32_t touch_frequency(struct eviction *eviction, uint32_t stamp,
                                                           uint64_t now_ms)
 {
-    unsigned frequency = mark == 0 ? FREQUENCY_NEW : mark_frequency(mark, now_ms);
+    unsigned frequency = stamp == 0 ? FREQUENCY_NEW : stamp_frequency(stamp, now_ms);
     unsigned above = frequency > FREQUENCY_NEW ? frequency - FREQUENCY_NEW : 0;
-    if (mark != 0 && frequency < FREQUENCY_MAX &&
+    if (stamp != 0 && frequency < FREQUENCY_MAX &&
         draw_noise(eviction, above * FREQUENCY_FACTOR + 1) == 0) {
         frequency++;
     }
-    return mark_of_frequency(frequency, now_ms);
+    return stamp_of_frequency(frequency, now_ms);
 }
 
-uint32_t eviction_touch(struct eviction *eviction, uint32_t mark, const struct object *object,
+uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct object *object,
                         uint64_t now_ms)
 {
     switch (eviction_kind(eviction)) {
-    case MARK_SECONDS:
-    case MARK_FINE: break;
-    case MARK_QUEUES: return touch_queues(eviction, mark, object);
-    case MARK_FREQUENCY: return touch_frequency(eviction, mark, now_ms);
+    case STAMP_SECONDS:
+    case STAMP_FINE: break;
+    case STAMP_QUEUES: return touch_queues(eviction, stamp, object);
+    case STAMP_FREQUENCY: return touch_frequency(eviction, stamp, now_ms);
     }
-    return mark_of_time(eviction, now_ms);
+    return stamp_of_time(eviction, now_ms);
 }
 
-uint32_t mark_of_time(const struct eviction *eviction, uint64_t then_ms)
+uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms)
 {
-    return eviction_kind(eviction) == MARK_FINE ? (uint32_t)(then_ms >> FINE_SHIFT) & 0xffffff
-                                                : seconds_mark(then_ms);
+    return eviction_kind(eviction) == STAMP_FINE ? (uint32_t)(then_ms >> FINE_SHIFT) & 0xffffff
+                                                 : seconds_mark(then_ms);
 }
 
-uint64_t mark_age_ms(const struct eviction *eviction, uint32_t mark, uint64_t now_ms)
+uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t now_ms)
 {
-    uint32_t age = (mark_of_time(eviction, now_ms) - mark) & 0xffffff;
+    uint32_t age = (stamp_of_time(eviction, now_ms) - stamp) & 0xffffff;
     /* A clock that was set back makes the last access lie ahead: that is not 194 days of idling. */
     if (age > 0xff0000) {
         return 0;
     }
-    return eviction_kind(eviction) == MARK_FINE ? (uint64_t)age << FINE_SHIFT
-                                                : (uint64_t)age * 1000;
+    return eviction_kind(eviction) == STAMP_FINE ? (uint64_t)age << FINE_SHIFT
+                                                 : (uint64_t)age * 1000;
 }
 
-void eviction_remember(struct eviction *eviction, uint32_t mark, uint64_t hash)
+void eviction_remember(struct eviction *eviction, uint32_t stamp, uint64_t hash)
 {
-    ghosts_add((mark & MARK_MAIN) != 0 ? &eviction->main : &eviction->small, hash);
+    ghosts_add((stamp & STAMP_MAIN) != 0 ? &eviction->main : &eviction->small, hash);
 }

@@ -1,10 +1,10 @@
 /*
- * What the store remembers about accesses, to evict the right objects: a mark of 24 bits in each
- * object, and the node-wide state by which marks are read. Internal to the store. The policies are
- * in store.h; evictor.h chooses what to evict. Any thread, without a lock; but a mark belongs to
+ * What the store remembers about accesses, to evict the right objects: a stamp of 24 bits in each
+ * object, and the node-wide state by which stamps are read. Internal to the store. The policies are
+ * in store.h; evictor.h chooses what to evict. Any thread, without a lock; but a stamp belongs to
  * its slot's lock.
  *
- *      policy            mark
+ *      policy            stamp
  *      s3fifo            main: 1 bit, hits: 2, time: 21, of the queues' clock
  *      lru               time of the last access: 24, in 64 ms (wraps after 12 days)
  *      lfu               minute of the last decay: 16, logarithm of the hits: 8, as in Redis
@@ -28,53 +28,53 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define MARK_MAIN 0x800000u /* the object is in the main queue */
-#define MARK_HITS_SHIFT 21u
-#define MARK_HITS_MAX 3u
-#define MARK_TIME 0x1fffffu /* of the queues' clock; never 0 */
-#define HITS_PROMOTING 2u   /* hits that move an object from the small queue to the main queue */
-#define FREQUENCY_NEW 5u    /* the count of a new key, as in Redis */
+#define STAMP_MAIN 0x800000u /* the object is in the main queue */
+#define STAMP_HITS_SHIFT 21u
+#define STAMP_HITS_MAX 3u
+#define STAMP_TIME 0x1fffffu /* of the queues' clock; never 0 */
+#define HITS_PROMOTING 2u    /* hits that move an object from the small queue to the main queue */
+#define FREQUENCY_NEW 5u     /* the count of a new key, as in Redis */
 
-enum mark_kind { MARK_SECONDS, MARK_FINE, MARK_QUEUES, MARK_FREQUENCY };
+enum stamp_kind { STAMP_SECONDS, STAMP_FINE, STAMP_QUEUES, STAMP_FREQUENCY };
 
 struct eviction {
-    _Atomic int kind;             /* enum mark_kind */
-    _Atomic uint32_t clock;       /* of the queues: 1 .. MARK_TIME, then 1 again */
+    _Atomic int kind;             /* enum stamp_kind */
+    _Atomic uint32_t clock;       /* of the queues: 1 .. STAMP_TIME, then 1 again */
     _Atomic uint32_t clock_mask;  /* the clock advances when a new key has hash & mask == 0 */
     _Atomic uint32_t share_step;  /* how much a key that comes back changes the share */
     _Atomic uint32_t small_share; /* largest part of the keys in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
-    _Atomic uint64_t noise;       /* state of the random numbers for MARK_FREQUENCY */
+    _Atomic uint64_t noise;       /* state of the random numbers for STAMP_FREQUENCY */
     struct ghosts small;          /* keys evicted from the small queue */
     struct ghosts main;
 };
 
-static inline uint32_t object_mark(const struct object *object)
+static inline uint32_t object_stamp(const struct object *object)
 {
     return (uint32_t)object->clock[0] | (uint32_t)object->clock[1] << 8 |
            (uint32_t)object->clock[2] << 16;
 }
 
-static inline void object_set_mark(struct object *object, uint32_t mark)
+static inline void object_set_stamp(struct object *object, uint32_t stamp)
 {
-    object->clock[0] = (uint8_t)mark;
-    object->clock[1] = (uint8_t)(mark >> 8);
-    object->clock[2] = (uint8_t)(mark >> 16);
+    object->clock[0] = (uint8_t)stamp;
+    object->clock[1] = (uint8_t)(stamp >> 8);
+    object->clock[2] = (uint8_t)(stamp >> 16);
 }
 
-static inline uint32_t mark_hits(uint32_t mark)
+static inline uint32_t stamp_hits(uint32_t stamp)
 {
-    return mark >> MARK_HITS_SHIFT & MARK_HITS_MAX;
+    return stamp >> STAMP_HITS_SHIFT & STAMP_HITS_MAX;
 }
 
-static inline uint32_t mark_of(uint32_t main, uint32_t hits, uint32_t time)
+static inline uint32_t stamp_of(uint32_t main, uint32_t hits, uint32_t time)
 {
-    return main | hits << MARK_HITS_SHIFT | time;
+    return main | hits << STAMP_HITS_SHIFT | time;
 }
 
-static inline enum mark_kind eviction_kind(const struct eviction *eviction)
+static inline enum stamp_kind eviction_kind(const struct eviction *eviction)
 {
-    return (enum mark_kind)atomic_load_explicit(&eviction->kind, memory_order_relaxed);
+    return (enum stamp_kind)atomic_load_explicit(&eviction->kind, memory_order_relaxed);
 }
 
 static inline uint32_t eviction_clock(const struct eviction *eviction)
@@ -84,22 +84,22 @@ static inline uint32_t eviction_clock(const struct eviction *eviction)
 
 void eviction_init(struct eviction *eviction);
 void eviction_deinit(struct eviction *eviction);
-/* Changes what marks mean. Existing marks are misread until their objects are accessed. */
-void eviction_set_kind(struct eviction *eviction, enum mark_kind kind);
+/* Changes what stamps mean. Existing stamps are misread until their objects are accessed. */
+void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind);
 /* Adapts clock, steps and ghosts to the number of keys that may be evicted. */
 void eviction_resize(struct eviction *eviction, size_t key_count);
-/* Returns the new mark of an object that is accessed now; `mark` is its present one. */
-uint32_t eviction_touch(struct eviction *eviction, uint32_t mark, const struct object *object,
+/* Returns the new stamp of an object that is accessed now; `stamp` is its present one. */
+uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct object *object,
                         uint64_t now_ms);
-/* The time since the last access, from a mark of MARK_SECONDS or MARK_FINE. */
-uint64_t mark_age_ms(const struct eviction *eviction, uint32_t mark, uint64_t now_ms);
-/* The mark of an object that was last accessed then. */
-uint32_t mark_of_time(const struct eviction *eviction, uint64_t then_ms);
-/* Remembers that a key was evicted, from the queue that its mark names. */
-void eviction_remember(struct eviction *eviction, uint32_t mark, uint64_t hash);
+/* The time since the last access, from a stamp of STAMP_SECONDS or STAMP_FINE. */
+uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t now_ms);
+/* The stamp of an object that was last accessed then. */
+uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms);
+/* Remembers that a key was evicted, from the queue that its stamp names. */
+void eviction_remember(struct eviction *eviction, uint32_t stamp, uint64_t hash);
 /* The logarithmic count of hits, after its decay. */
-unsigned mark_frequency(uint32_t mark, uint64_t now_ms);
-/* The mark for that count. */
-uint32_t mark_of_frequency(unsigned frequency, uint64_t now_ms);
+unsigned stamp_frequency(uint32_t stamp, uint64_t now_ms);
+/* The stamp for that count. */
+uint32_t stamp_of_frequency(unsigned frequency, uint64_t now_ms);
 
 #endif

@@ -86,9 +86,9 @@ static void begin_value(struct rdb_record_writer *writer, enum rdb_family family
         rdb_module_write_id(out, writer->type);
     }
     if (format->write_head != NULL) {
-        const size_t mark = object_begin_read(object);
+        const size_t savepoint = object_begin_read(object);
         format->write_head(writer, object, out);
-        object_end_read(mark);
+        object_end_read(savepoint);
     }
 }
 
@@ -155,9 +155,9 @@ bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *
     const uint64_t to = from + 2 * (uint64_t)budget;
     assert(budget > 0);
     *window = (struct rdb_window){.from = from, .to = to, .settled = buf_size(out)};
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     const bool is_whole = value_type_of(object)->rdb->write_some(writer, object, budget, out);
-    object_end_read(mark);
+    object_end_read(savepoint);
     settle(window, out);
     if (window->at > to && !out->failed) {
         *writer = before;

@@ -17,7 +17,7 @@
 #define PLAIN_STRINGS (PLAIN_TEXTS | STRING_FORM(ENCODING_INTEGER))
 #define COMPRESSED_FORMS (1u << COMPRESSED_HASH | 1u << COMPRESSED_TEXT | 1u << COMPRESSED_ITEM)
 
-#define NO_MARK SIZE_MAX
+#define NO_SAVEPOINT SIZE_MAX
 
 static bool has_form(const struct object *object, uint32_t forms)
 {
@@ -334,14 +334,15 @@ inline struct bytes object_value(const struct object *object)
 
 size_t object_begin_read(const struct object *object)
 {
-    return TORC_UNLIKELY(object_is_compressed(object)) ? expansions_mark(expansions_of_thread())
-                                                       : NO_MARK;
+    return TORC_UNLIKELY(object_is_compressed(object))
+               ? expansions_savepoint(expansions_of_thread())
+               : NO_SAVEPOINT;
 }
 
-void object_end_read(size_t mark)
+void object_end_read(size_t savepoint)
 {
-    if (TORC_UNLIKELY(mark != NO_MARK)) {
-        expansions_release(expansions_of_thread(), mark);
+    if (TORC_UNLIKELY(savepoint != NO_SAVEPOINT)) {
+        expansions_release(expansions_of_thread(), savepoint);
     }
 }
 
@@ -473,9 +474,9 @@ size_t object_string_size(const struct object *object)
         return compressed_plain_size(object_stored(object));
     }
     char scratch[OBJECT_SCRATCH_SIZE];
-    const size_t mark = object_begin_read(object);
+    const size_t savepoint = object_begin_read(object);
     const size_t size = object_string(object, scratch).size;
-    object_end_read(mark);
+    object_end_read(savepoint);
     return size;
 }
 

@@ -52,7 +52,7 @@ struct freeing;
 
 struct object {
     uint8_t kind;     /* form: bits 0-4, expires: 5, width of lengths: 6-7 */
-    uint8_t clock[3]; /* the mark: see stamps.h; little-endian; 0 = none yet */
+    uint8_t clock[3]; /* the stamp: see stamps.h; little-endian; 0 = none yet */
     uint8_t rest[];
 };
 
@@ -185,7 +185,7 @@ void *object_outside(const struct object *object);             /* ENCODING_OUTSI
 void object_set_outside(struct object *object, void *outside); /* the structure has moved */
 int64_t object_stored_integer(const struct object *object);    /* ENCODING_INTEGER only */
 
-/* NULL if there is no memory. The object has no mark yet, and does not expire. */
+/* NULL if there is no memory. The object has no stamp yet, and does not expire. */
 struct object *object_create(const struct object_draft *draft);
 /* Copies an object that has no structure outside and does not expire. NULL if there is no
  * memory. */

@@ -2,11 +2,11 @@
 
 #include <assert.h>
 
-char *packed_mark(char *at, size_t size)
+char *packed_frame(char *at, size_t size)
 {
-    size_t mark = packed_mark_size(size);
-    char *end = at + mark + size;
-    if (mark == 1) {
+    size_t length_size = packed_length_size(size);
+    char *end = at + length_size + size;
+    if (length_size == 1) {
         *at = (char)size;
         *end = (char)size;
     } else {
@@ -17,12 +17,12 @@ char *packed_mark(char *at, size_t size)
         memcpy(end, &size32, sizeof(size32));
         end[sizeof(size32)] = (char)PACKED_LONG;
     }
-    return at + mark;
+    return at + length_size;
 }
 
 char *packed_write(char *at, struct bytes value)
 {
-    char *data = packed_mark(at, value.size);
+    char *data = packed_frame(at, value.size);
     if (value.size > 0) {
         memcpy(data, value.data, value.size);
     }
@@ -38,8 +38,8 @@ size_t packed_check(struct bytes run, size_t at, struct bytes *value)
     }
     (void)packed_read(run.data + at, value);
     size_t taken = packed_entry_size(value->size);
-    size_t mark = (size_t)(value->data - (run.data + at));
-    if (taken > left || mark != packed_mark_size(value->size)) {
+    size_t length_size = (size_t)(value->data - (run.data + at));
+    if (taken > left || length_size != packed_length_size(value->size)) {
         return 0;
     }
     struct bytes back;

@@ -32,7 +32,7 @@ struct packed {
 };
 
 /* Bytes that the size of a value takes, on either side of it. */
-static inline size_t packed_mark_size(size_t size)
+static inline size_t packed_length_size(size_t size)
 {
     return size <= PACKED_SHORT_MAX ? 1 : 1 + sizeof(uint32_t);
 }
@@ -40,7 +40,7 @@ static inline size_t packed_mark_size(size_t size)
 /* Bytes that a value of that size takes in a run. */
 static inline size_t packed_entry_size(size_t size)
 {
-    return size + 2 * packed_mark_size(size);
+    return size + 2 * packed_length_size(size);
 }
 
 static inline uint32_t packed_used(const struct packed *run)
@@ -70,19 +70,19 @@ static inline const char *packed_read(const char *at, struct bytes *value)
 static inline const char *packed_read_back(const char *end, struct bytes *value)
 {
     uint32_t size = (unsigned char)end[-1];
-    size_t mark = 1;
+    size_t length_size = 1;
     if (size == PACKED_LONG) {
-        mark += sizeof(size);
-        memcpy(&size, end - mark, sizeof(size));
+        length_size += sizeof(size);
+        memcpy(&size, end - length_size, sizeof(size));
     }
-    *value = (struct bytes){end - mark - size, size};
-    return value->data - mark;
+    *value = (struct bytes){end - length_size - size, size};
+    return value->data - length_size;
 }
 
 /* Writes a value, which takes packed_entry_size bytes. Returns where the next one goes. */
 char *packed_write(char *at, struct bytes value);
 /* Writes only the sizes around a value. Returns where the caller writes the value itself. */
-char *packed_mark(char *at, size_t size);
+char *packed_frame(char *at, size_t size);
 /* Reads a value at `at` of a run that may be damaged. Returns the bytes that it takes; 0: there is
  * none. */
 size_t packed_check(struct bytes run, size_t at, struct bytes *value);

@@ -114,7 +114,7 @@ static bool run_all(struct call *call, struct batch_reader *reader)
 static void run_with_journal(struct call *call, struct batch_reader *reader, size_t count)
 {
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
-    const struct messages_mark messages = worker_mark_messages(call->worker);
+    const struct messages_savepoint messages = worker_save_messages(call->worker);
     const struct call before = *call;
     /* A call with `must_wait` writes nothing. */
     const bool has_journal = call->keys != NULL && call->must_wait == NULL;

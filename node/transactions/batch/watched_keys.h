@@ -23,7 +23,7 @@ struct call;
 struct key_state {
     uint64_t node;                   /* the run of the node that has issued `at` */
     uint64_t at;                     /* the version number at the time of WATCH */
-    uint64_t effect_epoch, sequence; /* the slot's replication position: see struct standing */
+    uint64_t effect_epoch, sequence; /* the slot's replication position: see struct copy_position */
     uint64_t field_expiry_ms;        /* when the key's first hash field expires; 0 = never */
     uint32_t switches;               /* how often the key groups had changed; 0 if there are none */
     uint16_t slot;                   /* SLOT_COUNT if there are no key groups */

@@ -257,7 +257,7 @@ static void pop(struct waits *waits)
     start_pop(waits);
 }
 
-void waits_go_on(struct worker *worker)
+void cross_waits_go_on(struct worker *worker)
 {
     struct queued_pop *due;
     while ((due = pop_queue_next(worker)) != NULL) {
@@ -429,7 +429,7 @@ static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
     }
 }
 
-bool waits_begin(struct request *request)
+bool cross_waits_begin(struct request *request)
 {
     if (request->slot == FRAME_NO_SLOT) {
         return node_request_serve(request);

@@ -30,8 +30,8 @@ struct request;
 struct worker;
 
 /* Begins the first attempt. False: there is no memory. */
-bool waits_begin(struct request *request) TORC_MUST_USE;
+bool cross_waits_begin(struct request *request) TORC_MUST_USE;
 /* Starts the transactions whose turn has come: see pop_queue.h. */
-void waits_go_on(struct worker *worker);
+void cross_waits_go_on(struct worker *worker);
 
 #endif

@@ -152,7 +152,7 @@ bool transaction_coordinate(struct request *request)
     struct worker *worker = request->worker;
     assert(!worker->is_helper);
     if (request->blocked != NULL) {
-        return waits_begin(request);
+        return cross_waits_begin(request);
     }
     struct coordinators *all = coordinators_of(worker);
     struct coordinator *self = all == NULL ? NULL : calloc(1, sizeof(*self));

@@ -30,7 +30,7 @@ static void begin(struct coordinator *self,
     assert(self->help == HELP_NONE);
     assert(self->rpcs.children == NULL); /* a reply would race with the helper */
     if (self->is_long && self->stage != STAGE_PARSE) {
-        long_hold_mark(home_of(self));
+        long_hold_note(home_of(self));
     }
     self->task = (struct task){
         .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = help, .done = help_done};

@@ -245,7 +245,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     struct buf *out = call->reply->out;
     const size_t before = buf_size(out);
     if (worker->is_helper && head->mode == LOCK_EXCLUSIVE) {
-        long_hold_mark(slot);
+        long_hold_note(slot);
     }
     const bool has_clock = head->clock_us != 0;
     struct transaction_clock clock = {.now_us = has_clock ? head->clock_us : worker->now_wall_us,
@@ -576,7 +576,7 @@ static bool settle_later(struct worker *worker, const struct slot *slot,
     struct prepared_effects pending;
     if (worker->is_helper || !copy_pending_effects(&slot->copy, &pending) ||
         !transaction_name_equal(&pending.name, name) || pending.effects.size == 0 ||
-        (!long_hold_is_marked(slot) && pending.effects.size < REQUEST_LARGE)) {
+        (!long_hold_is_noted(slot) && pending.effects.size < REQUEST_LARGE)) {
         return false;
     }
     struct long_settling *settling = malloc(sizeof(*settling));

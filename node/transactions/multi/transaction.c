@@ -105,7 +105,7 @@ static size_t memory_of(const struct transaction *transaction)
 
 bool transaction_has_room(const struct transaction *transaction, struct node *node, size_t size)
 {
-    const int64_t limit = (int64_t)ledger_mark(node, MARK_LIMIT);
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     const int64_t waiting = (int64_t)(ledger_balance(&node->ledger, ACCOUNT_INPUT) + size);
     if ((transaction->counted == 0 && size < COUNTED_STEP) || limit == 0 ||
         waiting <= budget_allowance(limit)) {

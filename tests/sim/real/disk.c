@@ -396,7 +396,7 @@ REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk
 {
     const uint64_t usual = log->queued_max;
     if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX &&
-        ledger_mark(host_self()->node, MARK_LIMIT) == 0) {
+        ledger_watermark(host_self()->node, WATERMARK_LIMIT) == 0) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
     }
     __real_disk_log_add(log, op, cause, large);

@@ -145,7 +145,7 @@ static void read_file(struct bytes input, struct contents *contents)
         input = (struct bytes){input.data + record.size, input.size - record.size};
     } while (record.kind != RDB_RECORD_END);
     rdb_file_deinit(&file);
-    if (input.size != RDB_SYNC_MARK_SIZE) {
+    if (input.size != RDB_SYNC_DELIMITER_SIZE) {
         fail("exports", "%zu bytes follow the file", input.size);
     }
 }
@@ -192,7 +192,7 @@ static void check_file(struct bytes file, const struct chain *before)
 static bool export_once(struct client *client, bool may_vanish)
 {
     static struct chain before[CHAINS_MAX];
-    const size_t head = strlen(RDB_SYNC_BEGINNING) + RDB_SYNC_MARK_SIZE + 2;
+    const size_t head = strlen(RDB_SYNC_BEGINNING) + RDB_SYNC_DELIMITER_SIZE + 2;
     const struct buf *in = &client->in;
     const struct reply *reply = client_call(client, "REPLCONF capa eof rdb-only 1");
     if (outcome_of(client, reply) != OUTCOME_DONE) {
@@ -204,9 +204,9 @@ static bool export_once(struct client *client, bool may_vanish)
     bool is_refused = false;
     while (!is_whole && !is_refused && !(may_vanish && chance(0.2)) && client_receive(client)) {
         is_refused = *buf_head(in) == '-' && buf_tail(in)[-1] == '\n';
-        is_whole = buf_size(in) > head + RDB_SYNC_MARK_SIZE &&
-                   memcmp(buf_tail(in) - RDB_SYNC_MARK_SIZE,
-                          buf_head(in) + strlen(RDB_SYNC_BEGINNING), RDB_SYNC_MARK_SIZE) == 0;
+        is_whole = buf_size(in) > head + RDB_SYNC_DELIMITER_SIZE &&
+                   memcmp(buf_tail(in) - RDB_SYNC_DELIMITER_SIZE,
+                          buf_head(in) + strlen(RDB_SYNC_BEGINNING), RDB_SYNC_DELIMITER_SIZE) == 0;
     }
     const int shown = is_whole ? 0 : buf_size(in) < 200 ? (int)buf_size(in) : 200;
     trace("%s has %s file %.*s", client->name, is_whole ? "a" : "no", shown,

@@ -72,7 +72,7 @@ static void win_stale(struct client *client, unsigned key)
     }
     if (client->fd != 0 &&
         read_item(client, client_call(client, "ITEM.GET stale:%u `c w`", key), &item) &&
-        (item.marks & ITEM_WON) != 0) {
+        (item.state & ITEM_WON) != 0) {
         note_once(&won_stale, item.token, "have won the stale item with the token");
     }
 }
@@ -83,7 +83,7 @@ static void win_absent(struct client *client)
     const size_t key = newest - draw_index(newest < 20 ? (unsigned)newest : 20);
     struct item_reply item;
     if (read_item(client, client_call(client, "ITEM.GETEX absent:%zu `N0 w`", key), &item) &&
-        (item.marks & ITEM_WON) != 0) {
+        (item.state & ITEM_WON) != 0) {
         note_once(&won_absent, key, "have won the absent key");
     }
 }

@@ -51,7 +51,7 @@ enum {
     REPLY_UNSYNCED,     /* with --persist always, a reply waits for the sync */
     VOID_RETURNS,       /* what a recovery has dropped stays void after another crash */
     LOAD_KEEPS_ALL,     /* a load evicts the keys that do not fit --memory */
-    THINNING_UNNOTED,   /* a copy of which a load has evicted keys gets another standing */
+    THINNING_UNNOTED,   /* a copy of which a load has evicted keys gets another position */
     THINNED_CHAINED,    /* such a copy is written anew, so that the evicted keys do not return */
     LAST_COPY_ACCUSED,  /* a node with the last copy of a slot stays up while its disk hangs */
     NO_RESERVE,         /* the log keeps a reserve for the writes under way when the disk fills */

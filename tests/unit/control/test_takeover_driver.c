@@ -17,12 +17,12 @@
 
 #define SLOT 7
 #define EPOCH 5
-#define STANDING_SIZE 17
+#define POSITION_SIZE 17
 #define SYNTAX "-ERR syntax error\r\n"
 
 enum { QUERY = 1, SEND = 2, STOP = 3 }; /* kinds of requests */
 enum { DONE, LATER };                   /* answers to a send, one byte for each slot */
-enum { COMPLETE = 1, ACTING = 2 };      /* first byte of a standing */
+enum { COMPLETE = 1, ACTING = 2 };      /* first byte of a position */
 
 static struct fake_node *fake;
 static struct copy *copy; /* of SLOT */
@@ -99,10 +99,10 @@ static const char *bulk(size_t size)
     return buf_head(&reply) + strlen(head);
 }
 
-static void expect_standing(const char *at, bool complete, uint64_t effect_epoch, uint64_t sequence)
+static void expect_position(const char *at, bool complete, uint64_t effect_epoch, uint64_t sequence)
 {
     struct reader reader;
-    reader_init(&reader, (struct bytes){at, STANDING_SIZE});
+    reader_init(&reader, (struct bytes){at, POSITION_SIZE});
     ck_assert_uint_eq(read_u8(&reader), complete);
     ck_assert_uint_eq(read_u64(&reader), effect_epoch);
     ck_assert_uint_eq(read_u64(&reader), sequence);
@@ -122,9 +122,9 @@ START_TEST(test_query)
     write_u16(&request, SLOT);
     write_u16(&request, SLOT_COUNT - 1);
     take();
-    const char *answer = bulk(2 * STANDING_SIZE);
-    expect_standing(answer, true, 3, 77);
-    expect_standing(answer + STANDING_SIZE, false, 0, 0);
+    const char *answer = bulk(2 * POSITION_SIZE);
+    expect_position(answer, true, 3, 77);
+    expect_position(answer + POSITION_SIZE, false, 0, 0);
     begin_request(QUERY, EPOCH);
     take();
     bulk(0);
@@ -149,7 +149,7 @@ START_TEST(test_another_view)
     ck_assert(is_try_again(take_slot(QUERY, EPOCH, SLOT)));
     copy->epoch = EPOCH;
     take_slot(QUERY, EPOCH, SLOT);
-    expect_standing(bulk(STANDING_SIZE), true, 3, 77);
+    expect_position(bulk(POSITION_SIZE), true, 3, 77);
 }
 END_TEST
 
@@ -238,16 +238,16 @@ START_TEST(test_stop)
     copy->acting = copy->stays = true;
     copy->leader = fake_peer(fake, 2);
     take_slot(QUERY, EPOCH, SLOT);
-    ck_assert_int_eq(bulk(STANDING_SIZE)[0], COMPLETE | ACTING);
+    ck_assert_int_eq(bulk(POSITION_SIZE)[0], COMPLETE | ACTING);
     take_slot(STOP, EPOCH, SLOT);
-    ck_assert_int_eq(bulk(STANDING_SIZE)[0], COMPLETE | ACTING);
+    ck_assert_int_eq(bulk(POSITION_SIZE)[0], COMPLETE | ACTING);
     ck_assert(slot_serves(slot));
     copy->leader = fake_peer(fake, 1);
     take_slot(STOP, EPOCH + 1, SLOT); /* of another view */
     ck_assert(slot_serves(slot));
     ck_assert_uint_eq(slot->left_epoch, 0);
     take_slot(STOP, EPOCH, SLOT);
-    expect_standing(bulk(STANDING_SIZE), true, 3, 77);
+    expect_position(bulk(POSITION_SIZE), true, 3, 77);
     ck_assert(!slot_serves(slot));
     ck_assert_int_eq(copy->role, COPY_FOLLOWER);
     ck_assert_uint_eq(slot->left_epoch, EPOCH); /* who sent clients away knows to whom */

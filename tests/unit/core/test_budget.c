@@ -149,7 +149,7 @@ START_TEST(pages_that_were_not_returned_yet_are_no_reason_to_refuse)
 }
 END_TEST
 
-START_TEST(a_door_serves_in_order_within_its_bound)
+START_TEST(an_admission_point_serves_in_order_within_its_bound)
 {
     struct budget_waiter first;
     struct budget_waiter large;
@@ -457,14 +457,15 @@ static void check_plan(const struct room_plan *plan, int64_t taken_before)
         was_optional &= !at->need.certain && at->need.account != ACCOUNT_CLIENT_BUFFERS;
     }
     if (was_optional && budget_taken(&books) > taken_before) {
-        ck_assert_int_le(budget_taken(&books),
-                         budget_mark(books.limit, books.may_evict ? MARK_STREAMS : MARK_FULL));
+        ck_assert_int_le(
+            budget_taken(&books),
+            budget_watermark(books.limit, books.may_evict ? WATERMARK_STREAMS : WATERMARK_FULL));
     }
     ck_assert_int_le(books.balance[ACCOUNT_CLIENT_BUFFERS],
                      budget_bound(books.limit, ACCOUNT_CLIENT_BUFFERS));
 }
 
-/* Nobody who can be refused gets room beyond the marks, and every wait ends. */
+/* Nobody who can be refused gets room beyond the watermarks, and every wait ends. */
 START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
 {
     struct budget_waiter waiters[WAITERS];
@@ -518,7 +519,7 @@ int main(void)
     tcase_add_loop_test(tests, a_copy_that_nearly_fits_is_made_once_all_keys_are_gone, 0, 2);
     tcase_add_loop_test(tests, what_cannot_fit_is_refused_at_once_and_evicts_nothing, 0, 3);
     tcase_add_test(tests, pages_that_were_not_returned_yet_are_no_reason_to_refuse);
-    tcase_add_loop_test(tests, a_door_serves_in_order_within_its_bound, 0, 2);
+    tcase_add_loop_test(tests, an_admission_point_serves_in_order_within_its_bound, 0, 2);
     tcase_add_test(tests, requests_that_grow_do_not_all_wait_for_each_other);
     tcase_add_loop_test(tests, half_of_a_response_does_not_wait_for_its_own_room, 0, 2);
     tcase_add_test(tests, buffers_wait_for_each_other_and_cost_no_key);

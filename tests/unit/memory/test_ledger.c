@@ -6,7 +6,7 @@
 #include <check.h>
 
 #define LIMIT (UINT64_C(1) << 30)
-#define HALF (LIMIT / 5) /* two of them exceed the bound of a door, which is 30 % */
+#define HALF (LIMIT / 5) /* two of them exceed the bound of an admission point, which is 30 % */
 
 static struct fake_node *fake;
 
@@ -57,7 +57,7 @@ static void release(struct upload *upload)
     ledger_release(&fake->node, &upload->reservation);
 }
 
-static void fill_door(struct upload *first, struct upload *second)
+static void fill_admission_point(struct upload *first, struct upload *second)
 {
     ck_assert_int_eq(ask(first, HALF), ROOM_GRANTED);
     ck_assert_int_eq(ask(second, HALF), ROOM_LATER);
@@ -71,7 +71,7 @@ START_TEST(a_waiter_is_woken_once_when_there_is_room)
 {
     struct upload first = {0};
     struct upload second = {0};
-    fill_door(&first, &second);
+    fill_admission_point(&first, &second);
     if (_i == 0) {
         release(&first);
     } else if (_i == 1) { /* its client stalls */
@@ -97,7 +97,7 @@ START_TEST(a_waiter_that_leaves_gives_back_what_it_was_granted)
 {
     struct upload first = {0};
     struct upload second = {0};
-    fill_door(&first, &second);
+    fill_admission_point(&first, &second);
     release(&first);
     ledger_stop_waiting(&second.waiter);
     ledger_resume(&fake->worker);
@@ -109,7 +109,7 @@ START_TEST(waiting_ends_when_the_node_stops)
 {
     struct upload first = {0};
     struct upload second = {0};
-    fill_door(&first, &second);
+    fill_admission_point(&first, &second);
     atomic_store(&fake->node.stopping, true);
     ledger_review(&fake->node);
     ck_assert_int_eq(ask(&second, HALF), ROOM_REFUSED);

@@ -214,7 +214,7 @@ END_TEST
 static void grow(unsigned percent)
 {
     const size_t wanted =
-        node_memory(&fake->node) + ledger_mark(&fake->node, MARK_LIMIT) / 100 * percent;
+        node_memory(&fake->node) + ledger_watermark(&fake->node, WATERMARK_LIMIT) / 100 * percent;
     for (unsigned i = 0; node_memory(&fake->node) < wanted; i++) {
         char key[32];
         snprintf(key, sizeof(key), "new:%zu:%u", wanted, i);

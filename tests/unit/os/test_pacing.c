@@ -7,13 +7,13 @@
 #define CLIENTS_MAX 1000
 
 static struct pacing pacing;
-static uint32_t marks[CLIENTS_MAX + 1];
+static uint32_t last_windows[CLIENTS_MAX + 1];
 static uint64_t now_us;
 
 static void setup(void)
 {
     memset(&pacing, 0, sizeof(pacing));
-    memset(marks, 0, sizeof(marks));
+    memset(last_windows, 0, sizeof(last_windows));
     now_us = 1000000;
     ck_assert_uint_eq(pacing_interval_us(&pacing, now_us, LIMIT_US), 0);
 }
@@ -23,10 +23,10 @@ static uint32_t window(unsigned clients, unsigned from_clients, unsigned from_pe
                        uint32_t limit_us)
 {
     for (unsigned i = 0; i < from_clients; i++) {
-        pacing_note(&pacing, &marks[i % clients], false);
+        pacing_note(&pacing, &last_windows[i % clients], false);
     }
     for (unsigned i = 0; i < from_peers; i++) {
-        pacing_note(&pacing, &marks[CLIENTS_MAX], true);
+        pacing_note(&pacing, &last_windows[CLIENTS_MAX], true);
     }
     now_us += PACING_WINDOW_US;
     return pacing_interval_us(&pacing, now_us, limit_us);

@@ -272,7 +272,7 @@ START_TEST(the_rate_bounds_what_is_sent_of_slots_that_are_served)
     struct copy *copy = copy_of(unserved);
     copy->stage = COPY_JOINING; /* for want of that one */
     copy->members[0].owner = true;
-    refills_mark(&fake->node, unserved);
+    refills_note_due(&fake->node, unserved);
     run();
     expect_told(2, ANY_SLOT, (struct told){.begins = 1, .keys = 120, .ends = 1});
     ck_assert(copy_serves(copy));

@@ -238,7 +238,7 @@ START_TEST(each_worker_looks_at_its_share)
     add_workers();
     install(1, 2, NODE_UP, NODE_UP);
     copy_of(SLOT_COUNT - 1)->role = COPY_PRIMARY; /* in any case */
-    refills_mark(&fake->node, SLOT_COUNT - 1);
+    refills_note_due(&fake->node, SLOT_COUNT - 1);
     for (unsigned i = 0; i < WORKERS; i++) {
         refills_step(workers[i]);
         expect_share(i);

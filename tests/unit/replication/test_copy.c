@@ -63,32 +63,32 @@ START_TEST(an_effect_that_fails_is_not_acknowledged)
     fake_deliver_all(&cluster);
     cluster.nodes[1]->fails_effects = false;
     ck_assert(!fake_is_acked(&cluster, 0, slot));
-    ck_assert(!copy_standing(copy_at(1)).complete); /* nobody may take its data over */
+    ck_assert(!copy_position(copy_at(1)).complete); /* nobody may take its data over */
     fake_join(&cluster, 0, slot);
     ck_assert(copy_serves(copy_at(0)));
     fake_expect_equal(&cluster, 0, 1, slot);
 }
 END_TEST
 
-START_TEST(standings_are_ordered)
+START_TEST(positions_are_ordered)
 {
-    struct standing incomplete = {false, 9, 9};
-    struct standing older = {true, 4, 9};
-    struct standing newer = {true, 5, 1};
-    struct standing longer = {true, 5, 2};
-    ck_assert_int_lt(standing_compare(&incomplete, &older), 0);
-    ck_assert_int_gt(standing_compare(&older, &incomplete), 0);
-    ck_assert_int_lt(standing_compare(&older, &newer), 0);
-    ck_assert_int_lt(standing_compare(&newer, &longer), 0);
-    ck_assert_int_gt(standing_compare(&longer, &newer), 0);
-    ck_assert_int_eq(standing_compare(&longer, &longer), 0);
+    struct copy_position incomplete = {false, 9, 9};
+    struct copy_position older = {true, 4, 9};
+    struct copy_position newer = {true, 5, 1};
+    struct copy_position longer = {true, 5, 2};
+    ck_assert_int_lt(copy_position_compare(&incomplete, &older), 0);
+    ck_assert_int_gt(copy_position_compare(&older, &incomplete), 0);
+    ck_assert_int_lt(copy_position_compare(&older, &newer), 0);
+    ck_assert_int_lt(copy_position_compare(&newer, &longer), 0);
+    ck_assert_int_gt(copy_position_compare(&longer, &newer), 0);
+    ck_assert_int_eq(copy_position_compare(&longer, &longer), 0);
 }
 END_TEST
 
 START_TEST(a_thinned_copy_is_ahead_only_of_copies_with_its_effects)
 {
     const uint64_t some = thinning_note(5, (struct thinning){.any = 10});
-    const struct standing ordered[] = {
+    const struct copy_position ordered[] = {
         {true, thinning_note(4, (struct thinning){.any = THINNING_RANKS}), 9},
         {true, 5, 7},
         {true, thinning_note(5, (struct thinning){.expiring = THINNING_RANKS}), 7},
@@ -97,8 +97,8 @@ START_TEST(a_thinned_copy_is_ahead_only_of_copies_with_its_effects)
         {true, thinning_note(some, (struct thinning){.any = 11}), 7},
         {true, 5, 8}};
     for (size_t i = 1; i < sizeof(ordered) / sizeof(ordered[0]); i++) {
-        ck_assert_int_lt(standing_compare(&ordered[i - 1], &ordered[i]), 0);
-        ck_assert_int_gt(standing_compare(&ordered[i], &ordered[i - 1]), 0);
+        ck_assert_int_lt(copy_position_compare(&ordered[i - 1], &ordered[i]), 0);
+        ck_assert_int_gt(copy_position_compare(&ordered[i], &ordered[i - 1]), 0);
     }
     ck_assert_uint_eq(thinning_note(some, (struct thinning){.any = 9}), some);
 }
@@ -291,7 +291,7 @@ START_TEST(a_new_primary_hears_the_old_one_until_it_has_resolved)
     fake_deliver_all(&cluster);
     ck_assert(fake_is_acked(&cluster, 0, slot));
     ck_assert_int_eq(cluster.nodes[1]->data[slot][2], '3');
-    struct standing theirs = copy_standing(copy_at(0));
+    struct copy_position theirs = copy_position(copy_at(0));
     struct copy_answers answers = {
         .best = theirs, .best_peer = 0, .least = theirs, .source = theirs, .may_wait = true};
     ck_assert(copy_resolve(copy_at(1), &cluster.nodes[1]->host, &answers));
@@ -437,7 +437,7 @@ END_TEST
 START_TEST(a_new_primary_waits_for_what_is_on_its_way_or_sends_for_it)
 {
     struct view *next = prefer(1);
-    struct standing more = {true, 5, 7};
+    struct copy_position more = {true, 5, 7};
     fake_install(&cluster, 1, next, slot, false);
     struct copy_answers answers = {
         .best = more, .best_peer = 0, .least = more, .source = more, .may_wait = true};
@@ -467,8 +467,8 @@ START_TEST(a_new_primary_waits_for_the_source_and_for_the_others)
 {
     struct view *next = prefer(1);
     fake_install(&cluster, 1, next, slot, false);
-    struct standing ours = copy_standing(copy_at(1));
-    struct standing final = {true, ours.effect_epoch, ours.sequence + 1};
+    struct copy_position ours = copy_position(copy_at(1));
+    struct copy_position final = {true, ours.effect_epoch, ours.sequence + 1};
     struct copy_answers answers = {
         .best = ours, .best_peer = 2, .least = ours, .source = final, .may_wait = true};
     ck_assert(!copy_resolve(copy_at(1), &cluster.nodes[1]->host, &answers));
@@ -488,8 +488,8 @@ START_TEST(nothing_more_comes_of_a_source_that_has_less)
 {
     struct view *next = prefer(1);
     fake_install(&cluster, 1, next, slot, false);
-    struct standing ours = copy_standing(copy_at(1));
-    struct standing more = {true, ours.effect_epoch, ours.sequence + 5};
+    struct copy_position ours = copy_position(copy_at(1));
+    struct copy_position more = {true, ours.effect_epoch, ours.sequence + 5};
     struct copy_answers answers = {
         .best = more, .best_peer = 2, .least = ours, .source = ours, .may_wait = true};
     ck_assert(copy_resolve(copy_at(1), &cluster.nodes[1]->host, &answers));
@@ -623,7 +623,7 @@ int main(void)
     TCase *tcase = tcase_create("copy");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, standings_are_ordered);
+    tcase_add_test(tcase, positions_are_ordered);
     tcase_add_test(tcase, an_effect_that_fails_is_not_acknowledged);
     tcase_add_test(tcase, a_thinned_copy_is_ahead_only_of_copies_with_its_effects);
     tcase_add_test(tcase, a_view_gives_the_roles);

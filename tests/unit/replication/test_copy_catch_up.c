@@ -92,7 +92,7 @@ static void miss_writes(void)
 static void fail_over(void)
 {
     change(0, NODE_DOWN);
-    const struct copy_answers answers = {.best = copy_standing(copy_of(2)), .best_peer = 2};
+    const struct copy_answers answers = {.best = copy_position(copy_of(2)), .best_peer = 2};
     ck_assert(copy_resolve(copy_of(1), host_of(1), &answers));
 }
 

@@ -285,7 +285,7 @@ START_TEST(the_whole_includes_them)
     fake_seal(next);
     fake_install(&cluster, 0, next, slot, false);
     fake_install(&cluster, 1, next, slot, false);
-    struct standing theirs = copy_standing(copy_at(0));
+    struct copy_position theirs = copy_position(copy_at(0));
     const struct copy_answers answers = {.best = theirs, .best_peer = 0, .least = theirs};
     ck_assert(copy_resolve(copy_at(1), host_at(1), &answers));
     ck_assert(copy_send_whole(copy_at(0), host_at(0), 1));

@@ -70,7 +70,7 @@ START_TEST(a_header_comes_back)
 }
 END_TEST
 
-START_TEST(a_flip_is_damage_before_the_mark_and_the_end_after_it)
+START_TEST(a_flip_is_damage_before_the_sync_point_and_the_end_after_it)
 {
     for (uint64_t at = 0; at < ends[2]; at = at == 135 ? SEGMENT_BATCHES_AT : at + 1) {
         memory_flip(&files, disk_place(1, at));
@@ -80,7 +80,7 @@ START_TEST(a_flip_is_damage_before_the_mark_and_the_end_after_it)
 }
 END_TEST
 
-START_TEST(a_cut_is_damage_before_the_mark_and_the_end_after_it)
+START_TEST(a_cut_is_damage_before_the_sync_point_and_the_end_after_it)
 {
     for (uint64_t size = ends[2] - 1; size > 0; size -= size > SEGMENT_BATCHES_AT - 8 ? 1 : 8) {
         memory_truncate(&files, disk_place(1, size));
@@ -91,7 +91,7 @@ START_TEST(a_cut_is_damage_before_the_mark_and_the_end_after_it)
 }
 END_TEST
 
-START_TEST(a_torn_mark_leaves_the_other_one)
+START_TEST(a_torn_sync_point_leaves_the_other_one)
 {
     struct segment_header header;
     uint64_t synced = 0;
@@ -166,9 +166,9 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, a_header_comes_back);
-    tcase_add_test(tests, a_flip_is_damage_before_the_mark_and_the_end_after_it);
-    tcase_add_test(tests, a_cut_is_damage_before_the_mark_and_the_end_after_it);
-    tcase_add_test(tests, a_torn_mark_leaves_the_other_one);
+    tcase_add_test(tests, a_flip_is_damage_before_the_sync_point_and_the_end_after_it);
+    tcase_add_test(tests, a_cut_is_damage_before_the_sync_point_and_the_end_after_it);
+    tcase_add_test(tests, a_torn_sync_point_leaves_the_other_one);
     tcase_add_test(tests, a_batch_passes_only_at_its_place_in_its_file);
     tcase_add_test(tests, a_renamed_file_is_damage);
     tcase_add_test(tests, a_later_version_is_not_taken_for_damage);

@@ -84,7 +84,7 @@ static const char *plan_of(const char *given)
         nodes[i].index = indexes[i];
         nodes[i].files.is_whole = is_whole[node];
         holdings_read_index(&nodes[i].files, indexes[i]);
-        ck_assert_int_eq(offline_read_standings(&nodes[i], &source), 0);
+        ck_assert_int_eq(offline_read_positions(&nodes[i], &source), 0);
     }
     offline_plan(NULL, nodes, count, &plan);
     for (size_t slot = 0; slot < SLOTS; slot++) {
@@ -122,7 +122,7 @@ START_TEST(no_slot_goes_back_behind_a_durable_cut)
 }
 END_TEST
 
-START_TEST(of_whole_copies_the_highest_standing_is_taken)
+START_TEST(of_whole_copies_the_highest_position_is_taken)
 {
     is_whole[A] = is_whole[B] = is_whole[C] = true;
     add(B, OP_EFFECT, 1, CUT(2), 1);
@@ -218,7 +218,7 @@ int main(void)
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, the_highest_cut_with_most_slots_is_taken);
     tcase_add_test(tests, no_slot_goes_back_behind_a_durable_cut);
-    tcase_add_test(tests, of_whole_copies_the_highest_standing_is_taken);
+    tcase_add_test(tests, of_whole_copies_the_highest_position_is_taken);
     tcase_add_test(tests, one_slot_without_whole_files_takes_all_to_the_cut);
     tcase_add_test(tests, whole_files_of_a_node_that_has_stopped_earlier_are_older);
     tcase_add_test(tests, whole_files_fit_a_cut_that_leaves_their_slot_out);

@@ -410,9 +410,9 @@ START_TEST(numbers_that_the_old_primary_has_used_are_not_used_again)
     ck_assert_int_eq(copy->stage, COPY_JOINING);
     fake_deliver_all(&cluster);
     ck_assert_int_eq(cluster.nodes[other]->data[slot][0], '1');
-    const struct standing ours = copy_standing(copy);
-    const struct standing theirs = copy_standing(fake_copy(&cluster, other, slot));
-    ck_assert_int_gt(standing_compare(&ours, &theirs), 0);
+    const struct copy_position ours = copy_position(copy);
+    const struct copy_position theirs = copy_position(fake_copy(&cluster, other, slot));
+    ck_assert_int_gt(copy_position_compare(&ours, &theirs), 0);
     fake_join(&cluster, leader, slot);
     fake_expect_equal(&cluster, leader, other, slot);
     view_release(moved);

@@ -128,7 +128,7 @@ START_TEST(a_value_that_is_read_again_is_expanded_once)
     (void)set_text(keys, "a", record(1, RECORD_SIZE), 0);
     const struct object *a = compress_key("a");
     const uint64_t before = expansions_of_thread()->count;
-    const size_t mark = object_begin_read(a);
+    const size_t savepoint = object_begin_read(a);
     ck_assert_ptr_eq(object_value(a).data, object_value(a).data);
     ck_assert_uint_eq(expansions_of_thread()->count, before + 1);
     /* The new value may get the same address and the same size. */
@@ -137,7 +137,7 @@ START_TEST(a_value_that_is_read_again_is_expanded_once)
         (void)set_text(keys, "a", value, 0);
         assert_holds(compress_key("a"), value);
     }
-    object_end_read(mark);
+    object_end_read(savepoint);
     ck_assert_uint_eq(expansions_of_thread()->depth, 0);
 }
 END_TEST

@@ -186,7 +186,7 @@ START_TEST(who_comes_back_is_remembered)
     for (unsigned i = 0; i < 100; i++) {
         uint64_t number = evict(EVICTION_S3FIFO);
         add(number, 0);
-        back += (object_mark(find_number(keys_of(number), number)) & MARK_MAIN) != 0;
+        back += (object_stamp(find_number(keys_of(number), number)) & STAMP_MAIN) != 0;
     }
     ck_assert_uint_gt(back, 90);
     ck_assert_uint_gt(atomic_load(&store->eviction->small_share), share);

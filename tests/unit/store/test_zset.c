@@ -190,7 +190,7 @@ START_TEST(large_and_small_again)
 }
 END_TEST
 
-/* With tiny limits one change has more steps than there are marks for them. */
+/* With tiny limits one change has more steps than there are tags for them. */
 START_TEST(one_change_may_set_a_member_again_and_again)
 {
     enum { MEMBERS = 100, TIMES = 3 };

@@ -105,7 +105,7 @@ void field_times_write(const struct field_times *times, struct packed *run, uint
     run->end += (uint32_t)packed_entry_size(size);
     run->count++;
     assert(run->end <= run->capacity);
-    char *at = save(packed_mark(run->data + offset, size), SOONEST_SIZE, layout.soonest_ms);
+    char *at = save(packed_frame(run->data + offset, size), SOONEST_SIZE, layout.soonest_ms);
     for (uint32_t i = 0; i < times->count; i++) {
         const uint64_t at_ms = times->expire_at_ms[i];
         at = save(at, layout.width, at_ms == 0 ? 0 : at_ms - layout.soonest_ms + 1);

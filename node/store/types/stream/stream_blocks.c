@@ -351,7 +351,7 @@ static int put_in(struct stream *stream, struct stream_block *block, uint32_t of
         return TORC_EAGAIN;
     }
     char *at = packed_open(run, run->start + inside, (uint32_t)taken);
-    entry_write(&frame, draft, own, packed_mark(at, size));
+    entry_write(&frame, draft, own, packed_frame(at, size));
     run->count++;
     stream->count++;
     stream->size += taken;

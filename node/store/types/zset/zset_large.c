@@ -205,35 +205,35 @@ struct journal {
 };
 
 /* What was put in by a step of this change says so by what of a key would be its last access: a
- * number from 1 to ZSET_STEP_MARKS, which the steps take in turn. 0 of all others. */
-static void set_step_mark(struct object *object, size_t mark)
+ * number from 1 to ZSET_STEP_TAGS, which the steps take in turn. 0 of all others. */
+static void set_step_tag(struct object *object, size_t tag)
 {
-    object->clock[0] = (uint8_t)mark;
-    object->clock[1] = (uint8_t)(mark >> 8);
-    object->clock[2] = (uint8_t)(mark >> 16);
+    object->clock[0] = (uint8_t)tag;
+    object->clock[1] = (uint8_t)(tag >> 8);
+    object->clock[2] = (uint8_t)(tag >> 16);
 }
 
-static size_t step_mark(const struct object *object)
+static size_t step_tag(const struct object *object)
 {
     return object->clock[0] | (size_t)object->clock[1] << 8 | (size_t)object->clock[2] << 16;
 }
 
 static void note_step(struct journal *journal, struct step step)
 {
-    set_step_mark(step.after, journal->count % ZSET_STEP_MARKS + 1);
+    set_step_tag(step.after, journal->count % ZSET_STEP_TAGS + 1);
     journal->steps[journal->count++] = step;
 }
 
 /* The step that has put the object in. NULL if it was there before the change. */
 static struct step *find_step(const struct journal *journal, const struct object *object)
 {
-    size_t mark = step_mark(object);
-    if (mark == 0) {
+    size_t tag = step_tag(object);
+    if (tag == 0) {
         return NULL;
     }
-    struct step *step = &journal->steps[mark - 1];
+    struct step *step = &journal->steps[tag - 1];
     while (step->after != object) {
-        step += ZSET_STEP_MARKS;
+        step += ZSET_STEP_TAGS;
     }
     return step;
 }
@@ -297,7 +297,7 @@ static int change_score(struct zset_large *set, struct place place, struct zset_
     } else {
         /* The change itself had put it there. */
         step->after = object;
-        set_step_mark(object, step_mark(before));
+        set_step_tag(object, step_tag(before));
         take_from_tree(set, before);
         object_destroy(before);
     }
@@ -308,7 +308,7 @@ static void settle(struct zset_large *set, const struct journal *journal)
 {
     for (size_t i = 0; i < journal->count; i++) {
         struct object *before = journal->steps[i].before;
-        set_step_mark(journal->steps[i].after, 0);
+        set_step_tag(journal->steps[i].after, 0);
         if (before != NULL) {
             take_from_tree(set, before);
             object_destroy(before);

@@ -6,11 +6,11 @@
 
 #define INTEGER_MAX 140737488355328.0 /* 2^47: up to there six bytes are enough */
 #define SCALE_COUNT 4
-#define MARK_SIZE_BITS 4
+#define HEAD_SIZE_BITS 4
 
 static const double scales[SCALE_COUNT] = {1, 10, 100, 1000};
 
-/* As it stands in the run, its mark included; returns how many bytes. */
+/* As it stands in the run, its head included; returns how many bytes. */
 static size_t score_pack(double score, char out[1 + sizeof(double)])
 {
     for (unsigned scale = 0; scale < SCALE_COUNT; scale++) {
@@ -23,7 +23,7 @@ static size_t score_pack(double score, char out[1 + sizeof(double)])
         int64_t integer = llrint(scaled);
         if ((double)integer / scales[scale] == score) {
             size_t size = object_pack_integer(integer, out + 1);
-            out[0] = (char)(scale << MARK_SIZE_BITS | size);
+            out[0] = (char)(scale << HEAD_SIZE_BITS | size);
             return 1 + size;
         }
     }
@@ -36,12 +36,12 @@ double zset_score_unpack(struct bytes held)
 {
     double score;
     if (held.size >= sizeof(score)) {
-        /* At the end of what is held, behind a mark or not. */
+        /* At the end of what is held, behind a head or not. */
         memcpy(&score, held.data + held.size - sizeof(score), sizeof(score));
         return score;
     }
     struct bytes integer = {held.data + 1, held.size - 1};
-    return (double)object_unpack_integer(integer) / scales[(uint8_t)held.data[0] >> MARK_SIZE_BITS];
+    return (double)object_unpack_integer(integer) / scales[(uint8_t)held.data[0] >> HEAD_SIZE_BITS];
 }
 
 char *zset_pair_write(char *at, struct zset_entry entry)
@@ -56,7 +56,7 @@ char *zset_pair_write(char *at, struct zset_entry entry)
 
 static struct zset_pair pair_of(struct bytes value)
 {
-    size_t size = 1 + ((size_t)(uint8_t)value.data[0] & ((1u << MARK_SIZE_BITS) - 1));
+    size_t size = 1 + ((size_t)(uint8_t)value.data[0] & ((1u << HEAD_SIZE_BITS) - 1));
     return (struct zset_pair){{value.data, size}, {value.data + size, value.size - size}};
 }
 

@@ -4,7 +4,7 @@
  * bytes as possible (1 to 6). Any other score is the 8 bytes of the double. Searches go through all
  * entries: there are at most 128. Internal to the store.
  *
- *      value    mark                                  score     member
+ *      value    head                                  score     member
  *               size of the score, scale in bit 4-5   1 to 8    up to 64
  */
 #ifndef TORC_NODE_STORE_TYPES_ZSET_ZSET_RUN_H
@@ -22,7 +22,7 @@ static_assert(ZSET_VALUE_SIZE_MAX <= PACKED_SHORT_MAX, "an entry's size is one b
 
 /* An entry in a run. */
 struct zset_pair {
-    struct bytes score; /* with its mark */
+    struct bytes score; /* with its head */
     struct bytes member;
 };
 

@@ -43,9 +43,9 @@ static TORC_PRINTF(1, 2) const char *ask(const char *format, ...)
         return statuses[last.status];
     }
     snprintf(text, sizeof(text), "HD f%" PRIu32 "%s%s%s%s%.*s", last.client_flags,
-             (last.marks & ITEM_WON) != 0 ? " W" : "",
-             (last.marks & ITEM_WON_BY_OTHER) != 0 ? " Z" : "",
-             (last.marks & ITEM_STALE) != 0 ? " X" : "", last.value.size > 0 ? " " : "",
+             (last.state & ITEM_WON) != 0 ? " W" : "",
+             (last.state & ITEM_WON_BY_OTHER) != 0 ? " Z" : "",
+             (last.state & ITEM_STALE) != 0 ? " X" : "", last.value.size > 0 ? " " : "",
              (int)last.value.size, last.value.data);
     return text;
 }
@@ -245,7 +245,7 @@ START_TEST(a_read_whose_reply_is_deferred_wins_only_when_it_runs_again)
     ck_assert(call_is_deferred(&h.call));
     h.may_defer = false;
     (void)ask("ITEM.GET a w");
-    ck_assert_uint_eq(last.marks & ITEM_WON, ITEM_WON);
+    ck_assert_uint_eq(last.state & ITEM_WON, ITEM_WON);
 }
 END_TEST
 

@@ -107,7 +107,7 @@ void resolve(unsigned slot)
 {
     const struct copy_answers nothing = {.best_peer = PEER_NONE};
     (void)copy_resolve(copy_of(slot), &worker->adapter->copies, &nothing);
-    refills_mark(&fake->node, (uint16_t)slot);
+    refills_note_due(&fake->node, (uint16_t)slot);
 }
 
 void fill(uint16_t slot, unsigned keys)

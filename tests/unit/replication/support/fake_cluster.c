@@ -552,9 +552,9 @@ bool fake_is_acked(struct fake_cluster *cluster, uint16_t primary, uint16_t slot
 void fake_expect_equal(const struct fake_cluster *cluster, uint16_t a, uint16_t b, uint16_t slot)
 {
     ck_assert_mem_eq(cluster->nodes[a]->data[slot], cluster->nodes[b]->data[slot], FAKE_KEYS);
-    struct standing one = copy_standing(&cluster->nodes[a]->copies[slot]);
-    struct standing two = copy_standing(&cluster->nodes[b]->copies[slot]);
-    ck_assert_int_eq(standing_compare(&one, &two), 0);
+    struct copy_position one = copy_position(&cluster->nodes[a]->copies[slot]);
+    struct copy_position two = copy_position(&cluster->nodes[b]->copies[slot]);
+    ck_assert_int_eq(copy_position_compare(&one, &two), 0);
 }
 
 struct copy_member *fake_member(struct fake_cluster *cluster, uint16_t primary, uint16_t slot,

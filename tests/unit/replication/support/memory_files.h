@@ -85,10 +85,10 @@ static inline uint64_t memory_add_claim(struct memory_files *files, uint64_t cut
 static inline void memory_sync(struct memory_files *files)
 {
     struct buf *file = &files->segments[files->last];
-    char mark[SEGMENT_MARK_SIZE];
-    const uint64_t at =
-        segment_mark_encode(memory_seed(files->last), buf_size(file), files->syncs++, mark);
-    memcpy(buf_head(file) + at, mark, sizeof(mark));
+    char sync_point[SEGMENT_SYNC_POINT_SIZE];
+    const uint64_t at = segment_sync_point_encode(memory_seed(files->last), buf_size(file),
+                                                  files->syncs++, sync_point);
+    memcpy(buf_head(file) + at, sync_point, sizeof(sync_point));
 }
 
 static inline void memory_flip(struct memory_files *files, uint64_t place)
