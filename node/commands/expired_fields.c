@@ -1,7 +1,8 @@
 #include "node/commands/expired_fields.h"
 
-#include "node/resp/number.h"
+#include "node/commands/stream_id_text.h"
 #include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_messages.h"
 #include "node/store/types/stream/stream_producers.h"
 
 #include <assert.h>

@@ -4,13 +4,6 @@
 
 /* ---- as text ---- */
 
-size_t stream_id_format(char out[STREAM_ID_TEXT_SIZE], struct stream_id id)
-{
-    size_t size = format_uint64(out, id.ms);
-    out[size++] = '-';
-    return size + format_uint64(out + size, id.seq);
-}
-
 /* Digits alone. As in Redis there may be zeros in front, which programs use to sort ids. */
 static bool parse_part(const char *text, size_t size, uint64_t *out)
 {

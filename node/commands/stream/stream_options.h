@@ -6,12 +6,9 @@
 #define TORC_NODE_COMMANDS_STREAM_STREAM_OPTIONS_H
 
 #include "node/commands/call.h"
+#include "node/commands/stream_id_text.h"
 #include "node/store/types/stream/stream.h"
 
-#define STREAM_ID_TEXT_SIZE 48 /* enough for any id */
-
-/* Writes "1700000000000-0" without a terminating zero. Returns its size. */
-size_t stream_id_format(char out[STREAM_ID_TEXT_SIZE], struct stream_id id);
 /* Reads "ms-seq", or "ms" alone: then the sequence number is `seq`. False if the text is no id. */
 bool stream_id_parse(struct bytes text, uint64_t seq, struct stream_id *out) TORC_MUST_USE;
 

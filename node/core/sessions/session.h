@@ -52,8 +52,7 @@ enum session_blocking {
 };
 
 /* What distinguishes a client from a plain one. All of it is in one word, so that a plain client
- * costs one test for each request: filters see only sessions with a bit set (see session_filter.h).
- */
+ * costs one test for each request: filters see only sessions with a bit set (session_filter.h). */
 enum session_mode {
     SESSION_TRACKING = 1 << 0,
     SESSION_BCAST = 1 << 1,
