@@ -47,6 +47,12 @@ def test_each_kind_of_mistake_is_found_and_nothing_else(tmp_path):
         assert check(tmp_path, GOOD + text) == (1, [f"README.md: {complaint}"])
 
 
+def test_the_index_of_the_manual_leads_to_every_page():
+    docs = ROOT / "docs"
+    linked = {docs / name for name in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text())}
+    assert set(docs.rglob("*.md")) - linked == {docs / "README.md"}
+
+
 def rows(page, heading):
     """The cells of all tables in a section of a page, without their heads."""
     section = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
