@@ -3,9 +3,9 @@
 
 usage: check_docs.py [ROOT]
 
-Looks at *.md and the pages under docs/. A link must lead to a file, and to a heading if it names one. A file
-in `code` must exist, as seen from the root or from a folder in BASES. A name with underscores in `code` must
-be a word somewhere in the sources.
+Looks at *.md and the pages under docs/ and node/. A link must lead to a file, and to a heading if it names
+one. A file in `code` must exist, as seen from the root or from a folder in BASES. A name with underscores in
+`code` must be a word somewhere in the sources.
 """
 
 import re
@@ -80,7 +80,7 @@ def main() -> int:
         if path.suffix in SOURCES or path.name == "dev":
             words.update(re.findall(r"\w+", path.read_text(encoding="utf-8", errors="replace")))
     wrong = 0
-    for page in [*sorted(root.glob("*.md")), *sorted((root / "docs").rglob("*.md"))]:
+    for page in sorted([*root.glob("*.md"), *root.glob("docs/**/*.md"), *root.glob("node/**/*.md")]):
         text = FENCE.sub("", page.read_text(encoding="utf-8"))
         for line in [*wrong_links(page, text), *wrong_names(root, text, files, words)]:
             print(f"{page.relative_to(root)}: {line}")

@@ -1,7 +1,7 @@
 /*
  * The decisions about --memory: how much the keys may take, who gets room, who waits, who is
  * refused, and how much is evicted. Pure: the caller passes a copy of the ledger's figures
- * (ledger.h) and the time. docs/internals/architecture.md lists each kind of waiting.
+ * (ledger.h) and the time. node/memory/README.md lists each kind of waiting.
  *
  *   │ overhead │ copied slots │ led slots │ accounts │                │
  *   0                                   LIMIT       FULL            110 %

@@ -2,7 +2,7 @@
  * Persistence, as the rest of the node sees it. It follows the mode that the view names, keeps this
  * node's files, agrees with the other nodes on a consistent point in time that is on all disks (a
  * *cut*), loads the files after a restart, and answers SAVE and the like.
- * docs/internals/architecture.md walks through all that. Control thread, unless said.
+ * README.md in this folder walks through all that. Control thread, unless said.
  */
 #ifndef TORC_NODE_PERSISTENCE_PERSISTENCE_H
 #define TORC_NODE_PERSISTENCE_PERSISTENCE_H

@@ -45,6 +45,8 @@ def test_each_kind_of_mistake_is_found_and_nothing_else(tmp_path):
     assert check(tmp_path, GOOD) == (0, [])
     for text, complaint in WRONG.items():
         assert check(tmp_path, GOOD + text) == (1, [f"README.md: {complaint}"])
+    (tmp_path / "node" / "README.md").write_text("`b.c`")
+    assert check(tmp_path, GOOD) == (1, ["node/README.md: `b.c` is no file"])
 
 
 def test_the_index_of_the_manual_leads_to_every_page():
