@@ -49,8 +49,8 @@ foreach(source ${replacing})
   target_link_options(sim_real PRIVATE ${lines})
 endforeach()
 
-# A seed takes about 0.1 s, and ten times as much under sanitizers.
-set(shard_seeds 400)
+# A seed takes about 0.15 s, and ten times as much under sanitizers.
+set(shard_seeds 320)
 set(short_seeds 40)
 set(outage_seeds 200)
 if(TORC_SANITIZE)

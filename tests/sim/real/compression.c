@@ -152,7 +152,6 @@ static void set_up(unsigned node_count, enum persist_mode persist)
 {
     scenario = (struct scenario){.node_count = node_count,
                                  .copies = 2,
-                                 .threads = (unsigned)draw(1, 2),
                                  .memory_is_limited = true,
                                  .eviction = chance(0.7) ? "s3fifo" : "lru",
                                  .persist = persist};

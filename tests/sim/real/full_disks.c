@@ -94,7 +94,6 @@ static void set_up(unsigned node_count, enum persist_mode mode)
 {
     scenario = (struct scenario){.node_count = node_count,
                                  .copies = 2,
-                                 .threads = (unsigned)draw(1, 2),
                                  .pause_max = 100 * MS,
                                  .persist = mode};
 }

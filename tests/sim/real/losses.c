@@ -186,7 +186,6 @@ void losses_set_up_overlapping_faults(void)
 {
     scenario = (struct scenario){.node_count = (unsigned)draw(3, 4),
                                  .copies = chance(0.7) ? 2 : (unsigned)draw(1, 3),
-                                 .threads = 1,
                                  .pause_max = draw(50 * MS, LEASE)};
     losses.keeps_older = chance(0.3);
     APPEND(scenario.options, "--leave-timeout %d --last-copy-lost %s ", LEAVE_TIMEOUT_S,

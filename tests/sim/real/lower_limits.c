@@ -178,7 +178,6 @@ static void set_up(const char *policy)
     scenario =
         (struct scenario){.node_count = (unsigned)draw(1, 3),
                           .copies = (unsigned)draw(2, 3),
-                          .threads = (unsigned)draw(1, 3),
                           .pause_max = MS,
                           .persist = (enum persist_mode)draw(PERSIST_SNAPSHOT, PERSIST_ALWAYS)};
     APPEND(scenario.options, "--leave-timeout 3 --eviction %s ", policy);

@@ -35,7 +35,6 @@ void outages_set_up(void)
     scenario =
         (struct scenario){.node_count = node_counts[draw_index(COUNT_OF(node_counts))],
                           .copies = chance(0.5) ? 2 : (unsigned)draw(1, 3),
-                          .threads = chance(0.3) ? 2 : 1,
                           .pause_max = draw(100 * MS, 600 * MS),
                           .has_groups = chance(0.1),
                           .has_scripts = chance(0.1),

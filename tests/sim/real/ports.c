@@ -267,7 +267,7 @@ const struct workload sentinel_workload = {"Sentinel port", 1, start_sentinel, c
 void ports_set_up_sentinels(void)
 {
     scenario = (struct scenario){
-        .node_count = 3, .copies = 2, .threads = 2, .pause_max = LEASE / 2, .has_sentinels = true};
+        .node_count = 3, .copies = 2, .pause_max = LEASE / 2, .has_sentinels = true};
 }
 
 /* Subscribers hear of the next master. Other clients lose their connection, so they ask again. */

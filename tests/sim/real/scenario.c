@@ -35,6 +35,7 @@ static struct actor {
     bool listens;
 } actors[CLIENTS_MAX];
 static size_t actor_count;
+static unsigned threads_max; /* of this run, if the seed chooses */
 
 /* ---- clients ---- */
 
@@ -121,10 +122,19 @@ struct host *scenario_any_host(void)
     return host_at(first);
 }
 
+/* Nodes differ from each other, and from their own last run. */
+static unsigned choose_threads(void)
+{
+    if (scenario.threads != 0) {
+        return scenario.threads;
+    }
+    return chance(0.5) ? threads_max : (unsigned)draw(1, threads_max);
+}
+
 void scenario_start_node(struct host *host)
 {
     char options[sizeof(scenario.options) + 128] = "";
-    APPEND(options, "%s --threads %u", scenario.options, scenario.threads);
+    APPEND(options, "%s --threads %u", scenario.options, choose_threads());
     for (unsigned i = 0; i < host->index; i++) {
         APPEND(options, "%s%s:%d", i == 0 ? " --join " : ",", host_at(i)->address, CLIENT_PORT);
     }
@@ -153,11 +163,13 @@ static void stop_nodes(struct client *client)
 static void choose(void)
 {
     static const unsigned node_counts[] = {1, 2, 3, 3, 3, 3, 3, 4};
+    /* Many workers make a run slow, so few runs have them. */
+    static const unsigned thread_counts[] = {1, 2, 2, 2, 2, 3, 3, 4, 7, 16};
     static const unsigned preemptions[] = {0, 10, 40, 150};
     scenario.node_count = node_counts[draw_index(COUNT_OF(node_counts))];
     scenario.is_calm = scenario.node_count < 3 || chance(0.25);
     scenario.copies = scenario.is_calm && chance(0.2) ? 1 : chance(0.8) ? 2 : 3;
-    scenario.threads = chance(0.75) ? 2 : 1;
+    threads_max = thread_counts[draw_index(COUNT_OF(thread_counts))];
     scenario.database = chance(0.8) ? 0 : 3;
     scenario.wall_skew_max = chance(0.8) ? 0 : 50 * MS;
     scenario.pause_max = scenario.is_calm ? draw(2 * MS, 60 * MS) : draw(200 * MS, 600 * MS);

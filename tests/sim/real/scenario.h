@@ -24,7 +24,8 @@ enum phase {
 struct scenario {
     enum phase phase;
     unsigned node_count; /* hosts on which a node has been started */
-    unsigned copies, threads;
+    unsigned copies;
+    unsigned threads;  /* workers of each node; 0 = the seed chooses at each start of a node */
     unsigned database; /* of all clients */
     uint64_t lease;    /* 0 = LEASE; only a script sets another */
     uint64_t wall_skew_max;
