@@ -27,6 +27,7 @@
 #include "node/replicas/stream_receiver.h"
 #include "node/replicas/stream_sender.h"
 #include "node/requests/client/accepted_socket.h"
+#include "node/requests/client/accepting.h"
 #include "node/requests/client/client_batch.h"
 #include "node/requests/client/client_socket.h"
 #include "node/requests/client/drain.h"
@@ -81,8 +82,6 @@
 #define SLOW_TICK_SECONDS 0.04
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
 #define REST_TICK_SECONDS 0.5 /* see rest.h */
-#define ACCEPTS_PER_EVENT 64
-#define ACCEPT_PAUSE_MS 100 /* when file descriptors have run out */
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
@@ -91,50 +90,7 @@ const struct session_filter *const node_filters[] = {
     &pubsub_filter,      &monitor_filter,  &export_filter,
     &transaction_filter, &tracking_filter, NULL};
 
-/* ---- accepting ---- */
-
-static void set_accepting(struct worker *worker, bool accepting)
-{
-    for (int kind = 0; kind < LISTENER_COUNT; kind++) {
-        if (worker->listeners[kind].fd >= 0) {
-            (accepting ? ev_io_start : ev_io_stop)(worker->loop, &worker->listeners[kind].watcher);
-        }
-    }
-}
-
-static void pause_accepting(struct worker *worker)
-{
-    log_warning(&worker->node->log,
-                "cannot accept more connections: %s; raise the limit on open files (ulimit -n)",
-                strerror(errno));
-    worker->accept_paused_until_ms = clock_monotonic_ms() + ACCEPT_PAUSE_MS;
-    set_accepting(worker, false);
-}
-
-static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    (void)loop;
-    (void)events;
-    struct listener *listener = watcher->data;
-    for (int i = 0; i < ACCEPTS_PER_EVENT; i++) {
-        int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-        if (fd >= 0) {
-            accepted_socket_begin(listener, fd);
-        } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
-            pause_accepting(listener->worker);
-            return;
-        } else if (errno == EAGAIN) {
-            return;
-        }
-    }
-}
-
-static void start_listener(struct listener *listener)
-{
-    ev_io_init(&listener->watcher, on_acceptable, listener->fd, EV_READ);
-    listener->watcher.data = listener;
-    ev_io_start(listener->worker->loop, &listener->watcher);
-}
+/* ---- listening ---- */
 
 /* The first worker creates the socket, and the others share it. A failure is only a warning: config
  * files that were written for Redis may name a socket, and such files started nodes while the
@@ -154,7 +110,7 @@ static void listen_at_unix_socket(struct worker *worker)
                     config->unix_socket, strerror(errno));
     }
     if (listener->fd >= 0) {
-        start_listener(listener);
+        accepting_start(listener);
     }
 }
 
@@ -198,7 +154,7 @@ int worker_listen(struct worker *worker)
                       result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
             return TORC_EIO;
         }
-        start_listener(listener);
+        accepting_start(listener);
     }
     if (config->unix_socket[0] != '\0') {
         listen_at_unix_socket(worker);
@@ -334,6 +290,7 @@ static void set_tick(struct worker *worker)
     bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
                 refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
                 awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
+                worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link ||
                 pubsub_waits(worker) || search_has_work(worker->node) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
@@ -380,7 +337,8 @@ static void on_idle(struct ev_loop *loop, ev_idle *watcher, int events)
 static bool has_work(struct worker *worker)
 {
     return transports_have_work(&worker->transports) || worker->pushing != NULL ||
-           worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
+           worker->turns != NULL || worker->overload.is_crowded || worker->has_peer_input ||
+           worker->waits.deferring != NULL || worker->acks_arrived ||
            worker->transactions.due_pops != NULL || worker->refills->again ||
            checkpoint_has_work(worker) || !mailbox_is_empty(&worker->posted) ||
            !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
@@ -404,6 +362,13 @@ static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
     }
 }
 
+/* The time since the worker woke. It is by the wall clock, which may be set back. */
+static uint64_t busy_us_of(struct ev_loop *loop)
+{
+    const double busy = ev_time() - ev_now(loop);
+    return busy > 0 ? (uint64_t)(busy * 1e6) : 0;
+}
+
 /* The work that writes leave behind. It comes after their replies are sent. */
 static void follow_writes(struct worker *worker, struct ev_loop *loop)
 {
@@ -414,8 +379,34 @@ static void follow_writes(struct worker *worker, struct ev_loop *loop)
         compression_step(worker);
     }
     if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
-        double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
-        deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
+        deferred_free_keep_up(worker, busy_us_of(loop));
+    }
+}
+
+static void serve_inputs(struct worker *worker)
+{
+    struct overload *overload = &worker->overload;
+    if (TORC_UNLIKELY(worker->has_peer_input)) {
+        bus_connections_go_on(worker);
+    }
+    overload_begin_slice(overload, clock_monotonic_us());
+    transports_receive(&worker->transports);
+    if (worker->turns != NULL || worker->newcomers != NULL || worker->has_full_link ||
+        overload->is_crowded) {
+        client_batch_take_turns(worker);
+    }
+}
+
+static void measure_load(struct worker *worker, struct ev_loop *loop)
+{
+    const struct overload_round round = {.now_us = clock_monotonic_us(),
+                                         .busy_us = busy_us_of(loop),
+                                         .peer_commands =
+                                             stat_read(&worker->stats.commands_from_peers)};
+    stat_add(&worker->stats.waited_us, overload_end_round(&worker->overload, &round));
+    stat_add(&worker->stats.busy_us, round.busy_us);
+    if (TORC_UNLIKELY(worker->puts_clients_off)) {
+        accepting_resume(worker);
     }
 }
 
@@ -424,10 +415,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     (void)events;
     struct worker *worker = watcher->data;
     activity_advance(&worker->activity);
-    transports_receive(&worker->transports);
-    if (worker->turns != NULL) {
-        client_batch_take_turns(worker);
-    }
+    serve_inputs(worker);
     if (refills_wanted(worker->refills)) {
         refills_step(worker);
     }
@@ -483,6 +471,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         disk_step(worker);
     }
     follow_writes(worker, loop);
+    measure_load(worker, loop);
     plan_next_turn(worker, loop);
 }
 
@@ -505,8 +494,8 @@ static void close_idle(struct worker *worker, uint32_t idle_seconds)
     while (connection != NULL) {
         struct connection *next = connection->next;
         unsigned tracking = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
-        bool waits =
-            connection->first != NULL || connection->hold != HOLD_NONE || connection->turn_wanted;
+        bool waits = connection->first != NULL || connection->hold != HOLD_NONE ||
+                     connection->queued.queue != NULL;
         if (!waits && (tracking & SESSION_SUBSCRIBED) == 0 &&
             now > connection->session.last_active_ms + (uint64_t)idle_seconds * 1000) {
             connection_close(connection);
@@ -601,10 +590,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
     worker->acks_arrived = worker->acks_arrived || worker->waits.unacknowledged != NULL;
     links_expire(worker->links, now_ms);
-    if (worker->accept_paused_until_ms != 0 && now_ms >= worker->accept_paused_until_ms) {
-        worker->accept_paused_until_ms = 0;
-        set_accepting(worker, true);
-    }
+    accepting_tick(worker, now_ms);
     pause_end(worker->node, worker->now_wall_ms);
     if (worker->holds_clients) {
         look_at_held(worker);

@@ -111,6 +111,7 @@ enum feature {
     FEATURE_CANCELLED_READS, /* FRAME_WORKING offers to end a long read, by FRAME_CANCEL */
     FEATURE_SIZED_READS,     /* torc.sizes: a large MGET is sized before its values are read */
     FEATURE_KEEP_OLDER_ONCE, /* the proposal of TORC.RECOVER KEEP-OLDER */
+    FEATURE_READS_COME_BACK, /* key_terms say how long a read may wait at the peer */
 
     FEATURE_COUNT
 };
@@ -205,6 +206,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_CANCELLED_READS] = 4,
     [FEATURE_SIZED_READS] = 4,
     [FEATURE_KEEP_OLDER_ONCE] = 4,
+    [FEATURE_READS_COME_BACK] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

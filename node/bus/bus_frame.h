@@ -125,16 +125,16 @@ int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 struct key_terms {
     uint16_t database;
     bool no_touch;
-    uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
-    uint64_t repeat_epoch;   /* see request_repeat_epoch */
-    uint16_t switches_seen;  /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
-    struct bytes
-        client_label; /* see core/sessions/client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
+    uint64_t groups_version;   /* of the key groups by which all its keys were routed; or 0 */
+    uint64_t repeat_epoch;     /* see request_repeat_epoch */
+    uint16_t switches_seen;    /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
+    uint16_t may_wait_ms;      /* of a read, which is then refused; needs FEATURE_READS_COME_BACK */
+    struct bytes client_label; /* see client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
 };
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {
-    return (terms->database | terms->groups_version | terms->repeat_epoch | terms->switches_seen) ==
-               0 &&
+    return (terms->database | terms->groups_version | terms->repeat_epoch | terms->switches_seen |
+            terms->may_wait_ms) == 0 &&
            !terms->no_touch && terms->client_label.size == 0;
 }
 void key_terms_encode(struct buf *out, const struct key_terms *terms);

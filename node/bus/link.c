@@ -119,6 +119,7 @@ static void link_break(struct link *link, int result)
     transport_close(&link->transport);
     trunks_note_closed(link->node, &link->is_bare);
     link->state = LINK_IDLE;
+    link->window = (struct window){0};
     link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&link->in, 0);
     buf_reset(&link->greeting, 0);
@@ -217,6 +218,12 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
     if (result != TORC_OK) {
         return result;
     }
+    if (window_ahead(&link->window) == 0) {
+        window_begin(&link->window, clock_monotonic_us());
+    }
+    /* No frame may follow a blocking command for long, so it takes no room in the window. */
+    link->window.sent += (flags & FRAME_FLAG_WAIT) == 0;
+    request->number = link->window.sent;
     transport_want_send(&link->transport);
     struct frame frame = {.kind = request->bundled > 0 ? FRAME_BUNDLE : FRAME_REQUEST,
                           .flags = flags,
@@ -471,9 +478,14 @@ static bool accept_frame(struct link *link, const struct frame *frame)
         return false;
     }
     struct link_request *request = link->table[index];
+    if (has_id(request, frame->id)) {
+        window_reach(&link->window, request->number);
+    } else {
+        request = NULL;
+    }
     if (working) {
-        accept_working(link, has_id(request, frame->id) ? request : NULL, frame);
-    } else if (!has_id(request, frame->id)) {
+        accept_working(link, request, frame);
+    } else if (request == NULL) {
         return true; /* the request was given up */
     } else if (request->bundled > 0) {
         request->done(request, TORC_OK, frame);
@@ -539,6 +551,9 @@ static void on_received(void *context, ssize_t got)
         used += consumed;
     }
     buf_consume(&link->in, used);
+    if (link->window.reached != link->window.measured) {
+        window_measure(&link->window, clock_monotonic_us());
+    }
     if (buf_size(&link->in) == 0) {
         buf_reset(&link->in, KEEP_BYTES + READ_SIZE);
     }
@@ -571,6 +586,16 @@ static bool is_moving(const struct link *link, struct link_request *request, uin
     return true;
 }
 
+/* A request's timeout begins anew whenever the peer reaches one before it. */
+static void follow_window(const struct link *link, struct link_request *request)
+{
+    const uint64_t deadline_ms = link->window.moved_us / 1000 + timeout_ms(link);
+    if (request->number > link->window.reached && !link->window.was_empty &&
+        request->deadline_ms < deadline_ms) {
+        request->deadline_ms = deadline_ms;
+    }
+}
+
 bool link_crashed_peer(const struct link *link, const struct link_request *request)
 {
     return has_id(request, atomic_load(&link->peer->crashed_request));
@@ -601,6 +626,7 @@ void link_expire(struct link *link, uint64_t now_ms)
     struct link_request *request = link->first;
     bool expired = false;
     while (request != NULL) {
+        follow_window(link, request);
         if (link_crashed_peer(link, request)) { /* a core dump may keep the connection open */
             finish(link, request, TORC_ECLOSED, NULL);
             request = link->first;

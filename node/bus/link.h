@@ -15,7 +15,8 @@
  * error. It is also called with TORC_EAGAIN, by link_give_up.
  *
  * While a large request or response is on its way, the deadlines of all requests behind it are
- * extended: they count from the last bytes transferred.
+ * extended: they count from the last bytes transferred. Likewise, a request does not time out while
+ * the peer works through those before it.
  */
 #ifndef TORC_NODE_BUS_LINK_H
 #define TORC_NODE_BUS_LINK_H
@@ -25,6 +26,7 @@
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
 #include "node/bus/trunks.h"
+#include "node/bus/window.h"
 #include "node/core/ledger.h"
 #include "node/os/transport.h"
 
@@ -32,6 +34,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct connection;
 struct node;
 struct parts;
 struct peer;
@@ -43,7 +46,8 @@ struct link_request {
     uint8_t bundled; /* the parts of a FRAME_BUNDLE; 0 = it is a single request */
     /* private to the link */
     uint64_t id;
-    uint64_t end; /* offset of its end in the link's output; UINT64_MAX: not known yet */
+    uint64_t number; /* see window.h */
+    uint64_t end;    /* offset of its end in the link's output; UINT64_MAX: not known yet */
     struct link_request *next, *previous;
 };
 
@@ -78,6 +82,8 @@ struct link {
     uint32_t table_size;
     uint32_t unused_count;
     struct link_request *first; /* in flight, in the order of sending */
+    struct window window;
+    struct connection *waiting; /* for room in the window: see requests/client/client_queue.h */
     uint64_t sent, received;    /* bytes, over this connection */
     uint64_t seen;              /* sent + received at the last check */
     uint64_t moved_ms;          /* when that sum last grew; monotonic */

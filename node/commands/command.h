@@ -265,6 +265,17 @@ static inline enum command_scope command_scope(const struct command *command)
 {
     return command_has_keys(command) ? SCOPE_SLOT : (enum command_scope)command->scope;
 }
+static inline bool command_uses_data(const struct command *command)
+{
+    return (command->flags & (COMMAND_READONLY | COMMAND_WRITE | COMMAND_SCRIPT)) != 0;
+}
+/* True for a read that nothing depends on but its reply. */
+static inline bool command_is_plain_read(const struct command *command)
+{
+    const unsigned others = COMMAND_WRITE | COMMAND_SCRIPT | COMMAND_BATCH | COMMAND_BLOCKING |
+                            COMMAND_INTERNAL | COMMAND_IN_MULTI;
+    return (command->flags & (COMMAND_READONLY | others)) == COMMAND_READONLY;
+}
 /* True if every node executes a part of the command, for the slots that it serves. */
 static inline bool command_is_node_wide(const struct command *command)
 {

@@ -15,6 +15,7 @@
 #include "node/core/call_tally.h"
 #include "node/core/headroom.h"
 #include "node/core/node.h"
+#include "node/core/overload.h"
 #include "node/core/stats/activity.h"
 #include "node/core/stats/command_stats.h"
 #include "node/core/streams.h"
@@ -42,6 +43,7 @@ struct remote_changes;
 struct remote_reads;
 struct replica_stream;
 struct script_worker;
+struct link;
 struct links;
 struct mover;
 struct request;
@@ -71,10 +73,17 @@ static inline bool listener_is_memcached(enum listener_kind kind)
     return kind == LISTEN_MEMCACHED || kind == LISTEN_TLS_MEMCACHED;
 }
 
+static inline bool listener_is_tls(enum listener_kind kind)
+{
+    return kind == LISTEN_TLS_CLIENT || kind == LISTEN_TLS_DIRECT || kind == LISTEN_TLS_REPLICA ||
+           kind == LISTEN_TLS_MEMCACHED;
+}
+
 struct listener {
     struct worker *worker;
     enum listener_kind kind;
     int fd;
+    uint32_t backlog; /* as last set: see overload_backlog */
     ev_io watcher;
 };
 
@@ -246,15 +255,21 @@ struct worker {
     struct lingering_close *lingering_closes; /* the oldest first; refused_count of them */
     unsigned refused_count;
     struct client_index *client_index; /* `connections`, by client id */
-    struct connection *turns;          /* clients with requests that may go on, in order */
-    size_t made;                       /* bytes of large replies in the present client's turn */
-    struct connection *pushing;        /* clients with messages to send, the oldest first */
-    struct connection *corked;         /* see requests/replies/cork.h */
-    struct connection *unread;         /* clients that have not read all their replies */
-    uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
-    struct read_ahead *reading_ahead;  /* see requests/client/read_ahead.h */
-    uint64_t moving_until_ms;          /* 0 = its clients were not told to move; monotonic clock */
-    struct connection *room_holders;   /* clients with memory for a request: see large_request.h */
+    struct overload overload;
+    struct connection *turns, *newcomers; /* see requests/client/client_queue.h */
+    const struct link *link_in_turn;      /* its waiting clients are being served; or NULL */
+    unsigned links_followed;              /* how often that was tried */
+    bool has_full_link;                   /* clients may have to wait for a link */
+    bool puts_clients_off;                /* see requests/client/accepting.h */
+    bool has_peer_input;                  /* a peer's requests wait for the next round */
+    size_t made;                          /* bytes of large replies in the present client's turn */
+    struct connection *pushing;           /* clients with messages to send, the oldest first */
+    struct connection *corked;            /* see requests/replies/cork.h */
+    struct connection *unread;            /* clients that have not read all their replies */
+    uint64_t unread_look_at_ms;           /* when to check them next; monotonic clock */
+    struct read_ahead *reading_ahead;     /* see requests/client/read_ahead.h */
+    uint64_t moving_until_ms;        /* 0 = its clients were not told to move; monotonic clock */
+    struct connection *room_holders; /* clients with memory for a request: see large_request.h */
     struct bus_connection *bus_connections;
     uint64_t last_bus_number;
     unsigned bus_held;                        /* streams that wait for a view */

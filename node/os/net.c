@@ -123,6 +123,11 @@ int net_listen(const char *address, uint16_t port, bool shared, int *out)
     return TORC_OK;
 }
 
+void net_set_backlog(int fd, uint32_t backlog)
+{
+    (void)listen(fd, backlog < LISTEN_BACKLOG ? (int)backlog : LISTEN_BACKLOG);
+}
+
 int net_probe_free(const char *address, uint16_t port)
 {
     int fd = -1;
@@ -235,6 +240,24 @@ bool net_is_reset(int fd)
     struct sockaddr_storage name;
     return getpeername(fd, (struct sockaddr *)&name, &(socklen_t){sizeof(name)}) != 0 &&
            errno == ENOTCONN;
+}
+
+bool net_ask_state(int fd, struct net_state *out)
+{
+    struct tcp_info info;
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}) != 0) {
+        return false;
+    }
+    *out = (struct net_state){.has_hung_up = info.tcpi_state != TCP_ESTABLISHED,
+                              .is_reset = info.tcpi_state == TCP_CLOSE,
+                              .silent_ms = info.tcpi_last_data_recv};
+    return true;
+}
+
+bool net_has_input(int fd)
+{
+    char first;
+    return recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
 }
 
 bool net_has_undelivered(int fd)

@@ -22,6 +22,8 @@
 /* Opens a listening TCP socket, with SO_REUSEPORT if `shared`. Sets *fd on success. TORC_EIO,
  * TORC_ERESOLVE. */
 int net_listen(const char *address, uint16_t port, bool shared, int *fd) TORC_MUST_USE;
+/* Lowers the number of connections that wait to be accepted, or raises it again. */
+void net_set_backlog(int fd, uint32_t backlog);
 /* 0 if nobody listens on the port yet; otherwise an error of net_listen. Without this check,
  * SO_REUSEPORT would let a second node silently share the first one's port. */
 int net_probe_free(const char *address, uint16_t port) TORC_MUST_USE;
@@ -51,6 +53,15 @@ bool net_is_loopback(const struct gossip_address *address);
 void net_format(const struct gossip_address *address, char *out, size_t size);
 /* True if the other end has aborted the connection. What it sent before may still be readable. */
 bool net_is_reset(int fd);
+struct net_state {
+    bool has_hung_up; /* the other end sends no more; what it sent may still be readable */
+    bool is_reset;
+    uint32_t silent_ms; /* since its last bytes arrived */
+};
+/* False if it is no TCP socket. */
+bool net_ask_state(int fd, struct net_state *out) TORC_MUST_USE;
+/* True if the socket has bytes to read, and not only its end. */
+bool net_has_input(int fd);
 /* True if the other end has not acknowledged all bytes that were written to the socket. */
 bool net_has_undelivered(int fd);
 /* The other end of a connection. False: it is closed. */

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/linked_list.h"
+#include "node/os/net.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -87,8 +88,7 @@ void transport_drop_ahead(struct transport *transport)
 
 bool transport_has_input(const struct transport *transport)
 {
-    char first;
-    return transport->all != NULL && recv(transport->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+    return transport->all != NULL && net_has_input(transport->fd);
 }
 
 /* ---- stacks of codecs ---- */

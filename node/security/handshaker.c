@@ -13,9 +13,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define LIMIT_MS 10000 /* from accepting to the end of the handshake */
-#define ACTIVE_MAX 512 /* each holds about 50 KiB in OpenSSL */
-#define OVERSHOOT 32   /* connections beyond the room, until the thread has closed older ones */
+#define LIMIT_MS 10000     /* from accepting to the end of the handshake */
+#define ACTIVE_MAX 512     /* each holds about 50 KiB in OpenSSL */
+#define OVERSHOOT 32       /* connections beyond the room, until the thread has closed older ones */
+#define BEGINS_PER_ROUND 4 /* so that handshakes that have begun end soon, whatever waits */
 #define READ_SIZE 4096
 #define TICK_SECONDS 0.1
 /* After so long an active handshake must yield to a queued one. Counted in ticks, so that a peer is
@@ -56,6 +57,8 @@ struct handshaker {
     struct handshake
         *queued; /* newest first: a new client need not wait until a flood has drained */
     size_t active_count;
+    unsigned begun;     /* in this round */
+    ev_idle more_to_do; /* active: the loop does not sleep */
     uint64_t ticks;
 };
 
@@ -69,6 +72,11 @@ static void leave_stage(struct handshake *handshake)
     }
 }
 
+static bool may_begin(const struct handshaker *handshaker)
+{
+    return handshaker->active_count < ACTIVE_MAX && handshaker->begun < BEGINS_PER_ROUND;
+}
+
 static void activate(struct handshake *handshake)
 {
     struct handshaker *handshaker = handshake->handshaker;
@@ -77,6 +85,7 @@ static void activate(struct handshake *handshake)
     handshake->activated_tick = handshaker->ticks;
     LIST_APPEND(handshaker->active, handshake, stage_next, stage_previous);
     handshaker->active_count++;
+    handshaker->begun++;
     transport_set_reading(&handshake->transport, true);
 }
 
@@ -90,9 +99,6 @@ static void end(struct handshake *handshake)
     free(handshake);
     handshaker->count--;
     handshaker->credentials->handshakes_pending--;
-    if (handshaker->queued != NULL && handshaker->active_count < ACTIVE_MAX) {
-        activate(handshaker->queued);
-    }
 }
 
 static void fail(struct handshake *handshake, const char *why)
@@ -130,7 +136,7 @@ static bool find_room(void *context, struct io_call *call)
 {
     struct handshake *handshake = context;
     struct handshaker *handshaker = handshake->handshaker;
-    if (handshake->stage == NULL && handshaker->active_count >= ACTIVE_MAX) {
+    if (handshake->stage == NULL && !may_begin(handshaker)) {
         handshake->stage = &handshaker->queued;
         LIST_PREPEND(handshaker->queued, handshake, stage_next, stage_previous);
         transport_set_reading(&handshake->transport, false);
@@ -211,6 +217,21 @@ static void begin_added(struct handshaker *handshaker)
     }
 }
 
+/* A client that has given up in the queue is not worth a signature. */
+static void begin_queued(struct handshaker *handshaker)
+{
+    while (handshaker->queued != NULL && may_begin(handshaker)) {
+        struct handshake *handshake = handshaker->queued;
+        struct net_state state;
+        if (net_ask_state(handshake->transport.fd, &state) && state.has_hung_up) {
+            end(handshake);
+        } else {
+            activate(handshake);
+            transport_want_receive(&handshake->transport);
+        }
+    }
+}
+
 static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 {
     (void)events;
@@ -232,9 +253,11 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         fail(handshaker->all, "it did not complete the handshake within 10 s");
     }
     handshaker->ticks++;
-    while (handshaker->queued != NULL &&
+    while (handshaker->queued != NULL && handshaker->active_count >= ACTIVE_MAX &&
            handshaker->ticks > handshaker->active->activated_tick + TURN_TICKS) {
         fail(handshaker->active, "it stalled the handshake while others were waiting");
+        handshaker->begun = 0;
+        begin_queued(handshaker);
     }
     if (handshaker->all == NULL) {
         ev_timer_stop(loop, watcher);
@@ -243,9 +266,21 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
-    (void)loop;
     (void)events;
-    transports_serve(watcher->data);
+    struct handshaker *handshaker = watcher->data;
+    handshaker->begun = 0;
+    transports_serve(&handshaker->transports);
+    begin_queued(handshaker);
+    transports_serve(&handshaker->transports);
+    const bool has_work = handshaker->queued != NULL && handshaker->active_count < ACTIVE_MAX;
+    (has_work ? ev_idle_start : ev_idle_stop)(loop, &handshaker->more_to_do);
+}
+
+static void on_idle(struct ev_loop *loop, ev_idle *watcher, int events)
+{
+    (void)loop;
+    (void)watcher;
+    (void)events;
 }
 
 static void *run(void *loop)
@@ -298,9 +333,10 @@ struct handshaker *handshaker_create(struct credentials *credentials)
     ev_async_init(&handshaker->wake, on_wake);
     ev_timer_init(&handshaker->tick, on_tick, 0, TICK_SECONDS);
     ev_prepare_init(&handshaker->before_sleep, on_before_sleep);
+    ev_idle_init(&handshaker->more_to_do, on_idle);
     handshaker->wake.data = handshaker;
     handshaker->tick.data = handshaker;
-    handshaker->before_sleep.data = &handshaker->transports;
+    handshaker->before_sleep.data = handshaker;
     ev_async_start(loop, &handshaker->wake);
     ev_prepare_start(loop, &handshaker->before_sleep);
     return handshaker;

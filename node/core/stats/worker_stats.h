@@ -14,6 +14,9 @@ struct worker_stats {
     _Atomic uint64_t connections_accepted, connections_rejected;
     _Atomic uint64_t commands, commands_proxied, commands_from_peers;
     _Atomic uint64_t bytes_in, bytes_out;
+    _Atomic uint64_t busy_us, waited_us; /* see overload.h */
+    _Atomic uint64_t turns_postponed, newcomers_postponed, accepts_postponed;
+    _Atomic uint64_t reads_dropped, reads_returned; /* of clients, and to peers */
     _Atomic uint64_t hits, misses;
     _Atomic uint64_t expired, expired_fields, evicted, compacted;
     _Atomic uint64_t evicted_queues;             /* lists and streams without an expiry */

@@ -43,11 +43,10 @@ static void admit(struct worker *worker, const struct arrival *arrival)
 void accepted_socket_begin(struct listener *listener, int fd)
 {
     const bool tls_only = listener->worker->node->config.port == 0;
-    if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT ||
-        listener->kind == LISTEN_TLS_REPLICA || (listener->kind == LISTEN_SENTINEL && tls_only)) {
-        arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
-    } else if (listener->kind == LISTEN_TLS_MEMCACHED) {
+    if (listener->kind == LISTEN_TLS_MEMCACHED) {
         arrival_request_handshake(listener, fd, PORT_TLS_MEMCACHED, BYTES_LITERAL(""));
+    } else if (listener_is_tls(listener->kind) || (listener->kind == LISTEN_SENTINEL && tls_only)) {
+        arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
     } else if (listener->kind == LISTEN_BUS &&
                credentials_have_secret(listener->worker->node->credentials)) {
         arrival_request_handshake(listener, fd, PORT_BUS, BYTES_LITERAL(""));

@@ -5,7 +5,9 @@
 #include "node/core/slots/prefetch.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
+#include "node/os/clock.h"
 #include "node/requests/client/anonymous_input.h"
+#include "node/requests/client/client_queue.h"
 #include "node/requests/client/dispatch.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/late_commands.h"
@@ -61,10 +63,12 @@ static bool begin_hold(struct connection *connection, const struct prepared *pre
 static inline bool is_held(struct connection *connection, const struct prepared *prepared)
 {
     const struct worker *worker = connection->worker;
-    return TORC_UNLIKELY(
-               worker->holds_clients || worker->groups.is_changing ||
-               atomic_load_explicit(&worker->node->pause_until_ms, memory_order_relaxed) != 0) &&
-           prepared->request.count > 0 && begin_hold(connection, prepared);
+    const bool may_hold =
+        worker->holds_clients || worker->groups.is_changing ||
+        atomic_load_explicit(&worker->node->pause_until_ms, memory_order_relaxed) != 0;
+    return (TORC_UNLIKELY(may_hold) && prepared->request.count > 0 &&
+            begin_hold(connection, prepared)) ||
+           client_queue_takes(connection, prepared);
 }
 
 bool client_batch_accepts(const struct connection *connection)
@@ -109,7 +113,13 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
     connection->order.stalled =
         TORC_UNLIKELY(connection->order.stalled || request_is_large(input->size)) &&
         connection->first != NULL;
-    if (input->made >= CONNECTION_TURN_BYTES || !may_begin(connection)) {
+    if (TORC_UNLIKELY(connection->worker->overload.is_crowded) &&
+        connection->queued.queue == NULL) {
+        stat_add(&connection->worker->stats.turns_postponed, 1);
+        client_batch_resume(connection);
+    }
+    if (input->made >= CONNECTION_TURN_BYTES || connection->queued.queue != NULL ||
+        !may_begin(connection)) {
         stall(connection);
         input->ended = true;
     }
@@ -301,6 +311,10 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     worker->made = input->made;
     const size_t done = execute_input(input, batch);
     input->made = worker->made;
+    if (TORC_LIKELY(done > 0 && !connection->queued.is_judged)) {
+        overload_note_commands(&worker->overload, (uint32_t)done, !input->has_begun);
+        input->has_begun = true;
+    }
     if (TORC_UNLIKELY(connection->large.buffer.bytes > 0) && done + input->used > 0) {
         connection->large.is_executed = true;
     }
@@ -362,6 +376,9 @@ void client_batch_run(struct client_input *inputs, size_t count)
     rest_interrupt(worker->node);
     for (size_t ended = 0; ended < count;) {
         ended += run_batch(worker, inputs + ended, count - ended);
+        if (!worker->overload.is_crowded) {
+            overload_end_batch(&worker->overload, clock_monotonic_us());
+        }
     }
 }
 
@@ -369,35 +386,64 @@ void client_batch_run(struct client_input *inputs, size_t count)
 
 void client_batch_resume(struct connection *connection)
 {
-    if (connection->turn_wanted || !(may_begin(connection) || late_commands_are_due(connection))) {
+    if (connection->queued.queue != NULL ||
+        !(may_begin(connection) || late_commands_are_due(connection))) {
         return;
     }
-    connection->turn_wanted = true;
     if (connection->hold != HOLD_NONE) {
         connection->hold = HOLD_NONE;
         pause_releases(connection->worker->node, &connection->session);
     }
-    LIST_APPEND(connection->worker->turns, connection, turn_next, turn_previous);
+    client_queue_for_turn(connection);
+}
+
+/* False if no further client may have its turn in this round. */
+static bool take_turn(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
+    client_queue_leave(connection);
+    if (TORC_UNLIKELY(late_commands_are_due(connection))) {
+        worker_begin(worker);
+        late_commands_go_on(connection);
+    }
+    struct client_input input = client_input_kept(connection);
+    if (input.size > 0) {
+        client_batch_run(&input, 1);
+    }
+    /* The wait of its next command goes on only if this turn has done nothing. */
+    if (connection->queued.queue == NULL) {
+        connection->queued.since_us = 0;
+    } else if (input.has_begun) {
+        connection->queued.since_us = worker->overload.now_us;
+    }
+    connection_want_flush(connection);
+    /* After a client with large replies, return to the event loop, so that new requests need not
+     * wait for all such clients. */
+    return input.made < CONNECTION_TURN_BYTES && !worker->overload.is_crowded;
+}
+
+static void begin_slice(struct worker *worker)
+{
+    worker->overload.is_crowded = false;
+    overload_begin_slice(&worker->overload, clock_monotonic_us());
 }
 
 void client_batch_take_turns(struct worker *worker)
 {
-    const struct connection *last = LIST_LAST(worker->turns, turn_previous);
-    for (bool more = last != NULL; more;) {
-        struct connection *connection = worker->turns;
-        LIST_REMOVE(worker->turns, connection, turn_next, turn_previous);
-        connection->turn_wanted = false;
-        if (TORC_UNLIKELY(late_commands_are_due(connection))) {
-            worker_begin(worker);
-            late_commands_go_on(connection);
-        }
-        struct client_input input = client_input_kept(connection);
-        if (input.size > 0) {
-            client_batch_run(&input, 1);
-        }
-        connection_want_flush(connection);
-        /* After a client with large replies, return to the event loop, so that new requests need
-         * not wait for all such clients. */
-        more = connection != last && input.made < CONNECTION_TURN_BYTES;
+    bool is_crowded = false;
+    if (worker->has_full_link) {
+        begin_slice(worker);
+        client_queue_follow_links(worker, take_turn);
+        is_crowded = worker->overload.is_crowded;
     }
+    begin_slice(worker);
+    client_queue_admit(worker);
+    const struct connection *last = LIST_LAST(worker->turns, queued.previous);
+    for (bool more = last != NULL; more;) {
+        more = worker->turns != last;
+        more = take_turn(worker->turns) && more;
+    }
+    /* New input then queues behind the clients that are left. */
+    worker->overload.is_crowded =
+        is_crowded || (worker->overload.is_crowded && worker->turns != NULL);
 }

@@ -20,10 +20,11 @@ struct client_input {
     bool borrowed; /* `data` is not the connection's own input, which is empty */
 
     /* for client_batch_run; 0 at first */
-    bool ended;   /* no more of this input can be executed now */
-    size_t used;  /* bytes parsed */
-    size_t count; /* its requests in the present batch */
-    size_t made;  /* bytes of large replies produced for it so far */
+    bool ended;     /* no more of this input can be executed now */
+    bool has_begun; /* it is counted in the worker's load */
+    size_t used;    /* bytes parsed */
+    size_t count;   /* its requests in the present batch */
+    size_t made;    /* bytes of large replies produced for it so far */
 };
 
 /* The connection's own input buffer, as a client_input. */
@@ -36,7 +37,7 @@ void client_batch_run(struct client_input *inputs, size_t count);
 bool client_batch_accepts(const struct connection *connection);
 /* Schedules a stalled client for a turn, unless it still has to wait. */
 void client_batch_resume(struct connection *connection);
-/* Executes the input of the clients that client_batch_resume has scheduled. */
+/* Executes the input of the clients in the queues of client_queue.h, for a slice of time. */
 void client_batch_take_turns(struct worker *worker);
 
 #endif

@@ -9,6 +9,7 @@
 #include "node/os/net.h"
 #include "node/requests/client/client_batch.h"
 #include "node/requests/client/client_index.h"
+#include "node/requests/client/client_queue.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/read_ahead.h"
@@ -82,6 +83,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
         fd, atomic_load_explicit(&worker->node->config.tcp_keepalive_s, memory_order_relaxed));
     connection->worker = worker;
     connection->reply_size = REPLY_SIZE_EXPECTED;
+    connection->queued = (struct queued_client){.is_new = true, .is_judged = true};
     struct session *session = &connection->session;
     session->access =
         kind == LISTEN_DIRECT || kind == LISTEN_TLS_DIRECT ? ACCESS_DIRECT : ACCESS_ANY;
@@ -135,13 +137,6 @@ static void forget_requests(struct connection *connection)
     }
 }
 
-static void leave_turns(struct connection *connection)
-{
-    if (connection->turn_wanted) {
-        LIST_REMOVE(connection->worker->turns, connection, turn_next, turn_previous);
-    }
-}
-
 /* True if a plain close could destroy replies: see lingering_close.h. */
 static bool must_linger(const struct connection *connection)
 {
@@ -172,7 +167,7 @@ void connection_close(struct connection *connection)
     if (connection->blocked != NULL) {
         connection_unblock(connection);
     }
-    leave_turns(connection);
+    client_queue_forget(connection);
     order_forget(connection);
     replies_forget_pushes(connection);
     cork_forget(connection);
@@ -218,11 +213,15 @@ void connections_tick(struct worker *worker, uint64_t now_ms)
     }
     worker->resets_sought_ms = now_ms;
     for (const struct request *at = worker->waits.others; at != NULL; at = at->wait_next) {
-        const struct connection *client = at->connection;
-        if (client != NULL && at->began_ms + RESETS_PERIOD_MS <= now_ms &&
-            client->unfinished == at && !client->transport.reading &&
-            (client->gone || net_is_reset(client->transport.fd))) {
+        struct connection *client = at->connection;
+        if (client == NULL || at->began_ms + RESETS_PERIOD_MS > now_ms ||
+            client->unfinished != at || client->transport.reading) {
+            continue;
+        }
+        if (client->gone || net_is_reset(client->transport.fd)) {
             abandon_reads(client);
+        } else if (client->half_closed) {
+            client_queue_drop_begun(client);
         }
     }
 }
@@ -266,6 +265,9 @@ static bool wants_input(const struct connection *connection)
     if (connection->half_closed || connection->large.waits) {
         return false;
     }
+    if (TORC_UNLIKELY(connection->queued.queue != NULL)) { /* to see if the client hangs up */
+        return buf_size(&connection->in) < LEDGER_SMALL;
+    }
     return TORC_UNLIKELY(connection->blocked != NULL)
                ? buf_size(&connection->in) < blocked_input_max(connection)
                : !connection->stalled && client_batch_accepts(connection);
@@ -286,12 +288,14 @@ static bool has_unsent_messages(const struct connection *connection)
 static bool drain_or_close(struct connection *connection)
 {
     if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
-        connection->session.after_exec == NULL && !has_unsent_messages(connection)) {
+        connection->queued.queue == NULL && connection->session.after_exec == NULL &&
+        !has_unsent_messages(connection)) {
         connection_close(connection);
         return false;
     }
     connection->gone = connection->half_closed = true;
     abandon_reads(connection);
+    client_queue_note_hang_up(connection);
     return true;
 }
 
@@ -399,6 +403,7 @@ static bool note_received(struct connection *connection, const struct transfer *
     if (TORC_UNLIKELY(got <= 0)) {
         if (got == 0) {
             connection->half_closed = true;
+            client_queue_note_hang_up(connection);
         } else if (got != -EAGAIN) {
             (void)drain_or_close(connection);
         }

@@ -725,6 +725,10 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
         take_filtered(connection, &execution, is_error, rewrite);
     } else if (TORC_UNLIKELY(!is_valid(connection, prepared))) {
         refuse_invalid(connection, prepared);
+    } else if (TORC_UNLIKELY(connection->queued.drops_reads) &&
+               command_is_plain_read(prepared->command)) {
+        stat_add(&connection->worker->stats.reads_dropped, 1);
+        refuse_execution(connection, &execution, REQUEST_DROPPED);
     } else {
         carry_out_valid(connection, prepared, &execution, plain);
     }

@@ -561,6 +561,13 @@ static bool follow_groups(struct request *request)
     return false;
 }
 
+/* A part is left to its parent. */
+static bool may_be_dropped(const struct request *request)
+{
+    return request->parent == NULL && request->join == NULL &&
+           command_is_plain_read(request->command);
+}
+
 static inline bool step_ready(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -583,6 +590,10 @@ static inline bool step_ready(struct request *request)
         if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
             return replied(request, STATE_EXECUTED);
         }
+    }
+    if (TORC_UNLIKELY(request_is_abandoned(request)) && may_be_dropped(request)) {
+        stat_add(&worker->stats.reads_dropped, 1);
+        return fail(request, REQUEST_DROPPED);
     }
     enum wait_reason reason = admit(worker, request->command, request->slot, is_first(request));
     if (reason == WAIT_EARLIER && (request->command->flags & COMMAND_WRITE) == 0 &&
@@ -1082,8 +1093,10 @@ static bool check_deadline(struct request *request, uint64_t now_ms)
     const struct node *node = request->worker->node;
     if (request->slot != FRAME_NO_SLOT) {
         const struct slot *slot = &node->slots[request->slot];
-        if (request->blocked == NULL && (slot_is_busy(slot) || slot_makes_progress(slot))) {
-            /* The timeout starts only when the long command ends, or the transactions stall. */
+        if (request->blocked == NULL &&
+            (slot_is_busy(slot) || slot_makes_progress(slot) || forward_waits_in_line(request))) {
+            /* The timeout starts only when the long command ends, or when the transactions or the
+             * peer stall. */
             request->deadline_ms = now_ms + request_timeout_ms(request->worker);
         }
         const struct script_run *run = find_endless_script(node, request->slot, now_ms);

@@ -71,6 +71,20 @@ struct cork {
     struct connection *next, *previous; /* in the worker's list, while output is held back */
 };
 
+/* See requests/client/client_queue.h. */
+struct queued_client {
+    struct connection **queue; /* NULL = it is in none */
+    struct connection *next, *previous;
+    uint64_t since_us; /* when its next command began to wait; monotonic clock; 0 = it has not */
+    uint32_t paid_us;  /* for being admitted: see overload_note_left */
+    bool is_new;       /* a newcomer: see core/overload.h */
+    bool has_hung_up;  /* its end has arrived, perhaps behind input that was not read yet */
+    bool is_judged;    /* one of those two holds */
+    bool was_asked;    /* the socket has told for how long the newcomer has waited */
+    bool is_writer;    /* its next command can never be dropped */
+    bool drops_reads;
+};
+
 struct connection {
     struct worker *worker;
     struct transport transport;
@@ -83,6 +97,7 @@ struct connection {
     struct request *first, *last; /* the queue: requests whose replies are awaited, in order */
     struct request *unfinished;   /* the first request without a final reply; NULL = none */
     struct request *blocked;      /* the last request, if it is a blocking command that waits */
+    struct queued_client queued;
     struct cork cork;
     struct order order;
     struct overtakers overtakers;
@@ -92,17 +107,15 @@ struct connection {
     bool last_pop_timed_out; /* its last pop from many slots timed out: see
                                 transactions/blocking/cross_waits.h */
     bool half_closed;        /* the client sends no more, but still gets its replies */
-    bool gone;        /* the socket has failed, but the commands received are still executed */
-    bool refused;     /* after a protocol error: see lingering_close.h */
-    bool stalled;     /* `in` may hold requests that had to wait, e.g. for unread replies */
-    uint8_t hold;     /* enum client_hold: why the next command stays in `in` */
-    bool turn_wanted; /* in worker->turns */
-    bool has_pushes;  /* in worker->pushing: see replies.h */
+    bool gone;       /* the socket has failed, but the commands received are still executed */
+    bool refused;    /* after a protocol error: see lingering_close.h */
+    bool stalled;    /* `in` may hold requests that had to wait, e.g. for unread replies */
+    uint8_t hold;    /* enum client_hold: why the next command stays in `in` */
+    bool has_pushes; /* in worker->pushing: see replies.h */
     struct connection *push_next, *push_previous;
-    struct large_request large;    /* the request that is being read, if it is large */
-    struct large_copy *large_copy; /* of the request that is being dispatched; usually NULL */
-    struct connection *turn_next, *turn_previous;     /* in the worker's turns */
-    struct connection *next, *previous;               /* of the worker */
+    struct large_request large;         /* the request that is being read, if it is large */
+    struct large_copy *large_copy;      /* of the request that is being dispatched; usually NULL */
+    struct connection *next, *previous; /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */
     uint64_t unread_most;          /* peak of unread output since the output was last empty */
     uint32_t unread_looks;         /* checks by unread_tick since the client last read anything */

@@ -10,6 +10,7 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
+#include "node/requests/machine/connection.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -75,11 +76,32 @@ void request_set_name(struct request *request, const struct write_name *write_na
 
 /* ---- sending the request ---- */
 
+/* True if the peer is to return this read when it has waited long there. Its client is likely to
+ * give up: it waits for this reply alone, and the peer is slow or has much to do. */
+static inline bool may_come_back(const struct request *request, const struct link *link)
+{
+    const struct connection *client = request->connection;
+    return (overload_is_slow(&request->worker->overload) ||
+            window_ahead(&link->window) >= WINDOW_SIZE_MIN) &&
+           client != NULL && client->first == request && client->last == request &&
+           request->slot != FRAME_NO_SLOT && command_is_plain_read(request->command) &&
+           node_may_use(request->worker->node, FEATURE_READS_COME_BACK);
+}
+
+/* It grows with the read's age, so that a patient client's read is executed in the end. */
+static uint16_t time_left_ms(const struct request *request)
+{
+    const uint64_t age_ms = clock_coarse_ms() - request->began_ms;
+    const uint64_t limit_ms = age_ms + OVERLOAD_LONG_WAIT_US / 1000;
+    return limit_ms < UINT16_MAX ? (uint16_t)limit_ms : UINT16_MAX;
+}
+
 /* Writes the key terms, unless all have their defaults. Returns the flag that announces them, or
  * 0. */
-static uint8_t write_key_terms(const struct request *request, struct buf *before)
+static uint8_t write_key_terms(const struct request *request, bool comes_back, struct buf *before)
 {
-    struct key_terms terms = {.database = request->database};
+    struct key_terms terms = {.database = request->database,
+                              .may_wait_ms = comes_back ? time_left_ms(request) : 0};
     if (node_may_use(request->worker->node, FEATURE_KEY_TERMS)) {
         terms.no_touch = request->no_touch;
         terms.groups_version = request->is_routed ? request->groups->version : 0;
@@ -99,7 +121,7 @@ static uint8_t write_key_terms(const struct request *request, struct buf *before
 }
 
 /* Writes what precedes the command in the frame. Returns the frame's flags. */
-static uint8_t write_head(struct request *request, struct buf *before)
+static uint8_t write_head(struct request *request, const struct link *link, struct buf *before)
 {
     struct worker *worker = request->worker;
     uint8_t flags = request->protocol == 3 ? FRAME_FLAG_RESP3 : 0;
@@ -120,10 +142,11 @@ static uint8_t write_head(struct request *request, struct buf *before)
         frame_number_encode(before, request->writer);
         flags |= FRAME_FLAG_WRITER;
     }
-    if (TORC_UNLIKELY(request_client_label(request).size > 0 || request->database != 0 ||
-                      request->no_touch || request->is_routed || request->uncertain ||
-                      request->is_repeated || request->switches_seen != 0)) {
-        flags |= write_key_terms(request, before);
+    const bool comes_back = may_come_back(request, link);
+    if (TORC_UNLIKELY(request_client_label(request).size > 0 || comes_back ||
+                      request->database != 0 || request->no_touch || request->is_routed ||
+                      request->uncertain || request->is_repeated || request->switches_seen != 0)) {
+        flags |= write_key_terms(request, comes_back, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&
         node_may_use(worker->node, FEATURE_EPOCH_FLAG)) {
@@ -158,7 +181,7 @@ static inline bool send_to(struct request *request, const struct bundle_table *t
     request->link_request.deadline_ms = request->deadline_ms;
     request->link_request.client = (uint16_t)(request->client % CLIENT_NUMBERS);
     request->target_sent = peer->index;
-    const uint8_t flags = write_head(request, before);
+    const uint8_t flags = write_head(request, link, before);
     if (table != NULL) {
         request->link_request.bundled = (uint8_t)table->count;
         bundle_table_encode(before, table);
@@ -169,6 +192,9 @@ static inline bool send_to(struct request *request, const struct bundle_table *t
     buf_reset(before, SIZE_MAX);
     if (sent) {
         stat_add(&worker->stats.commands_proxied, table != NULL ? table->count : 1);
+    }
+    if (TORC_UNLIKELY(window_is_full(&link->window, worker->overload.now_us))) {
+        worker->has_full_link = true;
     }
     if (sent && request->blocked != NULL) {
         request->blocked->again = true;
@@ -188,6 +214,15 @@ bool forward_send_bundle(struct request *request, struct request *parent,
     request->write_name = parent->write_name;
     request->named_ms = parent->named_ms;
     return send_to(request, table, peer);
+}
+
+bool forward_waits_in_line(const struct request *request)
+{
+    const struct worker *worker = request->worker;
+    const uint16_t peer = worker_known_leader(worker, request->slot);
+    const struct link *link = peer == PEER_NONE ? NULL : worker->links->by_peer[peer];
+    return link != NULL && worker->routes[request->slot].recalled &&
+           window_moves(&link->window, worker->overload.now_us) && !link->window.was_empty;
 }
 
 bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer)

@@ -31,6 +31,9 @@ bool forward_send(struct request *request, struct peer *peer) TORC_MUST_USE;
  * `parent`: that ID lives until no part can be retried, and each slot sees it only once. */
 bool forward_send_bundle(struct request *request, struct request *parent,
                          const struct bundle_table *table, struct peer *peer) TORC_MUST_USE;
+/* True if a held request waits for others of its slot to come back from a peer that is working
+ * through its queue. */
+bool forward_waits_in_line(const struct request *request);
 /* True if the worker's view says that another node than this peer leads the slot. */
 bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer);
 /* Makes the peer's response the request's answer. `noted`: the peer tracks the keys that the

@@ -208,6 +208,9 @@ static inline struct request_rare *request_edit_rare(struct request *request)
 }
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
+#define REQUEST_DROPPED                                                                            \
+    "TRYAGAIN the node is overloaded, and drops reads that have waited long on a closed "          \
+    "connection"
 #define REQUEST_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
 #define REQUEST_REPLY_LOST                                                                         \
     "UNCERTAIN a node had no memory for the reply; a write may or may not have been made"
@@ -302,6 +305,13 @@ static inline bool wait_is_held(enum wait_reason reason)
     return reason >= WAIT_GROUPS && reason <= WAIT_LEADER;
 }
 
+/* True if the wait grows with the load, and is neither a client's wish nor a failure. */
+static inline bool wait_is_load(enum wait_reason reason)
+{
+    return (reason >= WAIT_EARLIER && reason <= WAIT_TRANSACTION && reason != WAIT_LEADER) ||
+           reason == WAIT_REPLICAS;
+}
+
 static inline struct request **list_of_wait(struct wait_lists *waits, enum wait_reason reason)
 {
     return wait_is_held(reason)      ? &waits->held
@@ -332,6 +342,9 @@ static inline void request_count_wait(struct request *request, enum wait_reason 
 {
     struct worker *worker = request->worker;
     const uint16_t slot = request->slot;
+    if (wait_is_load(reason) && request->blocked == NULL) {
+        worker->overload.under_way += (uint32_t)change;
+    }
     if (reason == WAIT_REPLICAS) {
         atomic_fetch_add_explicit(&worker->waiting_count, (size_t)change, memory_order_relaxed);
         worker->lazy_count += (size_t)(change * request->answer.lazy);

@@ -541,7 +541,11 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         begin_blocking(bus, frame, &execution, &fields->terms);
         return true;
     }
-    if (keyed && follows_a_refused(bus, frame)) {
+    /* A read that has waited its time goes back to the node that can see its client. */
+    const bool is_late =
+        TORC_UNLIKELY(fields->keys.may_wait_ms != 0) && bus->waited_ms > fields->keys.may_wait_ms;
+    if (keyed && (follows_a_refused(bus, frame) || is_late)) {
+        stat_add(&worker->stats.reads_returned, is_late);
         refuse_slot(bus, frame->slot, frame->id);
         return true;
     }
@@ -650,7 +654,18 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
 
 /* ---- reading ---- */
 
-static size_t serve_frames(struct bus_connection *bus, bool *broken)
+/* True if the rest of the peer's requests has to wait for the next round. */
+static bool has_had_slice(struct bus_connection *bus, uint64_t began_us)
+{
+    if (clock_monotonic_us() < began_us + OVERLOAD_SLICE_US) {
+        return false;
+    }
+    bus->has_rest = bus->worker->has_peer_input = true;
+    transport_set_reading(&bus->transport, false);
+    return true;
+}
+
+static size_t serve_frames(struct bus_connection *bus, uint64_t now_us, bool *broken)
 {
     size_t used = 0;
     size_t prefetched = 0;
@@ -669,6 +684,9 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
             break;
         }
         if (used >= prefetched && used + consumed < all.size) {
+            if (used > 0 && has_had_slice(bus, now_us)) {
+                break;
+            }
             prefetched = bus_prefetch_frames(bus->worker, all, used);
         }
         if (result != TORC_OK && bus->state == BUS_GREETING) {
@@ -685,11 +703,12 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
 }
 
 /* Handles the input as far as possible. May close the connection. */
-static void consume_input(struct bus_connection *bus)
+static void consume_input(struct bus_connection *bus, uint64_t now_us)
 {
     bool broken = false;
     worker_begin(bus->worker);
-    buf_consume(&bus->in, serve_frames(bus, &broken));
+    bus->waited_ms = (now_us - bus->received_us) / 1000;
+    buf_consume(&bus->in, serve_frames(bus, now_us, &broken));
     if (!broken && bus->state == BUS_RECEIVING_STREAM && buf_size(&bus->in) > 0) {
         stream_receive(bus, &broken);
     }
@@ -739,7 +758,8 @@ static void on_received(void *context, ssize_t got)
     if (bus->is_burst) {
         ledger_grow(bus->worker->node, (size_t)got);
     }
-    consume_input(bus);
+    bus->received_us = clock_monotonic_us();
+    consume_input(bus, bus->received_us);
 }
 
 static const struct transport_owner bus_owner = {.room = find_room,
@@ -747,6 +767,25 @@ static const struct transport_owner bus_owner = {.room = find_room,
                                                  .output = next_output,
                                                  .sent = on_sent,
                                                  .urgent = true};
+
+static void go_on(struct bus_connection *bus)
+{
+    bus->has_rest = false;
+    transport_set_reading(&bus->transport, true);
+    consume_input(bus, clock_monotonic_us());
+}
+
+void bus_connections_go_on(struct worker *worker)
+{
+    worker->has_peer_input = false;
+    for (struct bus_connection *next = worker->bus_connections; next != NULL;) {
+        struct bus_connection *bus = next;
+        next = bus->next;
+        if (bus->has_rest) {
+            go_on(bus);
+        }
+    }
+}
 
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
@@ -764,8 +803,7 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
         } else if (bus->held) {
             bus->held = false;
             worker->bus_held--;
-            transport_set_reading(&bus->transport, true);
-            consume_input(bus);
+            go_on(bus);
         }
         bus = next;
     }

@@ -23,7 +23,7 @@ static size_t large_size(const struct bus_connection *bus)
 static void read_on(void *context)
 {
     struct bus_connection *bus = context;
-    transport_set_reading(&bus->transport, !bus->paused && !bus->held);
+    transport_set_reading(&bus->transport, !bus->paused && !bus->held && !bus->has_rest);
 }
 
 /* Evicted keys free their pages only after compaction, which a burst of writes would outrun. */

@@ -277,6 +277,19 @@ static inline void prefetch_reply(const struct request *next)
     }
 }
 
+/* Errors and blocking commands say nothing about the load. */
+static void note_wait(const struct request *request)
+{
+    struct overload *overload = &request->worker->overload;
+    const uint64_t began_us = request->began_ms * 1000;
+    const struct buf *reply = &request->answer.bytes;
+    if (request->blocked == NULL && !request->times_out_as_zero &&
+        (buf_size(reply) == 0 || *buf_head(reply) != '-')) {
+        overload_note_reply(overload,
+                            began_us < overload->now_us ? overload->now_us - began_us : 0);
+    }
+}
+
 void replies_advance(struct connection *connection)
 {
     struct buf *out = &connection->out;
@@ -294,6 +307,9 @@ void replies_advance(struct connection *connection)
             connection->last = NULL;
         }
         connection->pending_count--;
+        if (request->ends_input) {
+            note_wait(request);
+        }
         const size_t size = buf_size(reply);
         if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, size)) {
             large_logs_add_late_reply(connection, request);

@@ -183,6 +183,12 @@ START_TEST(test_key_terms)
         payload = (struct bytes){all.data, size};
         ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
     }
+    buf_reset(&out, 0);
+    key_terms_encode(&out, &(struct key_terms){.database = 1023, .may_wait_ms = 100});
+    payload = buf_bytes(&out);
+    ck_assert(bytes_equal(payload, BYTES_LITERAL("\377\7\144\0")));
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_OK);
+    ck_assert(decoded.database == 1023 && decoded.may_wait_ms == 100);
     payload = BYTES_LITERAL("\0\0");
     ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
     buf_deinit(&out);

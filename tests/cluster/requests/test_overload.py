@@ -1,0 +1,51 @@
+"""What an overloaded node may drop, with real sockets. The simulator checks shares and times."""
+
+import contextlib
+import socket
+import threading
+
+from torc_cluster import encode, wait_until
+
+DEAR = "local n = 0 for i = 1, 30000 do n = n + i % 7 end return redis.call('INCR', KEYS[1])"
+LOADERS, DEPTH = 40, 32
+
+
+@contextlib.contextmanager
+def saturated(node):
+    """Patient clients keep the node behind. Each must get all its replies, in order."""
+    def load(number):
+        with node.raw() as raw:
+            while not done.is_set():
+                raw.send(DEPTH * encode("EVAL", DEAR, 1, f"load:{number}"))
+                replies[number] += [raw.reply() for _ in range(DEPTH)]
+
+    done, replies = threading.Event(), [[] for _ in range(LOADERS)]
+    loaders = [threading.Thread(target=load, args=[number]) for number in range(LOADERS)]
+    for loader in loaders:
+        loader.start()
+    try:
+        yield
+    finally:
+        done.set()
+        for loader in loaders:
+            loader.join()
+    for got in replies:
+        assert got == list(range(1, max(len(got), DEPTH) + 1))
+
+
+def test_a_client_that_has_closed_its_side_loses_only_plain_reads(new_cluster):
+    def is_read_dropped():
+        with node.raw() as raw:
+            raw.send(encode("GET", "count") + encode("INCR", "count") + encode("MULTI") +
+                     encode("GET", "count") + encode("EXEC"))
+            raw.socket.shutdown(socket.SHUT_WR)
+            read, written, _, _, in_multi = (raw.reply() for _ in range(5))
+        assert in_multi == [b"%d" % written]
+        assert read == b"%d" % (written - 1) or "TRYAGAIN the node is overloaded" in str(read)
+        return not isinstance(read, bytes)
+
+    node = new_cluster(1, ["--threads", 1])[0]
+    node.ask("SET", "count", 0)
+    assert not is_read_dropped()
+    with saturated(node):
+        wait_until(is_read_dropped)

@@ -1,0 +1,245 @@
+#include "tests/sim/real/surges.h"
+
+#include "node/core/worker.h"
+#include "tests/sim/real/crowd.h"
+#include "tests/sim/real/ledgers.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/planted.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define NODES 3
+#define COMMAND_TIME (4 * MS)
+#define PATIENCE (250 * MS)
+#define SURGE_SECONDS 3
+#define MANY 600
+
+struct overload_admission __real_overload_admit(struct overload *overload, uint64_t waited_us,
+                                                bool has_hung_up);
+REPLACE(struct overload_admission, overload_admit, struct overload *overload, uint64_t waited_us,
+        bool has_hung_up)
+{
+    return is_planted(ALL_ADMITTED) ? (struct overload_admission){ADMIT_OLDEST, 0}
+                                    : __real_overload_admit(overload, waited_us, has_hung_up);
+}
+
+void surge_set_up(void)
+{
+    scenario = (struct scenario){.node_count = NODES,
+                                 .copies = 2,
+                                 .threads = 1,
+                                 .lease = 10 * SECOND,
+                                 .is_calm = true,
+                                 .command_time = COMMAND_TIME};
+}
+
+static struct client *new_client(struct host *host)
+{
+    static unsigned count;
+    struct client *client = world_allocate(sizeof(*client));
+    *client = (struct client){.is_steady = true};
+    snprintf(client->name, sizeof(client->name), "surge %u", ++count);
+    while (!client_connect_to(client, host)) {
+    }
+    return client;
+}
+
+static void expect_share(const char *what, unsigned got, double whole, double share)
+{
+    trace("%s: %u of %.0f", what, got, whole);
+    if (got < share * whole) {
+        fail("overload", "%s: only %u of %.0f", what, got, whole);
+    }
+}
+
+/* ---- clients that give up ---- */
+
+static uint64_t newcomer_took;
+
+static void *be_a_newcomer(void *unused)
+{
+    fiber_sleep(SECOND);
+    const uint64_t began = world_now();
+    struct client *client = new_client(scenario_any_host());
+    must(client, client_call(client, "GET newcomer"));
+    client_close(client);
+    newcomer_took = world_now() - began;
+    return unused;
+}
+
+static void surge(struct client *client, bool (*request)(struct client *), unsigned capacity)
+{
+    struct crowd crowd = {.request = request, .patience = PATIENCE};
+    const bool is_severe = chance(0.3);
+    crowd_offer(&crowd, capacity / 2, SECOND / 2);
+    fiber_start(NULL, "newcomer", be_a_newcomer, NULL);
+    const struct crowd_tally *during =
+        crowd_offer(&crowd, (is_severe ? 5 : 2) * capacity, SURGE_SECONDS * SECOND);
+    const bool newcomer_is_in = newcomer_took > 0;
+    crowd_offer(&crowd, capacity / 2, 2 * SECOND);
+    const struct crowd_tally *after = crowd_offer(&crowd, capacity / 2, SECOND);
+    crowd_end(&crowd);
+    expect_share("in time during the surge", during->in_time, SURGE_SECONDS * capacity,
+                 is_severe ? 0.6 : 0.7);
+    expect_share("in time after it", after->in_time, after->sent, 0.99);
+    /* Beside writes, the kernel lets a newcomer in only by chance. */
+    if (request == crowd_read && !is_severe ? !newcomer_is_in : newcomer_took == 0) {
+        fail("overload", "a patient newcomer starves");
+    }
+    scenario_end_load(client);
+    ledgers_check(client);
+}
+
+void surge_of_reads(struct client *client)
+{
+    surge(client, crowd_read, NODES * SECOND / COMMAND_TIME);
+}
+
+void surge_of_writes(struct client *client)
+{
+    surge(client, crowd_write, NODES * SECOND / COMMAND_TIME / 2); /* each is applied twice */
+}
+
+/* ---- patient clients ---- */
+
+/* Connected clients of the first node. The node has seen that commands take no time. */
+static void connect_many(struct client *clients[MANY])
+{
+    scenario.command_time = 0;
+    for (size_t i = 0; i < MANY; i++) {
+        clients[i] = new_client(host_at(0));
+        must(clients[i], client_call(clients[i], "GET many:%zu", i));
+    }
+    scenario.command_time = COMMAND_TIME;
+}
+
+void surge_of_the_patient(struct client *client)
+{
+    enum { LOADERS = 4, DEPTH = 300 };
+    struct client *clients[MANY];
+    connect_many(clients);
+    for (size_t i = 0; i < MANY; i++) {
+        for (unsigned j = 0; i < LOADERS && j < DEPTH; j++) {
+            client_queue(clients[i], j % 3 == 2 ? "GET {hot}%zu" : "INCR {hot}%zu", i);
+        }
+        client_queue(clients[i], chance(0.5) ? "GET {hot}many:%zu" : "INCR many:%zu", i);
+        client_send(clients[i]);
+    }
+    for (size_t i = MANY; i-- > 0;) {
+        for (unsigned j = 0; i < LOADERS && j < DEPTH; j++) {
+            const int64_t count = must(clients[i], client_read(clients[i]))->number;
+            if (count != j + 1 - (j + 1) / 3) {
+                fail("order", "reply %u of a pipeline is %lld", j, (long long)count);
+            }
+        }
+        must(clients[i], client_read(clients[i]));
+        client_close(clients[i]);
+    }
+    scenario_end_load(client);
+}
+
+/* A key that the first node has to forward, or one that it need not. */
+static unsigned find_key(struct client *client, bool is_forwarded)
+{
+    const struct worker_stats *stats = &host_at(0)->node->workers[0]->stats;
+    for (unsigned key = 0;; key++) {
+        const uint64_t before = stat_read(&stats->commands_proxied);
+        must(client, client_call(client, "STRLEN key:%u", key));
+        if ((stat_read(&stats->commands_proxied) > before) == is_forwarded) {
+            return key;
+        }
+    }
+}
+
+void surge_of_the_connected(struct client *client)
+{
+    struct client *clients[MANY];
+    connect_many(clients);
+    const unsigned key = find_key(clients[0], true);
+    for (size_t i = 0; i < MANY; i++) {
+        client_queue(clients[i], "GETRANGE key:%u 0 %zu", key, i); /* no two are equal */
+        client_send(clients[i]);
+    }
+    fiber_sleep(PATIENCE);
+    for (size_t i = 1; i < MANY; i++) {
+        client_close(clients[i]);
+    }
+    must(clients[0], client_read(clients[0]));
+    const uint64_t began = world_now();
+    must(clients[0], client_call(clients[0], "STRLEN key:%u", key));
+    if (world_now() - began > MANY * COMMAND_TIME / 3) {
+        fail("overload", "a peer works off reads for which nobody waits");
+    }
+    client_close(clients[0]);
+    scenario_end_load(client);
+}
+
+/* ---- what may be dropped ---- */
+
+/* Returns how many of the two plain reads were dropped. */
+static unsigned send_and_half_close(struct client *client, unsigned key, unsigned round)
+{
+    client_queue(client, "STRLEN key:%u", key);
+    client_queue(client, "INCR {key:%u}count", key);
+    client_queue(client, "MULTI");
+    client_queue(client, "GET {key:%u}count", key);
+    client_queue(client, "EXEC");
+    client_queue(client, "EVAL_RO `return redis.call('get', KEYS[1])` 1 {key:%u}count", key);
+    client_queue(client, "GET {key:%u}count", key);
+    client_send(client);
+    shutdown(client->fd, SHUT_WR);
+    unsigned dropped = strncmp(client_read(client)->text, "TRYAGAIN", 8) == 0;
+    const int64_t written = must(client, client_read(client))->number;
+    const int64_t in_multi = must(client, client_read_exec(client, 1))->items[0].number;
+    const int64_t in_script = must(client, client_read(client))->number;
+    const struct reply *last = client_read(client);
+    dropped += strncmp(last->text, "TRYAGAIN", 8) == 0;
+    if (written != round || in_multi != round || in_script != round ||
+        (last->type != REPLY_FAILURE && last->number != round)) {
+        fail("order", "a client that has closed its side gets wrong replies");
+    }
+    client_close(client);
+    return dropped;
+}
+
+void surge_and_half_close(struct client *client)
+{
+    struct client *clients[MANY];
+    connect_many(clients);
+    const unsigned key = find_key(clients[0], chance(0.5));
+    if (send_and_half_close(new_client(host_at(0)), key, 1) > 0) {
+        fail("overload", "a read is dropped without overload");
+    }
+    for (size_t i = 1; i < MANY; i++) {
+        client_queue(clients[i], "APPEND key:%u x", key);
+        client_send(clients[i]);
+    }
+    fiber_sleep(PATIENCE);
+    if (send_and_half_close(clients[0], key, 2) == 0) {
+        fail("overload", "the reads of a client that has given up are executed");
+    }
+    for (size_t i = 1; i < MANY; i++) {
+        client_close(clients[i]); /* their writes count all the same */
+    }
+    scenario_end_load(client);
+    if (must(client, client_call(client, "STRLEN key:%u", key))->number != MANY - 1) {
+        fail("overload", "writes that had reached the node are missing");
+    }
+}
+
+/* ---- a peer that is stuck ---- */
+
+void stuck_peer_is_no_surge(struct client *client)
+{
+    struct crowd crowd = {.request = crowd_read, .patience = PATIENCE, .host = host_at(0)};
+    scenario.command_time = 0;
+    crowd_offer(&crowd, 1000, 2 * SECOND);
+    network_route(host_at(0), host_at(1))->cuts++;
+    const struct crowd_tally *during = crowd_offer(&crowd, 1000, SECOND);
+    network_route(host_at(0), host_at(1))->cuts--;
+    crowd_end(&crowd);
+    expect_share("in time beside a stuck peer", during->in_time, during->sent, 0.5);
+    scenario_end_load(client);
+}
