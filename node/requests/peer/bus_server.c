@@ -27,6 +27,7 @@
 #include "node/requests/peer/bus_prefetch.h"
 #include "node/requests/peer/bus_working.h"
 #include "node/requests/peer/client_numbers.h"
+#include "node/requests/peer/peer_command.h"
 #include "node/requests/peer/peer_intake.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
@@ -34,7 +35,6 @@
 #include <stdlib.h>
 
 #define KEEP_BYTES (64u * 1024)
-#define HEAD_ARGUMENTS 5 /* enough to include the first key of a script */
 #define READ_SIZE (64u * 1024)
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
 
@@ -405,45 +405,6 @@ static void cancel_request(struct bus_connection *bus, uint64_t id)
     }
 }
 
-/* The command of a request, whose arguments are put into the list. NULL if the request is
- * invalid. */
-static const struct command *parse_command(struct bus_connection *bus, const struct frame *frame,
-                                           struct argument_list *list, const struct bytes **argv,
-                                           size_t *argc)
-{
-    struct worker *worker = bus->worker;
-    /* The payload is in a buffer of this connection, so the parser may write to it. */
-    const struct buf *in = frame->whole != NULL ? frame->whole : &bus->in;
-    char *text = buf_head(in) + (frame->payload.data - buf_head(in));
-    if (!request_parse_whole(text, frame->payload.size, list)) {
-        return NULL;
-    }
-    *argv = list->items;
-    *argc = list->count;
-    const struct command *command = command_find(worker->node->commands, **argv);
-    command = command == NULL ? NULL : command_resolve(command, *argv, *argc);
-    return command != NULL && command->handler != NULL && command_arity_ok(command, *argc) ? command
-                                                                                           : NULL;
-}
-
-/* As parse_command, for a large request that a helper will parse: `head` gets only the arguments up
- * to the first key. NULL if the worker has to parse the request itself. */
-static const struct command *peek_command(const struct node *node, const struct frame *frame,
-                                          struct bytes head[HEAD_ARGUMENTS])
-{
-    const unsigned parsed_by_worker = COMMAND_BLOCKING | COMMAND_HAS_FORMS;
-    const size_t argc = request_peek(frame->payload, head, HEAD_ARGUMENTS);
-    const struct command *command = argc < 2 ? NULL : command_find(node->commands, head[0]);
-    if (command == NULL || command->handler == NULL || (command->flags & parsed_by_worker) != 0 ||
-        !command_arity_ok(command, argc) || (frame->flags & FRAME_FLAG_TRACKED) != 0) {
-        return NULL;
-    }
-    const size_t key = (size_t)command->first_key;
-    return (key > 0 ? key < HEAD_ARGUMENTS && key < argc : (command->flags & COMMAND_LONG) != 0)
-               ? command
-               : NULL;
-}
-
 /* True if the peer wants the command's reads to be tracked, and that is possible. */
 static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
                        const struct command *command)
@@ -573,10 +534,11 @@ static bool serve_request(struct bus_connection *bus, struct frame frame)
     if (!request_head_take(&frame, &fields)) {
         return false;
     }
-    const struct command *command =
-        request_is_large(frame.payload.size) ? peek_command(bus->worker->node, &frame, head) : NULL;
+    const struct command *command = request_is_large(frame.payload.size)
+                                        ? peer_command_peek(bus->worker->node, &frame, head)
+                                        : NULL;
     if (command == NULL) {
-        command = parse_command(bus, &frame, &bus->worker->replayed, &argv, &argc);
+        command = peer_command_parse(bus, &frame, &bus->worker->replayed, &argv, &argc);
     }
     return command != NULL && serve_command(bus, &frame, &fields, command, argv, argc);
 }
@@ -591,7 +553,7 @@ static bool serve_bundle(struct bus_connection *bus, struct frame frame)
     size_t argc;
     const struct command *command =
         request_head_take(&frame, &fields) && bundle_table_decode(&frame.payload, &table) == TORC_OK
-            ? parse_command(bus, &frame, &words, &argv, &argc)
+            ? peer_command_parse(bus, &frame, &words, &argv, &argc)
             : NULL;
     bool valid = command != NULL && command->route == ROUTE_SPLIT && frame.whole == NULL &&
                  !request_is_large(frame.payload.size) &&

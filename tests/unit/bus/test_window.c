@@ -27,8 +27,7 @@ static void run(unsigned steps, uint64_t step_us, uint64_t most)
     for (unsigned i = 0; i < steps; i++) {
         fill();
         now_us += step_us;
-        window_reach(&window,
-                     window_ahead(&window) < most ? window.sent : window.reached + most);
+        window_reach(&window, window_ahead(&window) < most ? window.sent : window.reached + most);
         window_measure(&window, now_us);
     }
     fill();
