@@ -183,8 +183,11 @@ static void vanish(struct client *client)
 const struct reply *client_read(struct client *client)
 {
     const uint64_t began = world_now();
-    if (client->fd != 0 && buf_size(&client->out) > 0 && !client->is_steady &&
-        scenario.phase == PHASE_LOAD && chance(scenario.vanishing)) {
+    const bool is_fickle = !client->is_steady && scenario.phase == PHASE_LOAD;
+    const uint64_t deadline = client->deadline != 0                 ? client->deadline
+                              : is_fickle && scenario.patience != 0 ? began + scenario.patience
+                                                                    : NEVER;
+    if (client->fd != 0 && buf_size(&client->out) > 0 && is_fickle && chance(scenario.vanishing)) {
         vanish(client);
     }
     while (client->fd != 0) {
@@ -197,7 +200,12 @@ const struct reply *client_read(struct client *client)
             fail("requests end", "%s has waited for %s since %.3f ms", client->name,
                  client->host->name, (double)began / MS);
         }
-        exchange(client, began + REPLY_LIMIT);
+        if (world_now() >= deadline) {
+            trace("%s gives up", client->name);
+            client_close(client);
+        } else {
+            exchange(client, deadline < began + REPLY_LIMIT ? deadline : began + REPLY_LIMIT);
+        }
     }
     buf_reset(&client->out, 0);
     return NULL;
@@ -260,7 +268,7 @@ bool client_connect_to(struct client *client, struct host *host)
     client->fd = socket_create(false);
     socket_wakes(client->fd, &client->fiber);
     socket_connect(client->fd, host, client->port == 0 ? CLIENT_PORT : client->port);
-    for (uint64_t deadline = world_now() + CONNECT_LIMIT;
+    for (uint64_t deadline = client->deadline != 0 ? client->deadline : world_now() + CONNECT_LIMIT;
          !socket_is_writable(client->fd) && world_now() < deadline;) {
         fiber_wait(deadline - world_now());
     }

@@ -43,6 +43,7 @@ struct client {
     bool needs_resp3;
     bool is_steady;     /* it never drops its connection by chance */
     bool may_be_closed; /* by its node, also without a fault */
+    uint64_t deadline;  /* at which it gives up connecting or reading, and closes; 0 = none */
     struct buf in, out;
     void (*on_push)(struct client *client, const struct reply *push);
     void *context;
@@ -59,7 +60,8 @@ void client_close(struct client *client);
 void client_queue(struct client *client, const char *format, ...) TORC_PRINTF(2, 3);
 /* Sends as much of what is queued as the socket takes now. */
 void client_send(struct client *client);
-/* Sends what is queued, and waits for the next reply. NULL: the connection is lost. */
+/* Sends what is queued, and waits for the next reply. NULL: the connection is lost, or the
+ * client has given up. */
 const struct reply *client_read(struct client *client);
 #define client_call(client, ...) (client_queue(client, __VA_ARGS__), client_read(client))
 /* Sends what is queued, and waits until `in` has more bytes. False: the connection has ended, and

@@ -7,7 +7,7 @@
 #include <ev.h>
 #include <stdlib.h>
 
-#define WATCHERS_MAX 256
+#define WATCHERS_MAX 8192 /* for the connections of a crowd */
 
 enum kind { KIND_PREPARE, KIND_IO, KIND_TIMER, KIND_ASYNC, KIND_IDLE, KIND_COUNT };
 

@@ -6,10 +6,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define FIRST_FD 1000 /* a real system call on one of these fails */
-#define SOCKETS_MAX 20000
+#define FIRST_FD 1000     /* a real system call on one of these fails */
+#define SOCKETS_MAX 35000 /* each has a port of its own */
 #define RETRANSMIT_MIN (20 * MS)
 #define RETRANSMIT_MAX (200 * MS)
+#define SYN_RETRANSMIT SECOND  /* after a listener's queue was full */
 #define KEEPALIVE (2 * SECOND) /* after which a client notices that a host has lost power */
 
 enum state { STATE_NEW, STATE_LISTENING, STATE_CONNECTING, STATE_CONNECTED };
@@ -30,6 +31,7 @@ struct socket {
     bool end_on_wire, end_arrived; /* the peer sends no more */
     int error;
     struct socket *next_accepted; /* from a listener on, those that wait for accept */
+    int backlog, queued;          /* of a listener */
 
     struct datagram *datagrams; /* UDP; the oldest first */
 };
@@ -216,6 +218,11 @@ static void arrive_at_listener(void *context, uint64_t tag)
         reset(caller, ECONNREFUSED);
         return;
     }
+    if (last->queued > last->backlog) {
+        world_after(SYN_RETRANSMIT, arrive_at_listener, caller, tag);
+        return;
+    }
+    last->queued++;
     wake(last);
     struct socket *accepted = new_socket(caller->peer_host);
     accepted->port = caller->peer_port;
@@ -409,7 +416,7 @@ REPLACE(int, bind, int fd, const struct sockaddr *address, socklen_t size)
 
 REPLACE(int, listen, int fd, int backlog)
 {
-    (void)backlog;
+    socket_at(fd)->backlog = backlog;
     socket_at(fd)->state = STATE_LISTENING;
     return 0;
 }
@@ -424,6 +431,7 @@ REPLACE(int, accept4, int fd, const struct sockaddr *address, const socklen_t *s
         return (int)refuse(EAGAIN);
     }
     listener->next_accepted = accepted->next_accepted;
+    listener->queued--;
     return accepted->fd;
 }
 

@@ -283,11 +283,17 @@ static void *direct(void *argument)
     } else {
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
         scenario.has_groups = chance(0.1);
+        if (scenario.vanishing > 0 && chance(0.7)) {
+            scenario.patience = draw(5 * MS, 250 * MS);
+            scenario.command_time = chance(0.5) ? draw(20, 500) : 0;
+        }
     }
     scenario.compresses_all = compression_is_forced(script == NULL);
     trace("%u nodes%s%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
           scenario.allocations_fail ? ", allocations fail" : "",
-          scenario.vanishing > 0 ? ", clients vanish" : "",
+          scenario.patience > 0    ? ", clients vanish and give up"
+          : scenario.vanishing > 0 ? ", clients vanish"
+                                   : "",
           scenario.compresses_all ? ", all values compressed" : "");
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
