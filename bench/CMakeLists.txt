@@ -24,10 +24,6 @@ target_link_libraries(placement-speed PRIVATE torc_ring)
 add_executable(echo-server echo_server.c)
 target_link_libraries(echo-server PRIVATE torc_os)
 
-# Clients of memcached's text protocol; `./dev bench memcached` runs them.
-add_executable(memcached-load memcached_load.c)
-target_link_libraries(memcached-load PRIVATE torc_base)
-
 # The index of vectors beside faiss and hnswlib; `./dev bench vectors` loads it.
 add_library(vector-calls MODULE vector_calls.c)
 target_link_libraries(vector-calls PRIVATE torc_index)

@@ -358,7 +358,9 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int revents)
         int result = take_replies(connection);
         if (result != TORC_OK) {
             break_down(connection, result == TORC_EREPLY ? connection->refusal
-                                                         : "the server does not speak RESP");
+                                   : context->is_memcached
+                                       ? "the server does not speak memcached's protocol"
+                                       : "the server does not speak RESP");
             return;
         }
         at += meal;
@@ -394,6 +396,7 @@ struct connection *connection_create(struct connection_context *context, void *o
         free(connection);
         return NULL;
     }
+    connection->reader.is_memcached = context->is_memcached;
     connection->context = context;
     connection->owner = owner;
     connection->address = *address;

@@ -59,6 +59,7 @@ struct connection_context {
     char *read_buffer;
     size_t read_size;
     size_t feed_size;    /* bytes given to the reply reader at a time */
+    bool is_memcached;   /* the protocol of the replies */
     unsigned timeout_ms; /* of the clients: no limit of a connection is shorter */
     uint64_t now_ns;     /* time of the event being handled */
 };

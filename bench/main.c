@@ -59,7 +59,8 @@ static int probe_seeds(struct run *run)
     char error[TOPOLOGY_ERROR_SIZE];
     for (size_t i = 0; i < run->options->seeds.count; i++) {
         struct address address = run->options->seeds.items[i];
-        if (topology_probe(&address, &run->credentials, error) != TORC_OK) {
+        if (topology_probe(&address, &run->credentials, !run->options->memcached, error) !=
+            TORC_OK) {
             complain(error);
             continue;
         }
@@ -262,6 +263,7 @@ static int prepare_workload(struct run *run)
         .values = run->values.count > 0 ? &run->values : NULL,
         .commands = options->commands,
         .command_count = options->command_count,
+        .is_memcached = options->memcached,
     };
     if (options->trace_path != NULL) {
         char error[TRACE_ERROR_SIZE];
@@ -296,6 +298,10 @@ static int prepare_servers(struct run *run)
         .seeds = run->options->servers, .user = login->user, .password = login->password};
     if (credentials_init(&run->credentials, &given, &login->security, error) != TORC_OK) {
         complain(error);
+        return EXIT_USAGE;
+    }
+    if (run->options->memcached && run->credentials.password != NULL) {
+        complain("--memcached: there is no login; leave out the password, or unset TORC_PASSWORD");
         return EXIT_USAGE;
     }
     if (run->credentials.password_doubt != NULL) {

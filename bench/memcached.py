@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 """The memcached port beside Debian's memcached: CPU, memory, and the loss of a server.
 
-Each server has one thread on core 0, and 32 clients have core 1. They speak
-the text protocol. Keys have 10 bytes and values 64, with flags and an expiry.
+Each server has one thread on core 0, and torc-bench has core 1: 32 clients that
+speak the text protocol. Keys have 10 bytes and values 64, with flags and an expiry.
 """
 
 import contextlib
 import functools
-import math
 import signal
 import socket
 import subprocess
@@ -21,10 +20,11 @@ import servers
 from report import Report
 from servers import Target, torc_cluster
 
-# The keys of one get, or 0 for a set; and the requests of a pipeline.
-LOADS = {"`get`, no pipeline": (1, 1), "`set`, no pipeline": (0, 1), "`get` of 10 keys, no pipeline": (10, 1),
-         "`get`, pipeline 16": (1, 16), "`set`, pipeline 16": (0, 16),
-         "`get` of 10 keys, pipeline 16": (10, 16)}
+REQUESTS = {"`get`": ["--ratio", "0:1"], "`set`": ["--ratio", "1:0"],
+            "`get` of 10 keys": servers.commands("get" + 10 * " __key__")}
+LOADS = {f"{request}, {label}": [*words, "--pipeline", str(pipeline)]
+         for label, pipeline in (("no pipeline", 1), ("pipeline 16", 16))
+         for request, words in REQUESTS.items()}
 MEMORY = "a value of 64 bytes, with flags and an expiry"
 REST_SECONDS = 8  # as for `./dev bench memory`
 LOSS_KEYS = 3000
@@ -47,16 +47,15 @@ def start_both(stack: contextlib.ExitStack) -> dict[str, Target]:
     port = torc_cluster.free_port_base(1)
     node = stack.enter_context(servers.start_torc("--memcached-port", port))
     torc_cluster.wait_until(lambda: b"cluster_state:ok" in node.command("CLUSTER", "INFO"))
-    return {version: theirs, "Torc": Target(node.processes, [(servers.LOOPBACK, port)])}
+    return {name: Target(server.processes, [(servers.LOOPBACK, at)], ["--memcached"], server.runner)
+            for name, server, at in ((version, theirs, theirs.port), ("Torc", node, port))}
 
 
-def cpu_us(target: Target, keys: int, load: tuple[int, int], seconds: float) -> float:
-    """For one request. With 0 seconds the load goes once through all keys."""
-    words = [*servers.pinned(servers.LOAD_CORE), torc_cluster.BUILD / "bench" / "memcached-load",
-             target.addresses[0][1], keys, *load, math.ceil(1000 * seconds)]
-    before = target.cpu_ns()
-    requests = int(subprocess.check_output(list(map(str, words))))
-    return (target.cpu_ns() - before) / 1e3 / max(1, requests)
+def cpu_us(target: Target, keys: int, load: servers.Words, seconds: float) -> float:
+    figures = target.bench(*load, "--keys", keys, "--seconds", seconds)
+    if figures["misses"] > 0:
+        raise servers.Failed("a key is missing")
+    return float(figures["cpu_us"])
 
 
 def measure_one_server(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
@@ -64,7 +63,7 @@ def measure_one_server(options: harness.Options, report: Report, stack: contextl
     time.sleep(0 if options.quick else 1)
     empty = {name: target.resident_bytes() for name, target in targets.items()}
     for target in targets.values():
-        cpu_us(target, options.keys, (0, 50), 0)
+        target.fill(options.keys)
     if report.wants(MEMORY):
         time.sleep(0 if options.quick else REST_SECONDS)
         report.table("resident bytes per key, one copy", targets)

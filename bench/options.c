@@ -17,6 +17,7 @@ enum option_code {
     OPTION_HELP = 'h',
     OPTION_QUIET = 'q',
     OPTION_MODE = 256,
+    OPTION_MEMCACHED,
     OPTION_CLIENTS,
     OPTION_THREADS,
     OPTION_PIPELINE,
@@ -57,6 +58,7 @@ const char *options_help(void)
            "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
            "      --mode any|direct    any: through the given servers, in turn (default);\n"
            "                           direct: each key to the owner of its slot\n"
+           "      --memcached          speak memcached's text protocol instead of RESP\n"
            "      --clients N          concurrent clients (32)\n"
            "      --threads N          threads of torc-bench (1)\n"
            "      --pipeline N         unanswered operations a client may have "
@@ -293,6 +295,7 @@ static int take_option(struct parse *parse, int code)
     switch (code) {
     case OPTION_SERVER: return take_servers(parse);
     case OPTION_MODE: return take_mode(parse);
+    case OPTION_MEMCACHED: options->memcached = true; return TORC_OK;
     case OPTION_CLIENTS:
         return take_unsigned(parse, "--clients", &options->clients, OPTIONS_CLIENTS_MAX);
     case OPTION_THREADS:
@@ -347,6 +350,10 @@ static int settle(const struct parse *parse)
     if (options->command_count > 0 && (trace || parse->ratio_said || options->mode != MODE_ANY)) {
         return FAIL(parse->error, "--command: not with --ratio, --trace or --mode direct");
     }
+    if (options->memcached &&
+        (trace || options->values_path != NULL || options->mode != MODE_ANY)) {
+        return FAIL(parse->error, "--memcached: not with --trace, --values or --mode direct");
+    }
     if (options->timeout_ms > 0 && (trace || (options->rate > 0.0 && options->pipeline > 1))) {
         return FAIL(parse->error, "--timeout: not with --trace, or with both --rate and "
                                   "--pipeline; several --command make a batch");
@@ -381,6 +388,7 @@ int options_parse(struct bench_options *options, int argc, char **argv,
     static const struct option table[] = {
         {"server", required_argument, NULL, OPTION_SERVER},
         {"mode", required_argument, NULL, OPTION_MODE},
+        {"memcached", no_argument, NULL, OPTION_MEMCACHED},
         {"clients", required_argument, NULL, OPTION_CLIENTS},
         {"threads", required_argument, NULL, OPTION_THREADS},
         {"pipeline", required_argument, NULL, OPTION_PIPELINE},

@@ -51,6 +51,7 @@ struct bench_options {
     const char *values_path;  /* NULL = one value of `size` bytes */
     const char *json_path;    /* NULL = none, "-" = standard output */
     const char *key_prefix;
+    bool memcached; /* its text protocol, in place of RESP */
     bool load;      /* write the whole key space before the run */
     bool only_load; /* and end there */
     bool quiet;

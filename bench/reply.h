@@ -1,14 +1,17 @@
 /*
  * Replies, parsed by hiredis's reader with object functions that allocate nothing: of each reply it
- * tells the kind, the size of a string, and the text of an error. One owner.
+ * tells the kind, the size of a string, and the text of an error. The replies of memcached's text
+ * protocol are parsed here. One owner.
  */
 #ifndef TORC_BENCH_REPLY_H
 #define TORC_BENCH_REPLY_H
 
 #include "base/attributes.h"
+#include "base/buf.h"
 #include "base/bytes.h"
 
 #include <hiredis/hiredis.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #define REPLY_ERROR_SIZE_MAX 127 /* of an error's text; the rest is cut off */
@@ -26,6 +29,8 @@ struct reply {
 };
 
 struct reply_reader {
+    bool is_memcached; /* the owner may set it after init; a reset keeps it */
+    struct buf text;   /* memcached: what has not been parsed */
     redisReader *reader;
     struct reply reply; /* the one being put together */
 };
@@ -39,7 +44,7 @@ int reply_reader_reset(struct reply_reader *reader) TORC_MUST_USE;
 /* Takes in bytes from the server. 0 or TORC_ENOMEM. */
 int reply_reader_feed(struct reply_reader *reader, struct bytes bytes) TORC_MUST_USE;
 /* The next whole reply, borrowed until the next call; NULL in *out when more bytes are needed.
- * 0, or TORC_EPROTOCOL when these are no RESP replies: the reader is of no use from there on. */
+ * 0, or TORC_EPROTOCOL when these are no replies: the reader is of no use from there on. */
 int reply_reader_next(struct reply_reader *reader, const struct reply **out) TORC_MUST_USE;
 
 #endif

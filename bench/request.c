@@ -87,7 +87,7 @@ static enum piece_kind next_piece(const char **word)
 }
 
 static int append_word(const struct request_format *format, struct request_template *template,
-                       const char *word, const char *end)
+                       const char *word, const char *end, bool is_last)
 {
     const size_t key_size = format->prefix_size + format->digits;
     const size_t sizes[] = {[PIECE_KEY] = key_size,
@@ -99,7 +99,11 @@ static int append_word(const struct request_format *format, struct request_templ
         size += sizes[next_piece(&at)];
     }
     struct buf *out = &template->bytes;
-    buf_append_format(out, "$%zu\r\n", size);
+    if (!format->is_memcached) {
+        buf_append_format(out, "$%zu\r\n", size);
+    } else if (is_last && strcmp(word, "__value__") == 0) {
+        buf_append_format(out, "%zu\r\n", size);
+    }
     while (word < end) {
         const enum piece_kind kind = next_piece(&word);
         if (kind == PIECE_TEXT) {
@@ -117,7 +121,7 @@ static int append_word(const struct request_format *format, struct request_templ
             buf_append(out, key, request_key(format, 0, key));
         }
     }
-    buf_append(out, "\r\n", 2);
+    buf_append_text(out, format->is_memcached && !is_last ? " " : "\r\n");
     return TORC_OK;
 }
 
@@ -161,9 +165,12 @@ static int append_command(const struct request_format *format, struct request_te
     }
     const struct bytes *words = (const struct bytes *)(const void *)buf_head(&found);
     const size_t count = buf_size(&found) / sizeof(*words);
-    buf_append_format(&template->bytes, "*%zu\r\n", count);
+    if (!format->is_memcached) {
+        buf_append_format(&template->bytes, "*%zu\r\n", count);
+    }
     for (size_t i = 0; i < count && result == TORC_OK; i++) {
-        result = append_word(format, template, words[i].data, words[i].data + words[i].size);
+        result = append_word(format, template, words[i].data, words[i].data + words[i].size,
+                             i + 1 == count);
     }
     buf_deinit(&found);
     free(line);
@@ -183,6 +190,7 @@ int request_format_init(struct request_format *format, const struct request_opti
     memcpy(format->prefix, options->prefix, prefix_size);
     format->prefix_size = prefix_size;
     format->digits = digits_of(options->key_count > 0 ? options->key_count - 1 : 0);
+    format->is_memcached = options->is_memcached;
     format->values = options->values;
     if (options->values != NULL) {
         format->value_size = values_at(options->values, 0).size;
@@ -191,10 +199,14 @@ int request_format_init(struct request_format *format, const struct request_opti
         format->value_size = options->value_size;
         append_value(&format->value_tail, options->value_size, options->value_seed);
     }
-    int result = format->value_tail.failed ? TORC_ENOMEM
-                                           : append_command(format, &format->get, "GET __key__");
+    /* Most clients of memcached store flags and an expiry. */
+    const char *get = format->is_memcached ? "get __key__" : "GET __key__";
+    const char *set =
+        format->is_memcached ? "set __key__ 16 100000 __value__" : "SET __key__ __value__";
+    int result =
+        format->value_tail.failed ? TORC_ENOMEM : append_command(format, &format->get, get);
     if (result == TORC_OK) {
-        result = append_command(format, &format->set, "SET __key__ __value__");
+        result = append_command(format, &format->set, set);
     }
     for (size_t i = 0; i < options->command_count && result == TORC_OK; i++) {
         result = append_command(format, &format->commands, options->commands[i]);

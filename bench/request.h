@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "bench/values.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -31,6 +32,7 @@ struct request_format {
     char prefix[REQUEST_PREFIX_SIZE_MAX + 1];
     size_t prefix_size;
     unsigned digits; /* of every index of the key space */
+    bool is_memcached;
     size_t value_size;
     struct buf value_tail;       /* "$64\r\n<value>\r\n": what follows the key in a SET */
     const struct values *values; /* that a SET takes instead; NULL = none */
@@ -50,6 +52,9 @@ struct request_options {
      * key that is drawn anew, __same__ for the one before it, and __value__ for the value. */
     const char *const *commands;
     size_t command_count;
+    /* Commands are lines of memcached's text protocol. A last word __value__ stands for the size
+     * and the data block. Not with `values` or keys of a trace. */
+    bool is_memcached;
 };
 
 /* 0, TORC_ENOMEM, TORC_ETOOBIG (the prefix, or more than REQUEST_KEYS_MAX keys), or TORC_EINVAL (a

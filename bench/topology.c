@@ -138,7 +138,7 @@ static bool denies_access(const redisReply *reply)
             strstr(reply->str, "TLS") != NULL);
 }
 
-int topology_probe(struct address *address, const struct credentials *credentials,
+int topology_probe(struct address *address, const struct credentials *credentials, bool pings,
                    char error[TOPOLOGY_ERROR_SIZE])
 {
     struct probe probe;
@@ -146,12 +146,12 @@ int topology_probe(struct address *address, const struct credentials *credential
     if (result != TORC_OK) {
         return result;
     }
-    const char *failure = ask(&probe, BYTES_LITERAL("*1\r\n$4\r\nPING\r\n"));
+    const char *failure = pings ? ask(&probe, BYTES_LITERAL("*1\r\n$4\r\nPING\r\n")) : NULL;
     if (failure != NULL) {
         result = TORC_EPROTOCOL;
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s takes connections but does not answer: %s",
                        probe.name, failure);
-    } else if (denies_access(probe.reply)) {
+    } else if (pings && denies_access(probe.reply)) {
         result = TORC_EREPLY;
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s denies access: %.400s", probe.name,
                        probe.reply->str);

@@ -12,11 +12,11 @@
 
 #define TOPOLOGY_ERROR_SIZE 768
 
-/* Connects, logs in and sends PING; any RESP answer will do that does not demand a password or TLS.
- * Without TLS the host is then replaced by the number that answered, so that later connections need
- * not resolve it. 0, or TORC_ECONNECT, TORC_EPROTOCOL or TORC_EREPLY with a sentence in `error`
- * that names the address. */
-int topology_probe(struct address *address, const struct credentials *credentials,
+/* Connects, logs in and, if `pings`, sends PING; any RESP answer will do that does not demand a
+ * password or TLS. Without TLS the host is then replaced by the number that answered, so that later
+ * connections need not resolve it. 0, or TORC_ECONNECT, TORC_EPROTOCOL or TORC_EREPLY with a
+ * sentence in `error` that names the address. */
+int topology_probe(struct address *address, const struct credentials *credentials, bool pings,
                    char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 
 /* Fills the map by CLUSTER SLOTS. 0, or TORC_ECONNECT, TORC_EREPLY, TORC_EPROTOCOL, TORC_ENOMEM,

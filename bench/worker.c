@@ -344,6 +344,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
         .stats = &worker->stats,
         .read_buffer = malloc(READ_SIZE),
         .read_size = READ_SIZE,
+        .is_memcached = options->memcached,
         .timeout_ms = options->timeout_ms,
         .feed_size = feed < FEED_SIZE_MIN ? FEED_SIZE_MIN : feed,
     };

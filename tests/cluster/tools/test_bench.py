@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from torc_cluster import BENCH, PATIENCE, ROOT, Raw, free_port_base, parse_info, wait_until
+from torc_cluster import BENCH, MEMCACHED_PORT, PATIENCE, ROOT, Raw, free_port_base, parse_info, wait_until
 
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
 
@@ -118,6 +118,19 @@ def test_a_wrong_command_is_refused(cluster, words):
     done = subprocess.run([BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--command", *words],
                           capture_output=True, text=True, timeout=10 * PATIENCE, check=False)
     assert done.returncode == 2 and "--command: " in done.stderr
+
+
+def test_the_protocol_of_memcached(new_cluster, tmp_path):
+    cluster = new_cluster(1, ["--memcached-port", MEMCACHED_PORT])
+    words = ["-s", f"127.0.0.1:{cluster[0].memcached_port}", "--memcached", "--keys", 10, "--requests", 200]
+    report, text = run_bench(cluster, tmp_path, *words, "--ratio", "0:1", "--no-load")
+    assert report["misses"] == 200, text
+    report, text = run_bench(cluster, tmp_path, *words, "--pipeline", 4)
+    assert report["operations"] == 200 and report["hit_ratio"] == 1, text
+    assert cluster[0].ask("STRLEN", "key:9") == 64 and cluster[0].ask("TTL", "key:9") > 0
+    report, text = run_bench(cluster, tmp_path, *words, "--command", "get __key__ __key__",
+                             "--command", "incr __same__ 1", code=1)
+    assert report["errors"] == {"CLIENT_ERROR": 200}, text
 
 
 def test_replay_of_a_trace_under_a_memory_limit_still_hits(new_cluster, tmp_path):

@@ -142,6 +142,7 @@ START_TEST(complaints_name_option_and_values)
     refuse("-s h:1 --rate 5:0,6", "--rate", "OPS:SECONDS,OPS");
     refuse("-s h:1 --rate 1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1:1,1",
            "--rate", "up to 16");
+    refuse("-s h:1 --memcached --mode direct", "--memcached", "--mode direct");
     refuse("-s h:1 --timeout 0", "--timeout", "from 1");
     refuse("-s h:1 --timeout 9 --trace f", "--timeout", "--trace");
     refuse("-s h:1 --timeout 9 --rate 1 --pipeline 2", "--timeout", "--pipeline");

@@ -131,6 +131,50 @@ START_TEST(reset_forgets_half_a_reply)
 }
 END_TEST
 
+START_TEST(memcached_is_read_in_any_pieces)
+{
+    static const char text[] =
+        "STORED\r\nEND\r\nVALUE a 16 5\r\nEND\r\n\r\nVALUE b 0 0 77\r\n\r\nEND\r\n"
+        "42\r\nSERVER_ERROR out of memory\r\n";
+    static const enum reply_kind kinds[] = {REPLY_VALUE, REPLY_NIL, REPLY_VALUE, REPLY_VALUE,
+                                            REPLY_ERROR};
+    for (size_t piece = 1; piece < sizeof(text); piece++) {
+        struct reply_reader reader;
+        size_t count = 0;
+        ck_assert_int_eq(reply_reader_init(&reader), TORC_OK);
+        reader.is_memcached = true;
+        for (size_t at = 0; at < strlen(text); at += piece) {
+            const struct bytes bytes = {text + at, strnlen(text + at, piece)};
+            ck_assert_int_eq(reply_reader_feed(&reader, bytes), TORC_OK);
+            for (const struct reply *reply; (reply = next(&reader)) != NULL; count++) {
+                ck_assert_uint_lt(count, 5);
+                ck_assert_int_eq(reply->kind, kinds[count]);
+            }
+        }
+        ck_assert_uint_eq(count, 5);
+        ck_assert_str_eq(reader.reply.error, "SERVER_ERROR out of memory");
+        reply_reader_deinit(&reader);
+    }
+}
+END_TEST
+
+START_TEST(what_memcached_would_not_say_is_refused)
+{
+    static const char *const texts[] = {"-ERR unknown\r\n", "\n", "END\n", "VALUE a 0\r\n",
+                                        "VALUE a 0 -1\r\n"};
+    struct reply_reader reader;
+    const struct reply *reply = NULL;
+    ck_assert_int_eq(reply_reader_init(&reader), TORC_OK);
+    reader.is_memcached = true;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        feed(&reader, texts[i]);
+        ck_assert_int_eq(reply_reader_next(&reader, &reply), TORC_EPROTOCOL);
+        ck_assert_int_eq(reply_reader_reset(&reader), TORC_OK);
+    }
+    reply_reader_deinit(&reader);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("reply");
@@ -141,6 +185,8 @@ int main(void)
     tcase_add_test(tcase, nested_error_is_no_error);
     tcase_add_test(tcase, other_protocols_are_refused);
     tcase_add_test(tcase, reset_forgets_half_a_reply);
+    tcase_add_test(tcase, memcached_is_read_in_any_pieces);
+    tcase_add_test(tcase, what_memcached_would_not_say_is_refused);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
