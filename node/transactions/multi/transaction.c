@@ -281,13 +281,6 @@ int transaction_watch(struct transaction *transaction, struct bytes key, struct 
     return result_of(transaction);
 }
 
-void transaction_unwatch(struct transaction *transaction)
-{
-    buf_reset(&transaction->watched, 0);
-    transaction->watched_count = 0;
-    transaction->missing_watches = 0;
-}
-
 static struct bytes bytes_of_span(const struct transaction *transaction, const struct span *span)
 {
     const char *data =

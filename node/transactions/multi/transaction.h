@@ -66,7 +66,6 @@ static inline bool transaction_has_postponed(const struct transaction *transacti
 /* EXEC succeeds only if the key still has that state: see key_state. 0 or TORC_ENOMEM. */
 int transaction_watch(struct transaction *transaction, struct bytes key,
                       struct bytes state) TORC_MUST_USE;
-void transaction_unwatch(struct transaction *transaction);
 bool transaction_has_keys(const struct transaction *transaction);
 /* The number of keys that the queued commands name, except for postponed commands. */
 size_t transaction_key_count(const struct transaction *transaction);

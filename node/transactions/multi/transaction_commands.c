@@ -624,9 +624,8 @@ void watch_command(struct call *call)
 
 void unwatch_command(struct call *call)
 {
-    if (call->session->transaction != NULL && !session_in_multi(call->session)) {
-        transaction_unwatch(call->session->transaction);
-        noted_keys_clear(&call->session->watched_keys);
+    if (!session_in_multi(call->session)) {
+        transaction_destroy(end_transaction(call->session));
     }
     reply_ok(call->reply);
 }

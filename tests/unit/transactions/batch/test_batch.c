@@ -25,8 +25,6 @@ static void watch(struct transaction *transaction, const char *key, uint64_t at)
 static struct bytes *make(size_t *argc, struct transaction **transaction)
 {
     *transaction = transaction_create();
-    watch(*transaction, "forgotten", 1);
-    transaction_unwatch(*transaction);
     watch(*transaction, "seen", 5);
     ck_assert_int_eq(
         transaction_queue(*transaction, &mset, WORDS(W("MSET"), W("a"), W("1"), W("b"), W("")), 5),
