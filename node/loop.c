@@ -5,7 +5,6 @@
 #include "node/compression/compression.h"
 #include "node/config/config_ports.h"
 #include "node/core/helpers.h"
-#include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/export/export.h"
 #include "node/groups/group_steps.h"
@@ -213,7 +212,9 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
         ev_break(loop, EVBREAK_ALL);
         return;
     }
+    stat_add(&worker->stats.wakes, 1);
     worker->acks_arrived = true;
+    connections_collect_moved(worker);
     retry_held(worker);
     ledger_resume(worker);
     if (!mailbox_is_empty(&worker->arrivals)) {
@@ -250,24 +251,6 @@ static void age_outcomes(struct worker *worker, uint64_t now_ms)
 }
 
 /* ---- before each sleep, and regularly ---- */
-
-static void poll_streams(struct worker *worker, uint64_t now_ms)
-{
-    struct peers *peers = worker->node->peers;
-    size_t count = atomic_load_explicit(&peers->count, memory_order_acquire);
-    for (size_t i = 0; i < count; i++) {
-        struct peer *peer = peers_at(peers, (uint16_t)i);
-        if (worker->senders[i] == NULL) {
-            if (atomic_load(&peer->streams[worker->index]) == NULL) {
-                continue;
-            }
-            worker->senders[i] = stream_sender_create(worker, peer);
-        }
-        if (worker->senders[i] != NULL) {
-            stream_sender_poll(worker->senders[i], now_ms);
-        }
-    }
-}
 
 /* True if no client waits for a deadline that only a tick would notice. */
 static bool may_rest(const struct worker *worker)
@@ -343,7 +326,7 @@ static bool has_work(struct worker *worker)
            checkpoint_has_work(worker) || !mailbox_is_empty(&worker->posted) ||
            !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
            !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
-           atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed);
+           !mailbox_is_empty(&worker->dirty_streams) || worker->senders_due != 0;
 }
 
 static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
@@ -459,14 +442,14 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         key_uses_send(worker);
     }
     pubsub_step(worker);
-    if (atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed) &&
-        atomic_exchange(&worker->streams_dirty, false)) {
-        poll_streams(worker, clock_monotonic_ms());
+    if (!mailbox_is_empty(&worker->dirty_streams)) {
+        stream_senders_send(worker);
     }
     if (worker->pushing != NULL) {
         replies_flush_pushes(worker);
     }
     transports_send(&worker->transports);
+    worker_wake_due(worker);
     if (disk_is_used(worker->node)) {
         disk_step(worker);
     }
@@ -520,6 +503,7 @@ static void drop_failed_ring(struct worker *worker)
 /* The work that worker 0 does for the whole node. */
 static void tick_for_node(struct worker *worker, uint64_t now_ms)
 {
+    balancer_tick(worker->node);
     room_request_tick(worker, now_ms);
     replica_room_tick(worker, now_ms);
     snapshot_tick(worker->node, now_ms);
@@ -571,7 +555,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     coordinators_tick(worker, now_ms);
     script_worker_tick(worker, now_ms);
     bus_connections_tick(worker, now_ms);
-    poll_streams(worker, now_ms);
+    stream_senders_tick(worker, now_ms);
     key_uses_send(worker);
     remote_reads_tick(worker, now_ms);
     remote_changes_tick(worker, now_ms);
@@ -698,6 +682,7 @@ void *worker_run(void *context)
     struct worker *worker = context;
     thread_set_name("torc-worker");
     thread_set_punctual();
+    balancer_enter(worker);
     void *signal_stack = signals_stack_create();
     ev_run(worker->loop, 0);
     expansions_deinit(expansions_of_thread());
@@ -707,6 +692,7 @@ void *worker_run(void *context)
 
 static void close_everything(struct worker *worker)
 {
+    connections_collect_moved(worker);
     while (worker->connections != NULL) {
         connection_close(worker->connections);
     }
@@ -718,9 +704,7 @@ static void close_everything(struct worker *worker)
     key_uses_destroy(worker);
     remote_changes_destroy(worker->tracking.remote_changes);
     worker->tracking.remote_changes = NULL;
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        stream_sender_destroy(worker->senders[i]);
-    }
+    stream_senders_destroy(worker);
     blocking_collect(worker); /* there is no client left to answer */
     async_replies_collect(worker);
     helpers_collect(worker);

@@ -112,6 +112,7 @@ enum feature {
     FEATURE_SIZED_READS,     /* torc.sizes: a large MGET is sized before its values are read */
     FEATURE_KEEP_OLDER_ONCE, /* the proposal of TORC.RECOVER KEEP-OLDER */
     FEATURE_READS_COME_BACK, /* key_terms say how long a read may wait at the peer */
+    FEATURE_WIDTH,           /* a trunk asks for more workers, and carries the streams of several */
 
     FEATURE_COUNT
 };
@@ -207,6 +208,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_SIZED_READS] = 4,
     [FEATURE_KEEP_OLDER_ONCE] = 4,
     [FEATURE_READS_COME_BACK] = 4,
+    [FEATURE_WIDTH] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

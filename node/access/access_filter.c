@@ -179,5 +179,9 @@ static bool forbids(const struct session *session, const struct command *command
     return user != NULL && permit_lacks_command(user, command);
 }
 
-const struct session_filter access_filter = {
-    .began = login_begin, .before = before, .forbids = forbids, .review = review, .ended = ended};
+const struct session_filter access_filter = {.began = login_begin,
+                                             .moved = login_move,
+                                             .before = before,
+                                             .forbids = forbids,
+                                             .review = review,
+                                             .ended = ended};

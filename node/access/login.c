@@ -3,6 +3,7 @@
 #include "node/access/access.h"
 #include "node/core/worker.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 static void on_deadline(struct ev_loop *loop, ev_timer *timer, int events)
@@ -142,6 +143,14 @@ void login_begin(struct worker *worker, struct session *session)
     ev_timer_init(&login->deadline, on_deadline, 0, 0);
     login->deadline.data = login;
     login_refresh(login);
+}
+
+void login_move(struct worker *worker, struct session *session)
+{
+    struct login *login = session->login;
+    assert(!ev_is_active(&login->deadline));
+    assert(login->attempt == NULL);
+    login->worker = worker;
 }
 
 void login_end(struct session *session)

@@ -44,6 +44,8 @@ struct login {
 
 /* Sets session->login, or ends the session if there is no memory. */
 void login_begin(struct worker *worker, struct session *session);
+/* The session, which has logged in, belongs to this worker from now on. */
+void login_move(struct worker *worker, struct session *session);
 void login_end(struct session *session);
 /* Brings the login up to date with the node's policy. Cheap if nothing has changed. */
 void login_refresh(struct login *login);

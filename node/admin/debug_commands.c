@@ -2,11 +2,12 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/compression/compression.h"
-#include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/os/signals.h"
 #include "node/resp/escape.h"
 #include "node/store/rdb/rdb_record.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -53,6 +54,51 @@ void debug_compress_all_command(struct call *call)
     int64_t enabled = 0;
     if (call_argument_int64(call, 2, &enabled)) {
         compression_force(worker_node(call->worker), enabled != 0);
+        reply_ok(call->reply);
+    }
+}
+
+static void describe_workers(struct node *node, struct buf *out)
+{
+    unsigned clients[WORKERS_MAX] = {0};
+    pthread_mutex_lock(&node->sessions.lock);
+    for (const struct session *at = node->sessions.first; at != NULL; at = at->next) {
+        clients[at->worker_index]++;
+    }
+    pthread_mutex_unlock(&node->sessions.lock);
+    const struct width used = balancer_width(node);
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const struct worker_stats *stats = &node->workers[i]->stats;
+        buf_append_format(out,
+                          "worker=%u in-use=%d sender=%d load-percent=%.1f clients=%u "
+                          "clients-moved=%" PRIu64 " streams-moved=%" PRIu64 " wakes=%" PRIu64 "\n",
+                          i, i < used.workers, i < used.senders,
+                          100.0 * atomic_load(&node->balancer.loads[i]) / BALANCE_CORE, clients[i],
+                          stat_read(&stats->clients_moved), stat_read(&stats->streams_moved),
+                          stat_read(&stats->wakes));
+    }
+}
+
+/* DEBUG WORKERS [count [senders]]. With 0, or without `senders`, the node chooses by its load. */
+void debug_workers_command(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    int64_t count = 0, senders = 0;
+    if (call->argc == 2) {
+        struct buf lines = {0};
+        describe_workers(node, &lines);
+        call_reply_text(call, &lines);
+    } else if (call->argc > 4) {
+        call_reply_syntax_error(call);
+    } else if (!call_argument_int64(call, 2, &count) ||
+               (call->argc == 4 && !call_argument_int64(call, 3, &senders))) {
+        return;
+    } else if (senders < 0 || senders > count || count > node->worker_count) {
+        reply_error(call->reply, "ERR the count must be from 0 to the node's --threads, and the "
+                                 "senders from 0 to the count");
+    } else {
+        atomic_store(&node->balancer.fixed_workers, (unsigned)count);
+        atomic_store(&node->balancer.fixed_senders, (unsigned)senders);
         reply_ok(call->reply);
     }
 }

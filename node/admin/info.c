@@ -508,6 +508,7 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       "announce_bus_port:%u\r\n"
                       "zone:%s\r\n"
                       "threads:%u\r\n"
+                      "threads_in_use:%u\r\n"
                       "acks:%s\r\n"
                       "lease_ms:%u\r\n"
                       "lease_ms_left:%llu\r\n"
@@ -515,8 +516,9 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       config->port, config->direct_port, config->http_port, config->bus_port,
                       config->replica_port, config->tls_replica_port, config->announce_port,
                       config->announce_direct_port, config->announce_bus_port, config->zone,
-                      node->worker_count, config->acks == ACKS_PRIMARY ? "primary" : "in-sync",
-                      config->lease_ms, (unsigned long long)lease_left_ms(node),
+                      node->worker_count, balancer_width(node).workers,
+                      config->acks == ACKS_PRIMARY ? "primary" : "in-sync", config->lease_ms,
+                      (unsigned long long)lease_left_ms(node),
                       (unsigned long long)atomic_load(&node->control->watchdog.times_stuck));
     buf_append_format(
         out,

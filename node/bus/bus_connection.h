@@ -55,6 +55,7 @@ struct bus_connection {
     uint64_t acked;              /* stream: everything before it was also acknowledged */
     struct unsynced unsynced[4]; /* stream: between `acked` and `position`, the oldest first */
     unsigned unsynced_count;
+    int64_t uncounted; /* stream: what this batch has yet to add to ledger.copied */
     /* Monotonic clock. Stream: when it was last acknowledged. Requests: when the peer was last
      * sent FRAME_WORKING. */
     uint64_t reported_ms;

@@ -14,7 +14,14 @@
 /* Queued bytes of one channel: limits how long a refill delays others. */
 #define OUT_MAX (128u * 1024)
 
-enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4, KIND_COUNT = 5 };
+enum trunk_kind {
+    KIND_DATA = 1,
+    KIND_OPEN = 2,
+    KIND_CREDIT = 3,
+    KIND_CLOSE = 4,
+    KIND_COUNT = 5,
+    KIND_WIDTH = 6
+};
 
 struct channel {
     struct transport_codec codec; /* first, so that a codec can be cast to its channel */
@@ -42,6 +49,19 @@ static void put_count(struct trunk *trunk)
     if (TORC_UNLIKELY(count != trunk->count_sent)) {
         put_header(trunk, (uint32_t)count, KIND_COUNT, (size_t)(count >> 32));
         trunk->count_sent = count;
+    }
+}
+
+/* Asks the peer for the workers and senders that this node needs, once in each of its rounds. */
+static void put_width(struct trunk *trunk)
+{
+    const uint32_t told = trunk->widths == NULL
+                              ? 0
+                              : atomic_load_explicit(&trunk->widths->told, memory_order_relaxed);
+    if (TORC_UNLIKELY(told != trunk->width_sent) && told != 0) {
+        put_header(trunk, (uint8_t)(told >> TOLD_WORKERS_SHIFT), KIND_WIDTH,
+                   (uint8_t)(told >> TOLD_SENDERS_SHIFT));
+        trunk->width_sent = told;
     }
 }
 
@@ -94,6 +114,7 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
         return -EAGAIN;
     }
     put_count(trunk);
+    put_width(trunk);
     put_header(trunk, channel->id, KIND_DATA, size);
     buf_append(&trunk->out, plain.data, size);
     channel->credit -= size;
@@ -180,6 +201,15 @@ static bool accept_channel(struct trunk *trunk, uint32_t id)
     return true;
 }
 
+static bool take_width(const struct trunk *trunk, struct width asked)
+{
+    const bool valid = asked.workers > 0 && asked.senders > 0;
+    if (valid && trunk->widths != NULL) {
+        width_exchange_hear(trunk->widths, asked);
+    }
+    return valid;
+}
+
 /* Frames for a channel that this side has closed meanwhile are dropped. */
 static bool take_header(struct trunk *trunk)
 {
@@ -211,6 +241,7 @@ static bool take_header(struct trunk *trunk)
             cuts_hear(trunk->cuts, (uint64_t)size << 32 | (id ^ OPENED_BY_PEER));
         }
         return true;
+    case KIND_WIDTH: return take_width(trunk, (struct width){id ^ OPENED_BY_PEER, (unsigned)size});
     default: return false;
     }
 }

@@ -16,6 +16,7 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "node/core/balancer.h"
 #include "node/os/transport.h"
 #include "replication/cut.h"
 
@@ -24,25 +25,27 @@
 #include <stdint.h>
 
 #define TRUNK_HEADER_SIZE 8
-#define TRUNK_WINDOW (512u * 1024) /* bytes of a channel that its receiver has not read */
-#define TRUNK_CHANNELS_MAX 64      /* that the peer has open at once */
+#define TRUNK_WINDOW (512u * 1024)           /* bytes of a channel that its receiver has not read */
+#define TRUNK_CHANNELS_MAX (2 * WORKERS_MAX) /* that the peer has open at once */
 
 struct channel;
 
-/* A trunk without channels is zeroed, except for its first four fields. */
+/* A trunk without channels is zeroed, except for its first five fields. */
 struct trunk {
     /* The peer has opened a channel. The callee takes the codec over, for transport_open_channel.
      */
     void (*accept)(void *context, struct transport_codec *codec);
     void *context;
-    struct transport *wire; /* is asked to send when `out` grows */
-    struct cuts *cuts;      /* the node's: its counter travels with all data. NULL = none */
-    struct buf out;         /* for the connection; call trunk_sent */
+    struct transport *wire;        /* is asked to send when `out` grows */
+    struct cuts *cuts;             /* the node's: its counter travels with all data. NULL = none */
+    struct width_exchange *widths; /* the node's; likewise */
+    struct buf out;                /* for the connection; call trunk_sent */
     /* private to the trunk */
     struct channel *channels;
     size_t accepted_count;
     uint32_t last_id;
     uint64_t count_sent;            /* the counter of `cuts`, as last sent */
+    uint32_t width_sent;            /* widths->told, likewise */
     char header[TRUNK_HEADER_SIZE]; /* of the next frame, as far as it has come */
     size_t header_size;
     uint32_t data_id; /* the channel whose data is arriving */

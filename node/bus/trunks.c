@@ -150,7 +150,8 @@ static struct trunk_connection *create(struct trunks *trunks, struct peer *peer)
         connection->trunk = (struct trunk){.accept = trunks->accept,
                                            .context = trunks->context,
                                            .wire = &connection->transport,
-                                           .cuts = &trunks->node->cuts};
+                                           .cuts = &trunks->node->cuts,
+                                           .widths = &trunks->node->balancer.exchange};
         LIST_APPEND(trunks->first, connection, next, previous);
     }
     return connection;

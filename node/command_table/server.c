@@ -88,6 +88,9 @@ static const struct command debug_subcommands[] = {
      "O(1)", .syntax = "enabled:int", .level = 2, .merge = &merge_ok},
     {"debug|sleep", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, debug_sleep_command,
      "Stops a worker for a time.", "1.0.0", "O(1)", .syntax = "seconds:double"},
+    {"debug|workers", -2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, debug_workers_command,
+     "Shows the load of each worker, or sets how many are in use.", "1.0.0",
+     "O(N) where N is the number of clients.", .syntax = "[count:int [senders:int]]", .level = 4},
     {0},
 };
 

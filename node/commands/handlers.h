@@ -362,6 +362,7 @@
     X(debug_requests)                                                                              \
     X(debug_set_active_expire)                                                                     \
     X(debug_sleep)                                                                                 \
+    X(debug_workers)                                                                               \
     X(discard)                                                                                     \
     X(echo)                                                                                        \
     X(eval)                                                                                        \

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/commands/command.h"
 #include "node/config/config.h"
+#include "node/core/balancer.h"
 #include "node/core/disk.h"
 #include "node/core/event_queue.h"
 #include "node/core/helpers.h"
@@ -169,6 +170,7 @@ struct node {
     struct cluster_text *cluster_text;      /* see control/commands/cluster_text.h */
     struct totals_base totals_base;
     struct disk disk;
+    struct balancer balancer;
 
     /* worker 0 */
     struct memory_watch memory_watch;

@@ -14,6 +14,7 @@ struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint
     if (stream != NULL) {
         stream->peer = peer;
         stream->shard = shard;
+        stream->sender_index = shard;
         stream->generation = generation;
         stream->owned = owned;
         stream_init(&stream->stream);
@@ -50,7 +51,7 @@ void replica_stream_close(struct replica_stream *stream)
     replica_stream_note_skipped(stream); /* before `closed`, which replies check first */
     atomic_store_explicit(&stream->closed, true, memory_order_release);
     /* Keep the struct, because replies may still point to it, but free its backlog. */
-    if (!stream->sending) { /* otherwise its worker ends the stream */
+    if (!stream->sending) { /* otherwise its sender ends the stream */
         stream_end(&stream->stream);
     }
     spin_unlock(&stream->lock);
@@ -139,7 +140,8 @@ enum ack_state ack_set_state(const struct ack_set *set, uint64_t worker_bit)
     for (size_t i = 0; i < set->count; i++) {
         const struct ack_range *range = &ranges_of(set)[i];
         enum ack_state one = range_state(range);
-        if (one == ACKS_PENDING && worker_bit != 0) {
+        /* One stream is enough to wake the worker: it then waits for the next that is pending. */
+        if (one == ACKS_PENDING && state == ACKS_DONE && worker_bit != 0) {
             /* Set the bit, then check again: an acknowledgement between the two would wake
              * nobody. */
             atomic_fetch_or(&range->stream->waiting, worker_bit);
@@ -178,6 +180,10 @@ int replica_stream_append(struct replica_stream *stream, const struct op *op, ui
         return TORC_OK;
     }
     int result = stream_append(&stream->stream, op, position);
+    if (TORC_UNLIKELY(op->kind == OP_PART) && result == TORC_OK) {
+        stream->unfinished_count += (op->flags & OP_FLAG_FIRST) != 0;
+        stream->unfinished_count -= (op->flags & OP_FLAG_LAST) != 0;
+    }
     uint64_t backlog = stream->stream.appended - stream->stream.acked;
     spin_unlock(&stream->lock);
     atomic_store_explicit(&stream->backlog_size, backlog, memory_order_relaxed);

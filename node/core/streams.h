@@ -1,7 +1,8 @@
 /*
- * This node's replication streams, with their locks. There is one stream from each worker to each
- * peer. Stream k carries the slots with slot % workers == k, and worker k sends it, so that no
- * other thread takes part in sending. Any worker may append to it under the slot's lock.
+ * This node's replication streams, with their locks. There are as many streams to each peer as
+ * workers. Stream k carries the slots with slot % workers == k, and worker k refills them. Any
+ * worker may append to it under the slot's lock. One worker at a time sends it: see
+ * replicas/stream_sender.h.
  *
  * A stream's *backlog* is what its replica has not acknowledged yet. It is in ACCOUNT_BACKLOG, so
  * it costs no key. While the backlogs take more than half of what the ledger allows, each stream
@@ -14,6 +15,7 @@
 
 #include "base/attributes.h"
 #include "base/limits.h"
+#include "node/os/mailbox.h"
 #include "node/os/spinlock.h"
 #include "replication/replication_stream.h"
 
@@ -28,6 +30,7 @@
 #endif
 
 struct node;
+struct stream_sender;
 
 /* The slots that this node owns by the newest view. The control thread writes them, before it
  * closes the streams that the view ends. */
@@ -36,15 +39,21 @@ struct owned_slots {
 };
 
 struct replica_stream {
+    struct mail mail; /* while `dirty`; first, so that a mail can be cast to its stream */
+
     /* constant after creation */
     uint16_t peer;                   /* index in peers */
-    unsigned shard;                  /* worker that sends it */
+    unsigned shard;                  /* its slots, and the worker that refills them */
     uint64_t generation;             /* distinguishes it from earlier streams to the same peer */
     const struct owned_slots *owned; /* by the newest view; borrowed */
 
     struct spinlock lock;
     struct stream stream; /* lock */
-    bool sending; /* lock; its worker reads from the backlog, which must not be freed meanwhile */
+    bool sending; /* lock; its sender reads from the backlog, which must not be freed meanwhile */
+    unsigned unfinished_count; /* lock; large operations of which only some parts are appended */
+
+    _Atomic unsigned sender_index; /* the worker that sends it; only that one changes it */
+    struct stream_sender *sender;  /* that worker; NULL until needed */
 
     /* any thread */
     _Atomic uint64_t acked;        /* copy of stream.acked, to be read without the lock */
@@ -58,7 +67,7 @@ struct replica_stream {
      * that this node no longer owns fail. */
     _Atomic bool closed;
     _Atomic bool closing; /* about to be closed: slots must not start to use it again */
-    _Atomic bool dirty;   /* it has new data, which its worker has not seen yet */
+    _Atomic bool dirty;   /* it has new data, which its sender has not seen yet */
     /* It has data that is not urgent: it is sent with the next data, when a reply waits for it,
      * or at the next tick. */
     _Atomic bool lazy;

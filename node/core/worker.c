@@ -17,16 +17,30 @@ void worker_wake(struct worker *worker)
 void worker_note_stream(const struct worker *caller, struct node *node,
                         struct replica_stream *stream)
 {
+    const unsigned index = atomic_load(&stream->sender_index);
     /* The sender clears `dirty` before it takes the stream's lock. So if `dirty` is still set here,
      * the sender will see what was just appended. */
-    if (!atomic_load_explicit(&stream->dirty, memory_order_relaxed) &&
-        !atomic_exchange(&stream->dirty, true)) {
-        struct worker *sender = node->workers[stream->shard];
-        atomic_store(&sender->streams_dirty, true);
-        if (sender != caller) {
-            worker_wake(sender);
+    const bool posts = !atomic_load_explicit(&stream->dirty, memory_order_relaxed) &&
+                       !atomic_exchange(&stream->dirty, true);
+    if (posts) {
+        mailbox_post(&node->workers[index]->dirty_streams, &stream->mail);
+    }
+    if (caller != NULL && !caller->is_helper) {
+        node->workers[caller->index]->senders_due |= node->workers[index]->bit & ~caller->bit;
+    } else if (posts) {
+        worker_wake(node->workers[index]);
+    }
+}
+
+void worker_wake_due(struct worker *worker)
+{
+    for (uint64_t due = worker->senders_due | worker->waiters_due; due != 0; due &= due - 1) {
+        struct worker *other = worker->node->workers[__builtin_ctzll(due)];
+        if ((worker->waiters_due & other->bit) != 0 || !mailbox_is_empty(&other->dirty_streams)) {
+            worker_wake(other);
         }
     }
+    worker->senders_due = worker->waiters_due = 0;
 }
 
 void workers_look_again(struct node *node)

@@ -192,7 +192,6 @@ struct worker {
     ev_async wake; /* only through worker_wake */
     _Atomic bool woken;
     _Atomic bool look_at_clients; /* there are clients to kill, or a pause has ended */
-    _Atomic bool streams_dirty;   /* a stream that this worker sends has something new */
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
@@ -206,6 +205,9 @@ struct worker {
     struct mailbox async_replies;   /* given by other threads: see async_reply.h */
     struct mailbox arrivals;        /* from handshakers: see accepted_socket.h */
     struct mailbox invalidations;   /* for its clients */
+    struct mailbox dirty_streams;   /* that it sends, and that have something new */
+    struct mailbox moved_clients;   /* from other workers: see client_move.h */
+    struct worker_moves moves;
 
     /* this worker */
     struct activity activity; /* other threads read a part: see activity.h */
@@ -272,10 +274,11 @@ struct worker {
     struct connection *room_holders; /* clients with memory for a request: see large_request.h */
     struct bus_connection *bus_connections;
     uint64_t last_bus_number;
-    unsigned bus_held;                        /* streams that wait for a view */
-    struct links *links;                      /* to the peers */
-    struct stream_sender *senders[NODES_MAX]; /* by peer; NULL until needed */
-    bool acks_arrived;                        /* look at waits.unacknowledged before sleeping */
+    unsigned bus_held;                 /* streams that wait for a view */
+    struct links *links;               /* to the peers */
+    struct stream_sender *senders;     /* of the streams that it sends */
+    bool acks_arrived;                 /* look at waits.unacknowledged before sleeping */
+    uint64_t senders_due, waiters_due; /* bits of the workers for worker_wake_due */
     struct wait_lists waits;
     size_t lazy_count;  /* unacknowledged requests whose answers are `lazy` */
     struct names names; /* request IDs of the writes that it forwards */
@@ -321,9 +324,13 @@ struct worker {
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */
 void worker_wake(struct worker *worker);
-/* Tells the stream's worker that there is data to send. `caller`: the calling worker; or NULL. */
+/* Tells the stream's sender that there is data to send. `caller`: the calling worker; or NULL. */
 void worker_note_stream(const struct worker *caller, struct node *node,
                         struct replica_stream *stream);
+/* This worker, at the end of a round. Wakes the senders of the streams that it has appended to, and
+ * the workers whose acknowledgements it has received. Woken earlier, they would each take only the
+ * first of a batch, and sleep again. */
+void worker_wake_due(struct worker *worker);
 /* Any thread. Makes all workers retry their held requests, for example because a view has come or a
  * slot is free again. */
 void workers_look_again(struct node *node);

@@ -351,3 +351,8 @@ struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic ui
     translator_count(self, MEMCACHED_TOTAL_CONNECTIONS, 1);
     return &self->codec;
 }
+
+void memcached_codec_set_counters(struct transport_codec *codec, _Atomic uint64_t *counters)
+{
+    ((struct translator *)codec)->counters = counters;
+}

@@ -91,3 +91,19 @@ uint64_t thread_cpu_ns(void)
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
     return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
 }
+
+int thread_cpu_clock(void)
+{
+    clockid_t clock;
+    return pthread_getcpuclockid(pthread_self(), &clock) == 0 ? clock : 0;
+}
+
+bool thread_read_cpu_clock(int clock, uint64_t *ns)
+{
+    struct timespec used;
+    if (clock_gettime(clock, &used) != 0) {
+        return false;
+    }
+    *ns = (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
+    return true;
+}

@@ -4,6 +4,7 @@
 
 #include "base/attributes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,5 +26,9 @@ void thread_set_punctual(void);
 
 /* The CPU time that the calling thread has used. It takes a system call. */
 uint64_t thread_cpu_ns(void);
+/* The clock by which other threads read the CPU time of the calling one; 0 = none. */
+int thread_cpu_clock(void);
+/* False, and *ns is unchanged, if the thread has ended. It takes a system call. */
+bool thread_read_cpu_clock(int clock, uint64_t *ns) TORC_MUST_USE;
 
 #endif

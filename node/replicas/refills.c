@@ -25,7 +25,7 @@
 #define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define REST_FACTOR 45
 #define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
-/* For so long after a command, the worker counts as having clients. */
+/* For so long after a command, the node counts as having clients. */
 #define CLIENTS_ACTIVE_US 50000
 #define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
@@ -104,8 +104,11 @@ static void count_allowance(struct worker *worker, uint64_t now_us)
 static bool has_clients(struct worker *worker, uint64_t now_us)
 {
     struct refills *refills = worker->refills;
-    uint64_t commands =
-        stat_read(&worker->stats.commands) + stat_read(&worker->stats.commands_from_peers);
+    uint64_t commands = 0;
+    for (unsigned i = 0; i < worker->node->worker_count; i++) { /* few may have all clients */
+        const struct worker_stats *stats = &worker->node->workers[i]->stats;
+        commands += stat_read(&stats->commands) + stat_read(&stats->commands_from_peers);
+    }
     if (commands != refills->commands_seen) {
         refills->commands_seen = commands;
         refills->asked_until_us = now_us + CLIENTS_ACTIVE_US;

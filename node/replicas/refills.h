@@ -56,7 +56,7 @@ struct refills {
     uint64_t look_at_us;     /* when to look at the waiting slots next */
     uint64_t rest_until_us;  /* while there are clients, no refill begins before this time */
     uint64_t sent_us;        /* when something was last sent */
-    uint64_t asked_until_us; /* until then the worker counts as having clients */
+    uint64_t asked_until_us; /* until then the node counts as having clients */
     uint64_t commands_seen;
     /* A slot whose refill waits for a transaction: see slot_turns.h; NULL = none. */
     struct slot *awaited;

@@ -15,10 +15,12 @@
 #include "node/store/keys/databases.h"
 #include "replication/op.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define MOVED_BYTES_MIN (64u * 1024) /* smaller operations are copied */
-#define SIGN_OF_LIFE_MS 20           /* less than the shortest lease */
+#define UNCOUNTED_BYTES_MAX (16 * 1024)
+#define SIGN_OF_LIFE_MS 20 /* less than the shortest lease */
 
 /* Where an operation lies: in the connection's input, or, if it came in parts, in a buffer. */
 struct encoded {
@@ -52,6 +54,16 @@ static int64_t copied_size(const struct slot *slot, const struct op *op)
 {
     return (int64_t)(databases_memory(slot_keys(slot)) +
                      (op->kind == OP_EFFECT ? 0 : databases_memory(slot->incoming)));
+}
+
+/* Once a batch, since all workers share the counter. */
+static void count_copied(struct bus_connection *bus)
+{
+    if (bus->uncounted != 0) {
+        atomic_fetch_add_explicit(&bus->worker->node->ledger.copied, bus->uncounted,
+                                  memory_order_relaxed);
+        bus->uncounted = 0;
+    }
 }
 
 static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
@@ -88,7 +100,10 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
         node_note_transaction(worker->node, slot);
         slot_unlock(slot);
     }
-    atomic_fetch_add_explicit(&worker->node->ledger.copied, after - before, memory_order_relaxed);
+    bus->uncounted += after - before;
+    if (TORC_UNLIKELY(llabs(bus->uncounted) >= UNCOUNTED_BYTES_MAX)) {
+        count_copied(bus);
+    }
     return verdict;
 }
 
@@ -291,6 +306,7 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     do {
         buf_consume(&bus->in, apply_all(bus, &skipped, broken));
     } while (bus->input_taken);
+    count_copied(bus);
     if (disk_is_awaited(&bus->worker->node->disk)) {
         atomic_store(&bus->peer->disk_positions[bus->shard],
                      disk_position(&bus->worker->node->disk));

@@ -1,6 +1,7 @@
 #include "node/replicas/stream_sender.h"
 
 #include "base/error.h"
+#include "base/linked_list.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/links.h"
 #include "node/core/peers.h"
@@ -10,18 +11,22 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/refills.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define RECONNECT_DELAY_MS 50
 #define READ_SIZE (16u * 1024)
 #define PATIENCE_MS 50 /* longest delay of lazy operations; under half of the shortest timeout */
 
+#define NOT_MOVING UINT64_MAX
+
 enum sender_state { SENDER_IDLE, SENDER_GREETING, SENDER_OPEN };
 
 struct stream_sender {
     struct worker *worker;
     struct peer *peer;
-    struct replica_stream *stream; /* the stream that the connection is for */
+    struct replica_stream *stream;
+    struct stream_sender *next, *previous; /* of the worker */
     enum sender_state state;
     bool replica_is_full; /* counted in the ledger's full_count */
     bool is_bare;         /* see trunks_connect */
@@ -32,18 +37,35 @@ struct stream_sender {
     uint64_t opened_ms;
     uint64_t sent_ms; /* when everything was sent last */
     uint64_t counted; /* bytes in ACCOUNT_BACKLOG */
+    uint64_t move_at; /* the position from which another worker is to send; or NOT_MOVING */
 };
 
 static const struct transport_owner sender_owner;
 
-struct stream_sender *stream_sender_create(struct worker *worker, struct peer *peer)
+/* The sender of a stream that this worker sends. NULL without memory: the stream then goes back to
+ * its own worker, which tries again at each tick. */
+static struct stream_sender *sender_of(struct worker *worker, struct replica_stream *stream)
 {
-    struct stream_sender *sender = calloc(1, sizeof(*sender));
-    if (sender != NULL) {
-        sender->worker = worker;
-        sender->peer = peer;
+    if (TORC_LIKELY(stream->sender != NULL)) {
+        return stream->sender;
     }
+    struct stream_sender *sender = calloc(1, sizeof(*sender));
+    if (sender == NULL) {
+        atomic_store(&stream->sender_index, stream->shard);
+        return NULL;
+    }
+    sender->worker = worker;
+    sender->peer = peers_at(worker->node->peers, stream->peer);
+    sender->stream = stream;
+    sender->move_at = NOT_MOVING;
+    stream->sender = sender;
+    LIST_APPEND(worker->senders, sender, next, previous);
     return sender;
+}
+
+static bool is_replaced(const struct stream_sender *sender)
+{
+    return atomic_load(&sender->peer->streams[sender->stream->shard]) != sender->stream;
 }
 
 static void note_full(struct stream_sender *sender, bool is_full)
@@ -59,8 +81,7 @@ static void note_full(struct stream_sender *sender, bool is_full)
 static void count_backlog(struct stream_sender *sender)
 {
     const uint64_t step = STREAM_BACKLOG_SIZE_SHORT / 16;
-    const uint64_t size =
-        sender->stream == NULL ? 0 : atomic_load(&sender->stream->backlog_size) / step * step;
+    const uint64_t size = atomic_load(&sender->stream->backlog_size) / step * step;
     if (size != sender->counted) {
         ledger_enter(sender->worker->node, ACCOUNT_BACKLOG, (int64_t)(size - sender->counted));
         sender->counted = size;
@@ -73,19 +94,23 @@ static void sender_close(struct stream_sender *sender)
     transport_close(&sender->transport);
     trunks_note_closed(sender->worker->node, &sender->is_bare);
     sender->state = SENDER_IDLE;
+    sender->move_at = NOT_MOVING;
     sender->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&sender->in, 0);
     buf_reset(&sender->out, 0);
 }
 
-void stream_sender_destroy(struct stream_sender *sender)
+static void sender_destroy(struct stream_sender *sender)
 {
-    if (sender != NULL) {
-        sender_close(sender);
-        buf_deinit(&sender->in);
-        buf_deinit(&sender->out);
-        free(sender);
+    sender_close(sender);
+    if (sender->counted > 0) {
+        ledger_enter(sender->worker->node, ACCOUNT_BACKLOG, -(int64_t)sender->counted);
     }
+    sender->stream->sender = NULL;
+    LIST_REMOVE(sender->worker->senders, sender, next, previous);
+    buf_deinit(&sender->in);
+    buf_deinit(&sender->out);
+    free(sender);
 }
 
 static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
@@ -102,7 +127,7 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
     }
     struct hello hello = {.version = BUS_PROTOCOL_VERSION,
                           .purpose = BUS_STREAM,
-                          .shard = (uint16_t)sender->worker->index,
+                          .shard = (uint16_t)sender->stream->shard,
                           .generation = sender->stream->generation,
                           .cluster_id = view->cluster_id,
                           .node_id = node->id,
@@ -124,6 +149,8 @@ static struct bytes next_output(void *context)
     }
     spin_lock(&stream->lock);
     struct bytes next = stream_to_send(&stream->stream);
+    const uint64_t allowed = sender->move_at - stream->stream.sent;
+    next.size = next.size < allowed ? next.size : (size_t)allowed;
     stream->sending = next.size > 0;
     spin_unlock(&stream->lock);
     return next;
@@ -160,28 +187,56 @@ static bool on_sent(void *context, ssize_t result)
     return more;
 }
 
-void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
+/* ---- moving to another worker ---- */
+
+/* Takes the next step of a move, if one is due. True: the sender is gone. */
+static bool move_on(struct stream_sender *sender)
 {
-    struct replica_stream *stream =
-        atomic_load_explicit(&sender->peer->streams[sender->worker->index], memory_order_acquire);
-    if (stream == sender->stream && sender->state == SENDER_OPEN &&
-        now_ms < sender->sent_ms + PATIENCE_MS && !atomic_load(&stream->dirty) &&
-        atomic_load_explicit(&stream->lazy, memory_order_relaxed)) {
+    struct replica_stream *stream = sender->stream;
+    struct worker *worker = sender->worker;
+    const unsigned wanted = stream->shard % balancer_width(worker->node).senders;
+    if (TORC_LIKELY(wanted == worker->index) || sender->state != SENDER_OPEN) {
+        if (TORC_UNLIKELY(sender->move_at != NOT_MOVING)) {
+            sender->move_at = NOT_MOVING;
+            transport_want_send(&sender->transport);
+        }
+        return false;
+    }
+    spin_lock(&stream->lock);
+    /* The replica drops the parts of an unfinished operation with their connection. */
+    if (sender->move_at == NOT_MOVING && stream->unfinished_count == 0) {
+        sender->move_at = stream->stream.appended;
+    }
+    const bool is_drained = stream->stream.acked >= sender->move_at;
+    spin_unlock(&stream->lock);
+    if (is_drained) {
+        sender_destroy(sender);
+        atomic_store(&stream->sender_index, wanted);
+        worker_note_stream(worker, worker->node, stream);
+        stat_add(&worker->stats.streams_moved, 1);
+    }
+    return is_drained;
+}
+
+/* ---- all streams of a worker ---- */
+
+/* Connects, or sends what is new. May destroy the sender. */
+static void poll_sender(struct stream_sender *sender, uint64_t now_ms)
+{
+    assert(atomic_load(&sender->stream->sender_index) == sender->worker->index);
+    if (TORC_UNLIKELY(is_replaced(sender))) {
+        sender_destroy(sender);
         return;
     }
-    if (stream != sender->stream || trunks_replace_bare(sender->worker->node, sender->is_bare)) {
-        if (sender->state != SENDER_IDLE) {
-            sender_close(sender);
-        }
+    if (trunks_replace_bare(sender->worker->node, sender->is_bare)) {
+        sender_close(sender);
         sender->retry_at_ms = 0;
-        sender->stream = stream;
+    }
+    if (move_on(sender)) {
+        return;
     }
     count_backlog(sender);
-    if (stream == NULL) {
-        return;
-    }
-    atomic_store(&stream->dirty, false);
-    atomic_store_explicit(&stream->lazy, false, memory_order_relaxed);
+    atomic_store_explicit(&sender->stream->lazy, false, memory_order_relaxed);
     sender->sent_ms = now_ms;
     if (sender->state == SENDER_IDLE) {
         sender_connect(sender, now_ms);
@@ -191,6 +246,50 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
         transport_want_send(&sender->transport);
     }
 }
+
+void stream_senders_send(struct worker *worker)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    for (struct mail *mail = mailbox_take(&worker->dirty_streams); mail != NULL;) {
+        struct replica_stream *stream = (struct replica_stream *)mail;
+        mail = mail->next;
+        atomic_store(&stream->dirty, false);
+        if (TORC_UNLIKELY(atomic_load(&stream->sender_index) != worker->index)) {
+            worker_note_stream(worker, worker->node, stream); /* it has moved meanwhile */
+        } else if (sender_of(worker, stream) != NULL) {
+            poll_sender(stream->sender, now_ms);
+        }
+    }
+}
+
+void stream_senders_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct peers *peers = worker->node->peers;
+    const size_t count = atomic_load_explicit(&peers->count, memory_order_acquire);
+    for (size_t i = 0; i < count; i++) {
+        struct replica_stream *own =
+            atomic_load(&peers_at(peers, (uint16_t)i)->streams[worker->index]);
+        if (own != NULL && atomic_load(&own->sender_index) == worker->index) {
+            (void)sender_of(worker, own);
+        }
+    }
+    for (struct stream_sender *at = worker->senders, *next; at != NULL; at = next) {
+        next = at->next;
+        if (at->state != SENDER_OPEN || now_ms >= at->sent_ms + PATIENCE_MS ||
+            !atomic_load_explicit(&at->stream->lazy, memory_order_relaxed)) {
+            poll_sender(at, now_ms);
+        }
+    }
+}
+
+void stream_senders_destroy(struct worker *worker)
+{
+    while (worker->senders != NULL) {
+        sender_destroy(worker->senders);
+    }
+}
+
+/* ---- acknowledgements ---- */
 
 /* Copies the stream's positions to the fields that others read without the lock. Stream lock
  * held. */
@@ -202,11 +301,17 @@ static void publish_acks(struct replica_stream *stream)
     atomic_store_explicit(&stream->acked, stream->stream.acked, memory_order_release);
 }
 
+static struct refills *refills_of(const struct stream_sender *sender)
+{
+    return sender->worker->node->workers[sender->stream->shard]->refills;
+}
+
 /* Members that have skipped an operation have lost their place, and must be attached again. */
 static void note_skips(struct stream_sender *sender)
 {
     if (atomic_load_explicit(&sender->stream->skipped_any, memory_order_acquire)) {
-        atomic_store(&sender->worker->refills->due, true);
+        atomic_store(&refills_of(sender)->due, true);
+        atomic_fetch_or(&sender->stream->waiting, UINT64_C(1) << sender->stream->shard);
     }
 }
 
@@ -214,21 +319,17 @@ static void wake_waiting(struct stream_sender *sender)
 {
     uint64_t waiting = atomic_exchange(&sender->stream->waiting, 0);
     struct node *node = sender->worker->node;
+    if (TORC_UNLIKELY(atomic_load_explicit(&refills_of(sender)->left, memory_order_relaxed) > 0)) {
+        waiting |=
+            UINT64_C(1) << sender->stream->shard; /* there may be room for more of a refill */
+    }
     count_backlog(sender);
     if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held))) {
         atomic_store(&sender->stream->wakes_held, false);
         workers_look_again(node);
     }
-    for (unsigned i = 0; waiting != 0 && i < node->worker_count; i++, waiting >>= 1) {
-        if ((waiting & 1) == 0) {
-            continue;
-        }
-        if (i == sender->worker->index) {
-            sender->worker->acks_arrived = true;
-        } else {
-            worker_wake(node->workers[i]);
-        }
-    }
+    sender->worker->acks_arrived |= (waiting & sender->worker->bit) != 0;
+    sender->worker->waiters_due |= waiting & ~sender->worker->bit;
 }
 
 /* False: the connection must be closed. */
@@ -307,9 +408,6 @@ static bool accept_acks(struct stream_sender *sender)
         note_skips(sender);
     }
     wake_waiting(sender);
-    if (refills_wanted(sender->worker->refills)) {
-        sender->worker->acks_arrived = true; /* there may be room for more of a refill */
-    }
     return result == TORC_EAGAIN;
 }
 
@@ -326,8 +424,7 @@ static bool find_room(void *context, struct io_call *call)
 static void on_received(void *context, ssize_t got)
 {
     struct stream_sender *sender = context;
-    struct replica_stream *now = atomic_load(&sender->peer->streams[sender->worker->index]);
-    if (got <= 0 || now != sender->stream) {
+    if (got <= 0 || is_replaced(sender)) {
         sender_close(sender);
         return;
     }
@@ -356,6 +453,9 @@ static void on_received(void *context, ssize_t got)
     }
     if (!was_open) { /* the backlog has waited for the welcome */
         transport_want_send(&sender->transport);
+    }
+    if (TORC_UNLIKELY(sender->move_at != NOT_MOVING)) {
+        (void)move_on(sender);
     }
 }
 

@@ -1,21 +1,26 @@
 /*
- * Sends one replication stream to its replica. It connects, resumes at the replica's position,
- * sends, takes the acknowledgements, and wakes the workers that wait for them. There is one for
- * each worker and peer. One thread: the worker.
+ * Sends replication streams to their replicas. A stream's sender connects, resumes at the replica's
+ * position, sends, takes the acknowledgements, and wakes the workers that wait for them.
+ *
+ * Stream k is sent by worker k % senders (core/balance.h), so that many streams share the packets
+ * of one trunk. When that number changes, the stream moves:
+ *
+ *      send up to the end of an operation ─► all of that is acknowledged ─► close
+ *                                         ─► the other worker connects and resumes
+ *
+ * So nothing is in flight on two connections, and nothing is sent twice. One thread: the worker.
  */
 #ifndef TORC_NODE_REPLICAS_STREAM_SENDER_H
 #define TORC_NODE_REPLICAS_STREAM_SENDER_H
 
 #include <stdint.h>
 
-struct peer;
-struct stream_sender;
 struct worker;
 
-/* NULL without memory. */
-struct stream_sender *stream_sender_create(struct worker *worker, struct peer *peer);
-void stream_sender_destroy(struct stream_sender *sender);
-/* Connects if there is a stream, and sends its new operations, unless they may all be delayed. */
-void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms);
+/* Sends the streams in worker->dirty_streams. */
+void stream_senders_send(struct worker *worker);
+/* Connects new streams, forgets closed ones, and sends what is lazy and has waited long enough. */
+void stream_senders_tick(struct worker *worker, uint64_t now_ms);
+void stream_senders_destroy(struct worker *worker);
 
 #endif

@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/os/mailbox.h"
 #include "node/requests/client/client_index.h"
+#include "node/requests/client/client_socket.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/replies.h"
@@ -262,6 +263,7 @@ static void tell(struct worker *worker, struct invalidation *message, uint32_t i
 void invalidation_collect(struct worker *worker)
 {
     struct mail *mail = mailbox_take(&worker->invalidations);
+    connections_collect_moved(worker); /* a client may have become a receiver on its way here */
     while (mail != NULL) {
         struct invalidation *message = (struct invalidation *)mail;
         mail = mail->next;

@@ -64,6 +64,15 @@ void filters_began(struct worker *worker, struct session *session)
     }
 }
 
+void filters_moved(struct worker *worker, struct session *session)
+{
+    for (const struct session_filter *const *at = worker_node(worker)->filters; *at != NULL; at++) {
+        if ((*at)->moved != NULL) {
+            (*at)->moved(worker, session);
+        }
+    }
+}
+
 bool filters_review(const struct node *node, struct connection *connection)
 {
     bool stays = true;

@@ -41,6 +41,8 @@ struct place {
 struct session_filter {
     /* A client's session begins, or begins again after RESET. */
     void (*began)(struct worker *worker, struct session *session);
+    /* The session has come to this worker from another one. */
+    void (*moved)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
     /* Called before `before`. True if the filter has set *place, as MULTI does for EXEC. */
@@ -70,6 +72,7 @@ bool filters_forbid(const struct node *node, const struct session *session,
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
 void filters_began(struct worker *worker, struct session *session);
+void filters_moved(struct worker *worker, struct session *session);
 bool filters_review(const struct node *node, struct connection *connection);
 void filters_ended(struct node *node, struct session *session);
 

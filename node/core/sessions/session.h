@@ -83,7 +83,6 @@ struct session {
     uint64_t id; /* grows; unique in the cluster: see session_registry_init */
     enum session_access access;
     int fd;
-    unsigned worker_index;
     bool tls;          /* it came to a TLS port, and is sent to TLS ports */
     bool has_secret;   /* a node with --join, which has proved that it has the cluster secret */
     bool is_sentinel;  /* it came to the Sentinel port */
@@ -119,6 +118,7 @@ struct session {
     uint8_t moving;                   /* enum session_moving */
 
     /* registry lock */
+    unsigned worker_index; /* the worker that owns it may read it without the lock */
     const char *user_name; /* borrowed from the login; NULL = "default" */
     char name[SESSION_NAME_SIZE_MAX + 1];
     char library_name[SESSION_NAME_SIZE_MAX + 1];

@@ -8,7 +8,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/client/client_batch.h"
-#include "node/requests/client/client_index.h"
+#include "node/requests/client/client_move.h"
 #include "node/requests/client/client_queue.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
@@ -17,7 +17,6 @@
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
-#include "node/requests/peer/client_numbers.h"
 #include "node/requests/replies/cork.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
@@ -68,6 +67,20 @@ static bool add_memcached(struct worker *worker, struct session *session,
     return true;
 }
 
+/* Takes over the codec; that may be NULL. */
+static void begin_serving(struct connection *connection, struct worker *worker,
+                          struct transport_codec *codec)
+{
+    client_join_worker(connection, worker);
+    transport_open(&connection->transport, &worker->transports, connection->session.fd,
+                   &client_owner, connection);
+    transport_set_codec(&connection->transport, codec);
+    if (atomic_load(&worker->node->draining)) {
+        session_end(&connection->session);
+        connection_want_flush(connection);
+    }
+}
+
 void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
@@ -81,7 +94,6 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     net_tune(fd);
     net_keep_alive(
         fd, atomic_load_explicit(&worker->node->config.tcp_keepalive_s, memory_order_relaxed));
-    connection->worker = worker;
     connection->reply_size = REPLY_SIZE_EXPECTED;
     connection->queued = (struct queued_client){.is_new = true, .is_judged = true};
     struct session *session = &connection->session;
@@ -101,15 +113,36 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     name_addresses(session, &worker->node->config);
     session_register(&worker->node->sessions, session);
     filters_began(worker, session);
-    client_index_add(worker->client_index, connection);
-    connection->number = client_number_take(&worker->client_numbers);
     request_parser_init(&connection->parser);
-    LIST_APPEND(worker->connections, connection, next, previous);
-    transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
-    transport_set_codec(&connection->transport, codec);
-    if (atomic_load(&worker->node->draining)) {
-        session_end(session);
-        connection_want_flush(connection);
+    begin_serving(connection, worker, codec);
+}
+
+static void take_over(struct worker *worker, struct connection *connection)
+{
+    struct session *session = &connection->session;
+    struct transport_codec *codec = connection->move.codec;
+    if (session->is_memcached) {
+        memcached_codec_set_counters(codec->inner != NULL ? codec->inner : codec,
+                                     worker->stats.memcached);
+    }
+    filters_moved(worker, session);
+    begin_serving(connection, worker, codec);
+    /* Both workers may have looked at their clients while this one was with neither. */
+    if (atomic_load(&session->kill_wanted) || !filters_review(worker->node, connection)) {
+        connection_close(connection);
+    }
+}
+
+void connections_collect_moved(struct worker *worker)
+{
+    if (mailbox_is_empty(&worker->moved_clients)) {
+        return;
+    }
+    for (struct mail *mail = mailbox_take(&worker->moved_clients); mail != NULL;) {
+        struct connection *connection =
+            (struct connection *)((char *)mail - offsetof(struct connection, move.mail));
+        mail = mail->next;
+        take_over(worker, connection);
     }
 }
 
@@ -152,8 +185,7 @@ void connection_close(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     filters_ended(worker->node, &connection->session);
-    client_index_remove(worker->client_index, connection);
-    client_number_give_back(&worker->client_numbers, connection->number);
+    client_leave_worker(connection);
     session_unregister(&worker->node->sessions, &connection->session);
     pause_forgets(worker->node, &connection->session);
     unread_forget(connection);
@@ -172,7 +204,6 @@ void connection_close(struct connection *connection)
     replies_forget_pushes(connection);
     cork_forget(connection);
     forget_requests(connection);
-    LIST_REMOVE(worker->connections, connection, next, previous);
     request_parser_deinit(&connection->parser);
     deferred_free_buffer(worker, &connection->in);
     deferred_free_buffer(worker, &connection->out);
@@ -270,7 +301,8 @@ static bool wants_input(const struct connection *connection)
     }
     return TORC_UNLIKELY(connection->blocked != NULL)
                ? buf_size(&connection->in) < blocked_input_max(connection)
-               : !connection->stalled && client_batch_accepts(connection);
+               : !connection->stalled && client_batch_accepts(connection) &&
+                     !client_move_drains(connection);
 }
 
 static bool has_unsent_messages(const struct connection *connection)
@@ -339,6 +371,9 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (connection->stalled || connection_completes_exec(connection)) {
         client_batch_resume(connection);
+    }
+    if (client_move_step(connection)) {
+        return false;
     }
     transport_set_reading(&connection->transport, wants_input(connection));
     return buf_size(out) > 0;

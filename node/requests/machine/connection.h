@@ -85,6 +85,15 @@ struct queued_client {
     bool drops_reads;
 };
 
+/* See client_move.h. */
+struct connection_move {
+    bool is_chosen;
+    uint8_t to;     /* the worker that it is chosen for */
+    uint16_t round; /* in which it was last considered */
+    struct mail mail;
+    struct transport_codec *codec; /* on the way, while the transport is closed */
+};
+
 struct connection {
     struct worker *worker;
     struct transport transport;
@@ -101,6 +110,7 @@ struct connection {
     struct cork cork;
     struct order order;
     struct overtakers overtakers;
+    struct connection_move move;
     size_t pending_count;
     size_t reply_size;       /* recent average; estimates the size of the pending replies */
     uint16_t number;         /* see client_numbers.h */

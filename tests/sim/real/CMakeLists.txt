@@ -21,6 +21,10 @@ set_source_files_properties(${top}/node/transactions/blocking/pop_queue.c PROPER
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
                             PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history
                             "HISTORY_SLOT_BYTES_MIN=64;HISTORY_USUAL_BYTES_MIN=2048;HISTORY_BLOCK_BYTES=512")
+# So that clients and streams move often.
+set_source_files_properties(${top}/node/core/balance.c ${top}/node/core/balancer.c
+                            ${top}/node/requests/client/client_move.c PROPERTIES COMPILE_DEFINITIONS
+                            "BALANCE_CALM_ROUNDS=3u;BALANCE_ROUND_US=20000;MOVE_COMMANDS_MIN=1")
 set_source_files_properties(${top}/node/core/headroom.c PROPERTIES
                             COMPILE_DEFINITIONS WORK_FREE_BYTES=131072) # for a --memory of 4 MiB
 set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
@@ -40,8 +44,8 @@ target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jump
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set(replacing abandoned.c compression.c disk.c network.c planted.c planted_files.c planted_searches.c
-              command_time.c signals.c system.c threads.c waits.c)
+set(replacing abandoned.c balancing.c command_time.c compression.c disk.c network.c planted.c
+              planted_files.c planted_searches.c signals.c system.c threads.c waits.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")

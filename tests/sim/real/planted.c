@@ -135,6 +135,8 @@ const struct planted_fault planted_faults[] = {
     [SEARCH_UNACKED] = {"search-unacked", "searches-during-a-crash"},
     [READ_UNCANCELLED] = {"read-uncancelled", "reads-of-gone-clients"},
     [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
+    [NEED_UNHEARD] = {"need-unheard", "workers-for-a-peer"},
+    [MOVE_AMID_PARTS] = {"move-amid-parts", "moves-between-workers"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

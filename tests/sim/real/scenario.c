@@ -1,5 +1,6 @@
 #include "tests/sim/real/scenario.h"
 
+#include "tests/sim/real/balancing.h"
 #include "tests/sim/real/compression.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
@@ -287,6 +288,9 @@ static void *direct(void *argument)
             scenario.patience = draw(5 * MS, 250 * MS);
             scenario.command_time = chance(0.5) ? draw(20, 500) : 0;
         }
+    }
+    if (script == NULL || script->play == NULL) {
+        balancing_choose();
     }
     scenario.compresses_all = compression_is_forced(script == NULL);
     trace("%u nodes%s%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",

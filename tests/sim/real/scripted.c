@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "tests/sim/real/abandoned.h"
+#include "tests/sim/real/balancing.h"
 #include "tests/sim/real/claims.h"
 #include "tests/sim/real/commits.h"
 #include "tests/sim/real/compression.h"
@@ -672,6 +673,8 @@ const struct script scripts[] = {
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
     {"reads-of-gone-clients", abandoned_set_up, abandoned_by_clients},
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
+    {"moves-between-workers", balancing_set_up, balancing_moves_everything},
+    {"workers-for-a-peer", balancing_set_up, balancing_follows_a_peer},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"export-by-the-load", with_three_nodes_and_no_fault, export_by_the_load},

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ENDS_MAX 80
+#define ENDS_MAX (TRUNK_CHANNELS_MAX + 16)
 #define PATTERN_SIZE 251 /* a prime, so that no size of a buffer hides a shift */
 #define SEND_MAX (200u * 1024)
 
@@ -203,7 +203,9 @@ static const struct {
     const char *bytes;
     size_t frames;
 } invalid[] = {
-    {"\1\0\0\0\0\0\0\6", 1},              /* no such kind */
+    {"\1\0\0\0\0\0\0\6", 1},              /* asks for no sender */
+    {"\0\0\0\0\1\0\0\6", 1},              /* for no worker */
+    {"\1\0\0\0\1\0\0\7", 1},              /* no such kind */
     {"\1\0\0\x80\0\0\0\2", 1},            /* opens a channel in the receiver's name */
     {"\1\0\0\0\1\0\0\2", 1},              /* an opening with a size */
     {OPEN_FIRST OPEN_FIRST, 2},           /* twice */
@@ -231,6 +233,24 @@ START_TEST(a_peer_may_open_only_so_many_channels)
     settle();
     open_channel(&sides[0]);
     ck_assert(!trunk_receive(&sides[1].trunk, buf_bytes(&sides[0].trunk.out)));
+}
+END_TEST
+
+START_TEST(a_need_for_workers_travels_once_with_data)
+{
+    struct width_exchange here = {.told = 16 << TOLD_WORKERS_SHIFT | 2 << TOLD_SENDERS_SHIFT};
+    struct width_exchange there = {0};
+    sides[0].trunk.widths = &here;
+    sides[1].trunk.widths = &there;
+    struct end *end = open_channel(&sides[0]);
+    write_more(end, 1);
+    settle();
+    ck_assert_uint_eq(atomic_exchange(&there.asked_workers, 0), 1 << 15);
+    ck_assert_uint_eq(there.asked_senders, 1 << 1);
+    write_more(end, 1);
+    settle();
+    ck_assert_uint_eq(there.asked_workers | here.asked_workers, 0);
+    sides[0].trunk.widths = sides[1].trunk.widths = NULL;
 }
 END_TEST
 
@@ -295,6 +315,7 @@ int main(void)
     tcase_add_loop_test(tests, what_was_sent_arrives_before_the_end, 0, 2);
     tcase_add_test(tests, the_end_of_the_connection_reaches_every_channel);
     tcase_add_loop_test(tests, invalid_frames_are_refused, 0, sizeof(invalid) / sizeof(*invalid));
+    tcase_add_test(tests, a_need_for_workers_travels_once_with_data);
     tcase_add_test(tests, a_peer_may_open_only_so_many_channels);
     tcase_add_loop_test(tests, any_order_of_events_delivers_all_in_order, 0,
                         seeds == NULL ? 10 : (int)strtol(seeds, NULL, 10));

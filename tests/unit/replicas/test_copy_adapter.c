@@ -440,8 +440,8 @@ START_TEST(test_stream_of_the_slot)
     adapter->stream_append(adapter->context, atomic_load(&peer->streams[1]), &op, &position);
     ck_assert_uint_eq(position, OP_HEADER_SIZE);
     ck_assert_uint_eq(fake->worker.adapter->appended_bytes, OP_HEADER_SIZE);
-    ck_assert(atomic_load(&second.streams_dirty));
-    ck_assert(!atomic_load(&fake->worker.streams_dirty));
+    ck_assert(!mailbox_is_empty(&second.dirty_streams));
+    ck_assert(mailbox_is_empty(&fake->worker.dirty_streams));
     ck_assert(atomic_load(&atomic_load(&peer->streams[1])->dirty));
     fake->node.workers = fake->workers;
     fake->node.worker_count = 1;
