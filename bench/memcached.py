@@ -31,9 +31,9 @@ LOSS_KEYS = 3000
 
 
 class Memcached(servers.Server):
-    def __init__(self, cores: str = servers.SERVER_CORE) -> None:
+    def __init__(self, cores: str = servers.SERVER_CORE, threads: int = 1) -> None:
         port = torc_cluster.free_port_base(1)
-        words = ["memcached", "-l", servers.LOOPBACK, "-p", port, "-t", 1, "-m", 16000, "-u", "nobody"]
+        words = ["memcached", "-l", servers.LOOPBACK, "-p", port, "-t", threads, "-m", 16000, "-u", "nobody"]
         super().__init__(words, port, servers.new_folder(), cores)
 
     def answers(self) -> bool:

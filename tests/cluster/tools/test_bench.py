@@ -204,6 +204,12 @@ def test_a_comparison_under_overload_has_all_its_figures(tables, control_program
     assert all(row["offered"] > 0 for row in surges.values())
 
 
+def test_a_comparison_of_workers(tables, control_program):
+    found = tables("workers", "--server", control_program, "--only", "direct port", "no pipeline")
+    assert [list(rows) for rows in found] == 8 * [["1", "4"]]
+    assert all(row["packets"] > 0 and row["CPU, µs"] > 0 for rows in found for row in rows.values())
+
+
 def test_a_comparison_with_memcached(tables):
     *one_server, loss = tables("memcached", "--keys", 30000, "--only", "get", "set", "flags", "killed")
     assert shape(one_server) == [[2], 6 * [2]]
