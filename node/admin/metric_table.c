@@ -228,6 +228,8 @@ const struct plain_metric plain_metrics[] = {
      "Indexes that are so far behind that writes wait."},
     {"search_total_indexed_keys", "torc_search_indexed_keys_total", COUNTER,
      "Times that a key was indexed, or removed from an index."},
+    {"search_total_analyzed_fields", "torc_search_analyzed_fields_total", COUNTER,
+     "Fields of those keys that were new or had changed, and were therefore analyzed."},
     {0},
 };
 

@@ -12,6 +12,7 @@
 #include "node/search/search_state.h"
 
 #include <stdlib.h>
+#include <sys/random.h>
 
 #define FREED_ENTRIES 64 /* at a time */
 #define FIRST_PAGES_SIZE                                                                           \
@@ -65,6 +66,10 @@ static int create_index(struct search *search, const struct setting *setting,
     result = index->entries == NULL || index->setting.failed
                  ? TORC_ENOMEM
                  : index_prefixes_init(&index->prefixes, index);
+    if (result == TORC_OK && getrandom(&index->digest_key, sizeof(index->digest_key), 0) !=
+                                 (ssize_t)sizeof(index->digest_key)) {
+        result = TORC_ENOMEM; /* so it is tried again */
+    }
     if (result == TORC_OK) {
         index->bare_size = sizeof(*index) + index_memory(index->entries) + schema_memory(schema) +
                            schema->prefix_count * sizeof(struct index_prefix) + FIRST_PAGES_SIZE;

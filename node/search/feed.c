@@ -33,7 +33,7 @@ struct step {
     uint64_t now_ms; /* wall clock */
     uint64_t end_us; /* monotonic clock */
     unsigned turns;
-    uint64_t indexed_keys;
+    uint64_t indexed_keys, analyzed_fields;
     bool has_progressed;
     size_t unaccounted;     /* bytes, at most */
     struct index_need need; /* of the present key */
@@ -154,13 +154,21 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
     return result;
 }
 
-static int analyze(struct step *step)
+/* Analyzes the fields that differ from the key's entry. */
+static int analyze(struct step *step, struct index_key *key)
 {
+    struct document *document = &step->own->document;
     struct analyzer *analyzer = search_analyzer(step->thread);
     struct step_meter analysis = {{KEY_WORK_STEPS, step->thread->is_helper ? check_document : NULL},
                                   step};
-    return analyzer == NULL ? TORC_ENOMEM
-                            : document_analyze(&step->own->document, analyzer, &analysis.meter);
+    const int result = analyzer == NULL
+                           ? TORC_ENOMEM
+                           : document_digest(document, &step->index->digest_key, &analysis.meter);
+    if (result != TORC_OK) {
+        return result;
+    }
+    step->analyzed_fields += index_compare(step->index->entries, key, document);
+    return document_analyze(document, analyzer, &analysis.meter);
 }
 
 static void account(struct step *step)
@@ -204,9 +212,10 @@ static bool put_off_for_room(struct step *step, const struct index_key *key, boo
 
 /* Gives the index the key's present value. `mark` may be NULL. `is_found`: the rebuild has found
  * the key. False: the key is left for later. */
-static bool index_key(struct step *step, uint16_t number, struct bytes name, struct mark *mark,
-                      bool is_found)
+static bool index_key(struct step *step, struct index_key key, struct mark *mark, bool is_found)
 {
+    const uint16_t number = (uint16_t)key.slot;
+    const struct bytes name = key.name;
     struct index *entries = step->index->entries;
     const struct document *document = &step->own->document;
     struct slot *slot = lock_slot(step, number, &name);
@@ -216,11 +225,10 @@ static bool index_key(struct step *step, uint16_t number, struct bytes name, str
     if (mark != NULL) {
         mark->is_read = true;
     }
-    struct index_key key = {.slot = number, .name = name};
     step->room = INDEX_ROOM_FREE;
     int result =
         read_and_unlock(step, slot, &key, mark != NULL ? mark->by_key.hash : key_hash(name));
-    result = result == TORC_OK ? analyze(step) : result;
+    result = result == TORC_OK ? analyze(step, &key) : result;
     if (result == TORC_ENOTFOUND) {
         (void)index_remove(entries, number, name);
         result = TORC_OK;
@@ -242,19 +250,17 @@ static bool index_key(struct step *step, uint16_t number, struct bytes name, str
     return true;
 }
 
-static void prefetch_marked_keys(const struct step *step, const struct mark_batch *batch)
+/* Fills `keys`, and prefetches what they will need. */
+static void prepare_marked_keys(const struct step *step, const struct mark_batch *batch,
+                                struct index_key keys[MARK_BATCH_MAX])
 {
     static_assert(MARK_BATCH_MAX <= INDEX_PREFETCH_MAX, "one call for a batch");
-    struct index_key keys[MARK_BATCH_MAX];
     struct prefetch objects;
     objects.count = 0;
-    if (batch->count < 2) {
-        return;
-    }
     for (size_t i = 0; i < batch->count; i++) {
         const struct mark *mark = batch->marks[i];
         keys[i] = (struct index_key){.slot = mark->slot, .name = mark_key(mark)};
-        if (i < CONNECTION_BATCH_MAX) {
+        if (batch->count > 1 && i < CONNECTION_BATCH_MAX) {
             prefetch_add(&objects, step->thread->node, mark->slot, mark->by_key.hash);
         }
     }
@@ -269,13 +275,13 @@ static void index_marked_keys(struct step *step, struct mark_batch *batch)
                                        ? (struct marks_goal){step->goal->marks.slots, UINT64_MAX}
                                        : step->goal->marks;
     while (step->result.state < FEED_MORE && marks_next_batch(step->index, goal, batch)) {
-        prefetch_marked_keys(step, batch);
+        struct index_key keys[MARK_BATCH_MAX];
+        prepare_marked_keys(step, batch, keys);
         for (size_t i = 0; i < batch->count; i++) {
-            struct mark *mark = batch->marks[i];
             if (!take_turn(step)) {
                 return;
             }
-            batch->is_done[i] = index_key(step, mark->slot, mark_key(mark), mark, false);
+            batch->is_done[i] = index_key(step, keys[i], batch->marks[i], false);
         }
     }
 }
@@ -303,7 +309,8 @@ static void index_stale_keys(struct step *step)
     while (index_scan_stale(step->index->entries, step->goal->now_ms, 1, copy_stale_key, &key) >
                0 &&
            take_turn(step)) {
-        if (key.name->failed || !index_key(step, key.slot, buf_bytes(key.name), NULL, false)) {
+        const struct index_key stale = {.slot = key.slot, .name = buf_bytes(key.name)};
+        if (key.name->failed || !index_key(step, stale, NULL, false)) {
             (void)note(step, FEED_BLOCKED);
             return;
         }
@@ -421,7 +428,8 @@ static bool index_found_key(struct step *step)
         return note(step, FEED_NO_ROOM);
     }
     reader_init(&found, buf_bytes(&rebuild->found));
-    if (!index_key(step, rebuild->slot, read_bytes32(&found, SIZE_MAX), NULL, true)) {
+    const struct index_key key = {.slot = rebuild->slot, .name = read_bytes32(&found, SIZE_MAX)};
+    if (!index_key(step, key, NULL, true)) {
         return false;
     }
     rebuild->awaited = 0;
@@ -549,8 +557,8 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
         account(&step);
         marks_end_batch(index, &batch);
         document_clear(&step.own->document);
-        atomic_fetch_add_explicit(&index->search->indexed_keys, step.indexed_keys,
-                                  memory_order_relaxed);
+        atomic_fetch_add(&index->search->analyzed_fields, step.analyzed_fields);
+        atomic_fetch_add(&index->search->indexed_keys, step.indexed_keys);
     }
     if (atomic_load(&index->wants_count) && atomic_exchange(&index->wants_count, false)) {
         const struct slot_set led = served_slots_of_view(thread->node);

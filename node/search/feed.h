@@ -1,8 +1,8 @@
 /*
  * The feed brings an index up to date, in short steps. For each marked key (marks.h) it copies the
- * fields under the slot's lock, analyzes them without the lock, and replaces the key's entry. A
- * marked slot is *rebuilt*: its entries are removed, and its keys are scanned. A key that an
- * unfinished transaction has written is left for later. A step never waits.
+ * fields under the slot's lock, analyzes the changed ones without the lock, and replaces the key's
+ * entry. A marked slot is *rebuilt*: its entries are removed, and its keys are scanned. A key that
+ * an unfinished transaction has written is left for later. A step never waits.
  */
 #ifndef TORC_NODE_SEARCH_FEED_H
 #define TORC_NODE_SEARCH_FEED_H

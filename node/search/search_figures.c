@@ -47,9 +47,11 @@ void search_write_info(struct buf *out, struct node *node)
                       "search_pending_keys:%zu\r\n"
                       "search_pending_slots:%zu\r\n"
                       "search_crowded_indexes:%" PRIu32 "\r\n"
-                      "search_total_indexed_keys:%" PRIu64 "\r\n",
+                      "search_total_indexed_keys:%" PRIu64 "\r\n"
+                      "search_total_analyzed_fields:%" PRIu64 "\r\n",
                       count, store_derived_memory(node->store), entries, all.keys, all.slots,
-                      atomic_load(&node->crowded_indexes), atomic_load(&search->indexed_keys));
+                      atomic_load(&node->crowded_indexes), atomic_load(&search->indexed_keys),
+                      atomic_load(&search->analyzed_fields));
 }
 
 /* Keeps `largest` sorted by memory. Returns its new count. */

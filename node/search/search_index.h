@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/chains.h"
 #include "node/index/entries/index.h"
-#include "node/index/schema/schema.h"
+#include "node/index/schema/document.h"
 #include "node/os/spinlock.h"
 #include "node/search/prefix_table.h"
 #include "ring/slot_set.h"
@@ -67,6 +67,7 @@ struct search_index {
     bool has_graph;        /* a field has HNSW, so only helpers change the entries */
     struct index *entries; /* read them only after search_index_enter */
     struct index_prefixes prefixes;
+    struct digest_key digest_key;
     size_t bare_size; /* bytes that the definition costs, whatever keys there are */
 
     /* The feed changes `entries` and what follows while it holds the lock and there are no readers.

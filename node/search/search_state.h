@@ -55,8 +55,9 @@ struct search {
     _Atomic bool helper_is_feeding;
     _Atomic bool wants_helper; /* a worker has left work while a helper was feeding */
     struct unacknowledged_slots unacknowledged;
-    _Atomic uint64_t indexed_keys; /* how often a key was indexed or removed */
-    _Atomic size_t excess;         /* of all indexes: see index_room.h */
+    _Atomic uint64_t indexed_keys;    /* how often a key was indexed or removed */
+    _Atomic uint64_t analyzed_fields; /* of those keys: the fields that were new or had changed */
+    _Atomic size_t excess;            /* of all indexes: see index_room.h */
 
     struct search_thread threads[WORKERS_MAX + HELPERS]; /* by worker->index */
 };

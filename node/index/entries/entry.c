@@ -7,17 +7,25 @@
 
 #include <stdalign.h>
 #include <stdlib.h>
-#include <xxhash.h>
 
 static_assert(sizeof(struct entry) + SCHEMA_FIELDS_MAX * sizeof(uint32_t) <= UINT16_MAX,
               "name_offset");
 
+#define SIGN_BIT (UINT64_C(1) << 63)
+
 uint64_t code_of_number(double number)
 {
-    const uint64_t sign = UINT64_C(1) << 63;
     uint64_t bits;
     memcpy(&bits, &number, sizeof(bits));
-    return number < 0 ? ~bits : bits | sign; /* so -0 and 0 are the same */
+    return number < 0 ? ~bits : bits | SIGN_BIT; /* so -0 and 0 are the same */
+}
+
+static double number_of_code(uint64_t code)
+{
+    const uint64_t bits = (code & SIGN_BIT) != 0 ? code ^ SIGN_BIT : ~code;
+    double number;
+    memcpy(&number, &bits, sizeof(number));
+    return number;
 }
 
 /* A point on the map's eastern or northern edge belongs to the last cell. */
@@ -47,13 +55,19 @@ static size_t aligned(size_t size)
     return (size + alignof(struct section) - 1) & ~(alignof(struct section) - 1);
 }
 
-static size_t sort_text_size(const struct schema_field *field, const struct document_field *values)
+/* What a section stores to sort by. A single number is stored only as its code. */
+static struct bytes sort_bytes(const struct schema_field *field,
+                               const struct document_field *values)
 {
-    return values->has_sort_value && field->type != FIELD_NUMERIC ? values->sort_text.size : 0;
+    if (!values->has_sort_value || field->type != FIELD_NUMERIC) {
+        return values->has_sort_value ? values->sort_text : (struct bytes){0};
+    }
+    const bool is_code = values->count == 1 && values->numbers[0] == values->sort_number;
+    return (struct bytes){(const char *)&values->sort_number, is_code ? 0 : sizeof(double)};
 }
 
 /* From the start of a section with so many values. */
-static size_t sort_text_offset(const struct schema_field *field, size_t count)
+static size_t sort_offset(const struct schema_field *field, size_t count)
 {
     const size_t each = field_has_terms(field)        ? sizeof(uint64_t) + sizeof(uint32_t)
                         : field->type == FIELD_VECTOR ? 0
@@ -61,15 +75,15 @@ static size_t sort_text_offset(const struct schema_field *field, size_t count)
     return sizeof(struct section) + count * each;
 }
 
-static size_t section_size(const struct schema_field *field, const struct document_field *values)
+static size_t section_size(const struct schema_field *field, const struct section *section)
 {
-    return aligned(sort_text_offset(field, values->count) + sort_text_size(field, values));
+    const size_t sort_size = section->sort_size == SECTION_NO_SORT_VALUE ? 0 : section->sort_size;
+    return aligned(sort_offset(field, section->count) + sort_size);
 }
 
 /* False if there is no memory. The section then has the codes whose terms were retained. */
 static bool write_terms(struct lexicon *lexicon, const struct schema_field *field,
-                        const struct document_field *values, struct entry *entry,
-                        struct section *section)
+                        const struct document_field *values, struct section *section)
 {
     const uint32_t count = values->count;
     for (uint32_t i = 0; i < count; i++) {
@@ -79,7 +93,6 @@ static bool write_terms(struct lexicon *lexicon, const struct schema_field *fiel
         } else {
             word = values->words[i];
             word.stem.size = field->no_stem ? 0 : word.stem.size;
-            entry->length += word.word.size > 0;
         }
         uint32_t term;
         if (lexicon_retain(lexicon, word.word, word.stem, &term) != 0) {
@@ -92,27 +105,26 @@ static bool write_terms(struct lexicon *lexicon, const struct schema_field *fiel
     return true;
 }
 
-uint64_t entry_digest_vectors(const struct document_field *values, uint64_t digest)
-{
-    for (uint32_t i = 0; i < values->count; i++) {
-        digest = XXH3_64bits_withSeed(values->vectors[i].data, values->vectors[i].size, digest);
-    }
-    return digest;
-}
-
 /* False if there is no memory. */
-static bool write_codes(struct index *index, const struct schema_field *field,
-                        const struct document_field *values, struct entry *entry,
-                        struct section *section)
+static bool write_section(struct index *index, const struct schema_field *field,
+                          const struct document_field *values, struct section *section)
 {
     const uint32_t count = values->count;
+    const struct bytes sort = sort_bytes(field, values);
     section->count = count;
+    section->sort_size = values->has_sort_value ? (uint32_t)sort.size : SECTION_NO_SORT_VALUE;
+    section->digest = values->digest;
+    if (sort.size > 0) {
+        memcpy((char *)section + sort_offset(field, count), sort.data, sort.size);
+    }
     switch (field->type) {
     case FIELD_TAG:
     case FIELD_TEXT:
-        return write_terms(&index->fields[field->number].lexicon, field, values, entry, section);
+        if (!write_terms(&index->fields[field->number].lexicon, field, values, section)) {
+            return false;
+        }
+        break;
     case FIELD_NUMERIC:
-        section->sort_number = values->sort_number;
         for (uint32_t i = 0; i < count; i++) {
             section->codes[i] = code_of_number(values->numbers[i]);
         }
@@ -122,48 +134,67 @@ static bool write_codes(struct index *index, const struct schema_field *field,
             section->codes[i] = code_of_point(values->points[i]);
         }
         break;
-    case FIELD_VECTOR:
-        section->count = 0;
-        section->vector_digest = entry_digest_vectors(values, index->seed);
+    case FIELD_VECTOR: return true;
     }
+    codes_sort(section->codes, count);
     return true;
 }
 
-/* Sorts the codes, and returns how many of them repeat a value. */
-static uint32_t sort_section(const struct schema_field *field, struct section *section)
+/* The empty string of a field with INDEXEMPTY is a term, but no word. */
+static uint32_t count_words(const struct index *index, const struct schema_field *field,
+                            const struct section *section)
 {
-    const unsigned shift = field_has_terms(field) ? CODE_TERM_SHIFT : 0;
-    uint32_t repeats = 0;
-    codes_sort(section->codes, section->count);
-    for (uint32_t i = 1; i < section->count; i++) {
-        repeats += section->codes[i] >> shift == section->codes[i - 1] >> shift;
+    const struct lexicon *lexicon = &index->fields[field->number].lexicon;
+    const struct term *empty =
+        field->indexes_empty ? lexicon_find(lexicon, BYTES_LITERAL("")) : NULL;
+    uint32_t count = section->count;
+    for (uint32_t i = 0; empty != NULL && i < section->count; i++) {
+        count -= code_term(section->codes[i]) == empty->number;
     }
-    return repeats;
+    return count;
 }
 
-/* False if there is no memory. */
-static bool write_sections(struct index *index, const struct document *document,
-                           struct entry *entry, size_t offset)
+/* Adds a section to the entry's figures. Returns where the next section begins. */
+static size_t end_section(const struct index *index, const struct schema_field *field,
+                          struct entry *entry)
 {
-    const struct schema_field *field = index->schema->fields;
-    const struct document_field *values = document->fields;
-    for (uint32_t left = index->schema->field_count; left > 0; left--, field++, values++) {
-        if (!values->is_present) {
-            continue;
+    const struct section *section = entry_section(entry, field->number);
+    const unsigned shift = field_has_terms(field) ? CODE_TERM_SHIFT : 0;
+    uint32_t repeats = 0;
+    for (uint32_t i = 1; field->type != FIELD_VECTOR && i < section->count; i++) {
+        repeats += section->codes[i] >> shift == section->codes[i - 1] >> shift;
+    }
+    entry->records += section->count - repeats;
+    entry->length += field->type == FIELD_TEXT ? count_words(index, field, section) : 0;
+    return entry->sections[field->number] + section_size(field, section);
+}
+
+/* False if there is no memory. The unchanged sections come last, when nothing can fail. */
+static bool write_sections(struct index *index, const struct document *document,
+                           struct entry *entry, struct entry *before)
+{
+    const struct schema *schema = index->schema;
+    size_t offset = aligned(entry->name_offset + (size_t)entry->name_size);
+    for (uint32_t i = 0; i < schema->field_count; i++) {
+        const struct document_field *values = &document->fields[i];
+        if (values->is_present && !values->is_unchanged) {
+            entry->sections[i] = (uint32_t)offset;
+            if (!write_section(index, &schema->fields[i], values,
+                               (void *)((char *)entry + offset))) {
+                return false;
+            }
+            offset = end_section(index, &schema->fields[i], entry);
         }
-        struct section *section = (void *)((char *)entry + offset);
-        const size_t text_size = sort_text_size(field, values);
-        const size_t text_offset = offset + sort_text_offset(field, values->count);
-        section->sort_size = values->has_sort_value ? (uint32_t)text_size : SECTION_NO_SORT_VALUE;
-        if (text_size > 0) {
-            memcpy((char *)entry + text_offset, values->sort_text.data, text_size);
+    }
+    for (uint32_t i = 0; i < schema->field_count; i++) {
+        if (document->fields[i].is_unchanged) {
+            const struct section *section = entry_section(before, i);
+            assert(section->digest == document->fields[i].digest);
+            memcpy((char *)entry + offset, section, section_size(&schema->fields[i], section));
+            before->sections[i] = 0;
+            entry->sections[i] = (uint32_t)offset;
+            offset = end_section(index, &schema->fields[i], entry);
         }
-        entry->sections[field->number] = (uint32_t)offset;
-        if (!write_codes(index, field, values, entry, section)) {
-            return false;
-        }
-        entry->records += values->count - (section->count > 1 ? sort_section(field, section) : 0);
-        offset = aligned(text_offset + text_size);
     }
     return true;
 }
@@ -174,7 +205,7 @@ static size_t name_offset_in(const struct schema *schema)
 }
 
 size_t entry_size_for(const struct schema *schema, const struct index_key *key,
-                      const struct document *document)
+                      const struct document *document, const struct entry *before)
 {
     const size_t name_end = name_offset_in(schema) + key->name.size;
     if (document->error[0] != '\0') {
@@ -182,21 +213,26 @@ size_t entry_size_for(const struct schema *schema, const struct index_key *key,
     }
     size_t size = aligned(name_end);
     for (uint32_t i = 0; i < schema->field_count; i++) {
-        if (document->fields[i].is_present) {
-            size += section_size(&schema->fields[i], &document->fields[i]);
+        const struct schema_field *field = &schema->fields[i];
+        const struct document_field *values = &document->fields[i];
+        if (values->is_unchanged) {
+            assert(before != NULL);
+            size += section_size(field, entry_section(before, i));
+        } else if (values->is_present) {
+            size += aligned(sort_offset(field, values->count) + sort_bytes(field, values).size);
         }
     }
     return size;
 }
 
 struct entry *entry_create(struct index *index, const struct index_key *key,
-                           const struct document *document)
+                           const struct document *document, struct entry *before)
 {
     const struct schema *schema = index->schema;
     const bool has_failed = document->error[0] != '\0';
     const size_t name_offset = name_offset_in(schema);
     const size_t name_end = name_offset + key->name.size;
-    const size_t size = entry_size_for(schema, key, document);
+    const size_t size = entry_size_for(schema, key, document, before);
     assert(size <= UINT32_MAX);
     struct entry *entry = store_allocate(size);
     if (entry == NULL) {
@@ -219,7 +255,7 @@ struct entry *entry_create(struct index *index, const struct index_key *key,
     }
     if (has_failed) {
         memcpy((char *)entry + name_end, document->error, size - name_end);
-    } else if (!write_sections(index, document, entry, aligned(name_end))) {
+    } else if (!write_sections(index, document, entry, before)) {
         entry_destroy(index, entry);
         return NULL;
     }
@@ -248,12 +284,16 @@ struct sort_value entry_sort_value(const struct entry *entry, const struct schem
     if (section == NULL || section->sort_size == SECTION_NO_SORT_VALUE) {
         return (struct sort_value){.kind = SORT_VALUE_MISSING};
     }
-    if (field->type == FIELD_NUMERIC) {
-        return (struct sort_value){.kind = SORT_VALUE_NUMBER, .number = section->sort_number};
+    const struct bytes stored = {(const char *)section + sort_offset(field, section->count),
+                                 section->sort_size};
+    if (field->type != FIELD_NUMERIC) {
+        return (struct sort_value){.kind = SORT_VALUE_TEXT, .text = stored};
     }
-    return (struct sort_value){
-        .kind = SORT_VALUE_TEXT,
-        .text = {(const char *)section + sort_text_offset(field, section->count),
-                 section->sort_size},
-    };
+    struct sort_value value = {.kind = SORT_VALUE_NUMBER};
+    if (stored.size == 0) {
+        value.number = number_of_code(section->codes[0]);
+    } else {
+        memcpy(&value.number, stored.data, sizeof(value.number));
+    }
+    return value;
 }

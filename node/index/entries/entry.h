@@ -3,7 +3,7 @@
  * query, to score it, to sort it, and to remove it.
  *
  *      struct entry | offset of each field's section | name | section | section | ...
- *      struct section | codes, ascending | places (TAG, TEXT) | text to sort by
+ *      struct section | codes, ascending | places (TAG, TEXT) | text or number to sort by
  *
  * A *code* is a value as an integer:
  *
@@ -12,7 +12,7 @@
  *      GEO         the geohash
  *
  * The first code of each term has a *place*: where the entry is in the term's postings. Places are
- * all that ever changes in an entry.
+ * all that ever changes in an entry, until its successor takes over the unchanged sections.
  *
  * Internal to node/index/entries. Pure.
  */
@@ -25,19 +25,14 @@
 #include "node/index/entries/tallies.h"
 #include "node/index/schema/schema.h"
 
-struct document_field;
-
 #define CODE_TERM_SHIFT 32
 #define NO_PLACE UINT32_MAX
 #define SECTION_NO_SORT_VALUE UINT32_MAX
 
 struct section {
-    uint32_t count;     /* of codes */
-    uint32_t sort_size; /* of the text, or SECTION_NO_SORT_VALUE */
-    union {
-        double sort_number;     /* NUMERIC */
-        uint64_t vector_digest; /* VECTOR: tells whether a new entry has the same vectors */
-    };
+    uint32_t count;     /* of codes; or of vectors, which have no codes */
+    uint32_t sort_size; /* bytes, or SECTION_NO_SORT_VALUE. NUMERIC: 0 = sort by the first code */
+    uint64_t digest;    /* see struct document_field */
     uint64_t codes[];
 };
 
@@ -53,16 +48,15 @@ struct entry {
     uint32_t sections[]; /* from the start of the entry; 0 = the key lacks the field */
 };
 
-/* Retains the entry's terms in the index's lexicons. NULL if there is no memory. */
+/* Retains the entry's terms in the index's lexicons. `before` is the key's old entry, or NULL. On
+ * success the sections of unchanged fields have moved out of it. NULL if there is no memory. */
 struct entry *entry_create(struct index *index, const struct index_key *key,
-                           const struct document *document);
+                           const struct document *document, struct entry *before);
 void entry_destroy(struct index *index, struct entry *entry);
 
-/* The vector_digest of a section. `digest` is the index's seed. */
-uint64_t entry_digest_vectors(const struct document_field *values, uint64_t digest);
-/* Of the entry's allocation. */
+/* Of the allocation that entry_create would make. */
 size_t entry_size_for(const struct schema *schema, const struct index_key *key,
-                      const struct document *document);
+                      const struct document *document, const struct entry *before);
 
 static inline struct bytes entry_name(const struct entry *entry)
 {

@@ -45,11 +45,9 @@ static size_t field_growth(const struct index *index, const struct schema_field 
                            const struct document_field *values, const struct section *before)
 {
     if (field->type == FIELD_VECTOR) {
-        const bool stays =
-            before != NULL && before->vector_digest == entry_digest_vectors(values, index->seed);
         const size_t each =
             VECTOR_BYTES + vector_size(&field->vector) * 3 / 2 + LINK_BYTES * field->vector.m;
-        return stays ? 0 : values->count * each;
+        return values->count * each;
     }
     const size_t old_count = before == NULL ? 0 : before->count;
     const size_t size = values->count > old_count ? (values->count - old_count) * VALUE_BYTES : 0;
@@ -64,10 +62,11 @@ size_t index_growth(const struct index *index, const struct index_key *key,
     const struct schema *schema = index->schema;
     const struct entry *before = index_find_entry(index, key);
     const size_t old_size = before == NULL ? 0 : store_allocated_size((void *)before);
-    const size_t size = entry_size_for(schema, key, document) + (before == NULL ? KEY_BYTES : 0);
+    const size_t size =
+        entry_size_for(schema, key, document, before) + (before == NULL ? KEY_BYTES : 0);
     size_t growth = size > old_size ? size - old_size : 0;
     for (uint32_t i = 0; document->error[0] == '\0' && i < schema->field_count; i++) {
-        if (document->fields[i].count > 0) {
+        if (document->fields[i].count > 0 && !document->fields[i].is_unchanged) {
             growth += field_growth(index, &schema->fields[i], &document->fields[i],
                                    before == NULL ? NULL : entry_section(before, i));
         }

@@ -181,14 +181,10 @@ static void show_progress(const struct index *index, uint64_t steps)
     }
 }
 
-/* A cache renews the expiry of a key at each hit, and a graph would take long to follow that. */
 static int change_vectors(struct index *index, size_t field, uint32_t number,
                           const struct section *before, const struct section *after,
                           const struct document_field *values)
 {
-    if (before != NULL && after != NULL && before->vector_digest == after->vector_digest) {
-        return 0;
-    }
     struct vector_index *vectors = index->fields[field].vectors;
     const uint64_t steps = FIELD_STEPS + vector_graph_steps(&index->schema->fields[field].vector);
     while (before != NULL && vector_index_remove_one(vectors, number)) {
@@ -238,7 +234,9 @@ static int change_ways(struct index *index, const struct change *change,
     }
     int result = 0;
     for (uint32_t i = 0; i < index->schema->field_count && result == 0; i++) {
-        result = change_field(index, i, change, document);
+        const bool is_kept = document != NULL && document_keeps_field(document, i);
+        index->fields[i].has_changed = !is_kept;
+        result = is_kept ? 0 : change_field(index, i, change, document);
     }
     show_progress(index, FIELD_STEPS * ((uint64_t)before->records + after->records));
     return result;
@@ -259,27 +257,54 @@ uint64_t index_name_key(const struct index *index, unsigned slot, struct bytes n
     return (uint64_t)slot << NAME_HASH_BITS | hash >> (64 - NAME_HASH_BITS);
 }
 
-/* Sets place->key to the name's key in `names`; and place->number too, if the name has an entry. */
-static struct entry *find(const struct index *index, unsigned slot, struct bytes name,
-                          struct pair *place)
+/* Sets *number too, if the key has an entry. */
+static struct entry *find(const struct index *index, const struct index_key *key, uint32_t *number)
 {
-    const uint64_t key = index_name_key(index, slot, name);
+    struct entry *entry = key->hint == 0 ? NULL : numbering_find(&index->entries, key->hint - 1);
+    if (entry != NULL && entry->slot == key->slot && bytes_equal(entry_name(entry), key->name)) {
+        *number = key->hint - 1;
+        return entry;
+    }
+    const uint64_t name_key = index_name_key(index, key->slot, key->name);
     struct pair_cursor cursor;
-    pair_cursor_init(&cursor, &index->names, (struct key_range){key, key});
-    while (pair_cursor_next(&cursor, place)) {
-        struct entry *entry = *numbering_place(&index->entries, place->number);
-        if (bytes_equal(entry_name(entry), name)) {
+    pair_cursor_init(&cursor, &index->names, (struct key_range){name_key, name_key});
+    for (struct pair pair; pair_cursor_next(&cursor, &pair);) {
+        entry = *numbering_place(&index->entries, pair.number);
+        if (bytes_equal(entry_name(entry), key->name)) {
+            *number = pair.number;
             return entry;
         }
     }
-    *place = (struct pair){.key = key};
     return NULL;
+}
+
+static struct pair name_pair(const struct index *index, const struct index_key *key,
+                             uint32_t number)
+{
+    return (struct pair){index_name_key(index, key->slot, key->name), number};
 }
 
 const struct entry *index_find_entry(const struct index *index, const struct index_key *key)
 {
-    struct pair place;
-    return find(index, key->slot, key->name, &place);
+    uint32_t number;
+    return find(index, key, &number);
+}
+
+unsigned index_compare(const struct index *index, struct index_key *key, struct document *document)
+{
+    uint32_t number;
+    const struct entry *entry = find(index, key, &number);
+    unsigned changed = 0;
+    key->hint = entry == NULL ? 0 : number + 1;
+    for (uint32_t i = 0; i < index->schema->field_count; i++) {
+        struct document_field *field = &document->fields[i];
+        const struct section *section = entry == NULL ? NULL : entry_section(entry, i);
+        field->is_unchanged =
+            section != NULL && section->digest == field->digest && field->digest != NO_DIGEST;
+        field->count = field->is_unchanged ? section->count : field->count;
+        changed += field->is_present && !field->is_unchanged;
+    }
+    return changed;
 }
 
 static bool is_large(const struct entry *entry)
@@ -363,15 +388,16 @@ static int replace_entry(struct index *index, uint32_t number, struct entry *bef
 
 int index_put(struct index *index, const struct index_key *key, const struct document *document)
 {
-    struct pair place;
-    struct entry *before = find(index, key->slot, key->name, &place);
+    uint32_t number = 0;
+    struct entry *before = find(index, key, &number);
     /* The old entry still holds its terms, so that a term of both entries keeps its number. */
-    struct entry *after = entry_create(index, key, document);
+    struct entry *after = entry_create(index, key, document, before);
     if (before == NULL) {
-        return after == NULL ? TORC_ENOMEM : add_entry(index, place, after, document);
+        return after == NULL ? TORC_ENOMEM
+                             : add_entry(index, name_pair(index, key, 0), after, document);
     }
-    if (after == NULL || replace_entry(index, place.number, before, after, document) != 0) {
-        remove_entry(index, place);
+    if (after == NULL || replace_entry(index, number, before, after, document) != 0) {
+        remove_entry(index, name_pair(index, key, number));
         return TORC_ENOMEM;
     }
     return 0;
@@ -379,11 +405,12 @@ int index_put(struct index *index, const struct index_key *key, const struct doc
 
 bool index_remove(struct index *index, unsigned slot, struct bytes name)
 {
-    struct pair place;
-    if (find(index, slot, name, &place) == NULL) {
+    const struct index_key key = {.slot = slot, .name = name};
+    uint32_t number;
+    if (find(index, &key, &number) == NULL) {
         return false;
     }
-    remove_entry(index, place);
+    remove_entry(index, name_pair(index, &key, number));
     return true;
 }
 

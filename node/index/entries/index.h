@@ -66,7 +66,13 @@ struct index_key {
     uint64_t expire_at_ms; /* when the key expires; 0 = never */
     uint64_t stale_at_ms;  /* when the first of its indexed hash fields expires; 0 = never */
     uint32_t credit;       /* the index only adds these up */
+    uint32_t hint;         /* where the entry may be; 0 = unknown. A wrong hint only costs time */
 };
+
+/* Sets is_unchanged in the fields that the key's entry has already, by their digests, and sets the
+ * key's hint. Returns how many fields are left to analyze. The index must then not change until the
+ * document is put. */
+unsigned index_compare(const struct index *index, struct index_key *key, struct document *document);
 
 /* About the most bytes by which index_put would let the index grow. It looks up every word. */
 size_t index_growth(const struct index *index, const struct index_key *key,
@@ -75,8 +81,8 @@ size_t index_growth(const struct index *index, const struct index_key *key,
 size_t index_growth_bound(const struct index_key *key, const struct document *document);
 
 /* Adds the key's entry, or replaces it. The document has been analyzed, and is borrowed until
- * return. If the analysis has failed, the entry only records the reason and is never a hit. Values
- * that have not changed cost little, and an unchanged vector stays in its graph.
+ * return. If the analysis has failed, the entry only records the reason and is never a hit. An
+ * unchanged field is only copied: its words are not looked up, and its vectors stay in their graph.
  * 0, or TORC_ENOMEM: the key then has no entry. */
 int index_put(struct index *index, const struct index_key *key,
               const struct document *document) TORC_MUST_USE;

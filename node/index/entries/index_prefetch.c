@@ -14,7 +14,7 @@ struct batch {
 };
 
 /* Keeps the keys that seem to have an entry. */
-static void find_entries(const struct index *index, const struct index_key *keys, size_t count,
+static void find_entries(const struct index *index, struct index_key *keys, size_t count,
                          struct batch *batch)
 {
     struct pair wanted[INDEX_PREFETCH_MAX], found[INDEX_PREFETCH_MAX];
@@ -27,12 +27,14 @@ static void find_entries(const struct index *index, const struct index_key *keys
         if (found[i].key == wanted[i].key) {
             __builtin_prefetch(numbering_place(&index->entries, found[i].number));
             batch->numbers[batch->count++] = found[i].number;
+            keys[i].hint = found[i].number + 1;
         }
     }
     for (size_t i = 0; i < batch->count; i++) {
         batch->entries[i] = index_entry(index, batch->numbers[i]);
         __builtin_prefetch(batch->entries[i]);
         __builtin_prefetch((const void *)((uintptr_t)batch->entries[i] + CACHE_LINE));
+        __builtin_prefetch((const void *)((uintptr_t)batch->entries[i] + 2 * (size_t)CACHE_LINE));
     }
 }
 
@@ -58,7 +60,7 @@ static void prefetch_field(const struct index *index, const struct schema_field 
     pair_tree_prefetch(&ways->values, pairs, count);
 }
 
-void index_prefetch(const struct index *index, const struct index_key *keys, size_t count)
+void index_prefetch(const struct index *index, struct index_key *keys, size_t count)
 {
     assert(count <= INDEX_PREFETCH_MAX);
     if (count < 2 || index_count(index) <= CACHED_ENTRIES_MAX) {
@@ -66,7 +68,10 @@ void index_prefetch(const struct index *index, const struct index_key *keys, siz
     }
     struct batch batch;
     find_entries(index, keys, count, &batch);
-    for (uint32_t i = 0; i < index->schema->field_count && i < FIELDS_MAX; i++) {
-        prefetch_field(index, &index->schema->fields[i], &batch);
+    for (uint32_t i = 0, left = FIELDS_MAX; i < index->schema->field_count && left > 0; i++) {
+        if (index->fields[i].has_changed && index->schema->fields[i].type != FIELD_VECTOR) {
+            prefetch_field(index, &index->schema->fields[i], &batch);
+            left--;
+        }
     }
 }

@@ -24,6 +24,7 @@ struct field_index {
     struct pair_tree values;      /* NUMERIC, GEO: by code */
     struct lexicon lexicon;       /* TAG, TEXT */
     struct vector_index *vectors; /* VECTOR */
+    bool has_changed; /* in the last change, and so probably in the next: index_prefetch.c */
 };
 
 struct index {

@@ -143,3 +143,13 @@ bool numbering_seek(const struct numbering *numbering, uint32_t *number)
 {
     return numbering->root != NULL && seek_below(numbering->root, numbering->shift, 0, number);
 }
+
+void *numbering_find(const struct numbering *numbering, uint32_t number)
+{
+    void *at = number >> numbering->shift < NUMBERING_WIDTH ? numbering->root : NULL;
+    for (int shift = (int)numbering->shift; shift >= 0 && at != NULL;
+         shift -= (int)NUMBERING_BITS) {
+        at = ((struct numbering_node *)at)->children[(number >> shift) % NUMBERING_WIDTH];
+    }
+    return at;
+}

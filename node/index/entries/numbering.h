@@ -37,6 +37,9 @@ void numbering_remove(struct numbering *numbering, uint32_t number); /* which mu
 /* Raises *number to the lowest number in use that is not less. False if there is none. */
 bool numbering_seek(const struct numbering *numbering, uint32_t *number);
 
+/* NULL if the number is not in use. */
+void *numbering_find(const struct numbering *numbering, uint32_t number);
+
 /* Where the item of a number is kept, to read or replace it. The number must be in use. */
 static inline void **numbering_place(const struct numbering *numbering, uint32_t number)
 {

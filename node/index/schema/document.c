@@ -7,12 +7,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <xxhash.h>
 
 #define BLOCK_SIZE (8u * 1024 - 32) /* holds a common embedding of 1536 floats */
 #define BUF_KEPT_SIZE (16u * 1024)  /* what a buffer keeps from one key to the next */
 #define NAME_SHOWN_SIZE 64
-#define DIGEST_MULTIPLIER UINT64_C(0x9e3779b97f4a7c15) /* odd, so no two digests become one */
 
 struct document_block {
     struct document_block *older;
@@ -112,26 +110,13 @@ int document_reject(struct document *document, const struct schema_field *field,
     return TORC_EINVAL;
 }
 
-int document_count_item(struct document *document, const struct schema_field *field)
+int document_count_items(struct document *document, const struct schema_field *field,
+                         uint32_t count)
 {
-    if (++document->item_count <= DOCUMENT_ITEMS_MAX) {
+    document->item_count += count;
+    if (document->item_count <= DOCUMENT_ITEMS_MAX) {
         return 0;
     }
     return document_reject(document, field, "the key has more than %u words and values",
                            DOCUMENT_ITEMS_MAX);
-}
-
-uint64_t document_digest(const struct document *document)
-{
-    uint64_t digest = 0;
-    for (uint32_t i = 0; i < document->schema->field_count; i++) {
-        const struct document_field *field = &document->fields[i];
-        const uint32_t shape = field->value_count + (field->is_present ? 1 : 0);
-        digest = (digest ^ digest >> 32) * DIGEST_MULTIPLIER + shape;
-        for (uint32_t j = 0; j < field->value_count; j++) {
-            const struct bytes value = document_values(document)[field->first_value + j];
-            digest = XXH3_64bits_withSeed(value.data, value.size, digest);
-        }
-    }
-    return digest;
 }

@@ -5,6 +5,9 @@
  *      hash or JSON ── document_read ──► copied values ── document_analyze ──► fields[]
  *                      under the lock                     without the lock
  *
+ * Between the two, document_digest and index_compare may find fields that an index already has.
+ * Those are not analyzed.
+ *
  * Use one document for key after key: it keeps its memory, so a small key allocates nothing. All
  * that it points to is borrowed until the next document_read. One thread at a time. Pure.
  */
@@ -31,6 +34,13 @@
 /* Positions that are left out between the strings of a JSON array, so that no phrase spans two. */
 #define DOCUMENT_POSITION_GAP 100
 
+#define NO_DIGEST 0 /* the field counts as changed */
+
+/* Random, and unknown to clients. */
+struct digest_key {
+    uint64_t words[2];
+};
+
 struct document_word {
     struct bytes word; /* folded; empty for an empty string in a field with INDEXEMPTY */
     struct bytes stem; /* equal to the word in a field with NOSTEM */
@@ -38,8 +48,9 @@ struct document_word {
 };
 
 struct document_field {
-    bool is_present; /* the key has the field, and the field is not JSON's null */
-    uint32_t count;  /* of the items below; 0 in a field with NOINDEX */
+    bool is_present;   /* the key has the field, and the field is not JSON's null */
+    bool is_unchanged; /* set by index_compare; of what follows, only `count` is then valid */
+    uint32_t count;    /* of the items below; 0 in a field with NOINDEX */
     union {
         const struct bytes *tags;          /* sorted, each once; folded unless CASESENSITIVE */
         const double *numbers;             /* in the key's order, may repeat; never NaN or -0 */
@@ -52,6 +63,8 @@ struct document_field {
     bool has_sort_value;
     double sort_number;     /* NUMERIC */
     struct bytes sort_text; /* TAG, TEXT, GEO: all of the value; folded if SORTABLE without UNF */
+
+    uint64_t digest; /* of the values, or NO_DIGEST */
 
     /* private */
     uint32_t first_value, value_count;
@@ -90,8 +103,17 @@ size_t document_memory(const struct document *document); /* bytes allocated */
 int document_read(struct document *document, const struct schema *schema,
                   const struct object *object, uint64_t now_ms, struct meter *meter) TORC_MUST_USE;
 
-/* A hash of what document_read has copied. While it is the same, so is the key's index entry. */
-uint64_t document_digest(const struct document *document);
+/* Gives the fields their digests, after document_read has returned 0. Whatever a client writes,
+ * different values have the same digest once in 2^64 times. 0, or TORC_ETOOBIG: `meter` has
+ * refused. */
+int document_digest(struct document *document, const struct digest_key *key,
+                    struct meter *meter) TORC_MUST_USE;
+
+/* True if the key's new entry takes the field over from its old entry. */
+static inline bool document_keeps_field(const struct document *document, size_t field)
+{
+    return document->error[0] == '\0' && document->fields[field].is_unchanged;
+}
 
 /* Fills document->fields, after document_read has returned 0. 0; TORC_EINVAL: the key cannot be
  * indexed; TORC_ETOOBIG: `meter` has refused, and the call may be repeated; TORC_ENOMEM. */

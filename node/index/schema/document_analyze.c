@@ -33,7 +33,8 @@ static inline int add_item(struct analysis *analysis, const void *item, size_t s
     }
     write_fixed(&document->items, item, size);
     analysis->out->count++;
-    return document->items.failed ? TORC_ENOMEM : document_count_item(document, analysis->field);
+    return document->items.failed ? TORC_ENOMEM
+                                  : document_count_items(document, analysis->field, 1);
 }
 
 /* Makes *text point to its folded form. */
@@ -97,6 +98,8 @@ static void drop_repeated_tags(struct analysis *analysis)
             tags[kept++] = tags[i];
         }
     }
+    /* The repeats count towards DOCUMENT_ITEMS_MAX, and an entry does not know their number. */
+    out->digest = kept < out->count ? NO_DIGEST : out->digest;
     out->count = kept;
 }
 
@@ -211,6 +214,9 @@ static int analyze_field(struct analysis *analysis)
     struct document *document = analysis->document;
     const struct schema_field *field = analysis->field;
     struct document_field *out = analysis->out;
+    if (out->is_unchanged) {
+        return document_count_items(document, field, out->count);
+    }
     out->count = 0;
     out->has_sort_value = false;
     out->items_offset = buf_size(&document->items);
@@ -244,8 +250,9 @@ static void point_to_items(struct document *document)
     for (uint32_t i = 0; i < document->schema->field_count; i++) {
         struct document_field *field = &document->fields[i];
         /* All members of the union are pointers to items. */
-        field->tags =
-            field->count == 0 ? NULL : (void *)(buf_head(&document->items) + field->items_offset);
+        field->tags = field->count == 0 || field->is_unchanged
+                          ? NULL
+                          : (void *)(buf_head(&document->items) + field->items_offset);
     }
 }
 

@@ -13,8 +13,8 @@
 #include "base/error.h"
 #include "node/index/schema/document.h"
 
-/* Memory that is aligned to 8 bytes, and stays until the document is cleared. NULL if there is
- * none. */
+/* Memory in whole, aligned words of 8 bytes, which stays until the document is cleared. NULL if
+ * there is none. */
 char *document_allocate(struct document *document, size_t size);
 /* Makes *text point to a copy in such memory. 0 or TORC_ENOMEM. */
 int document_keep(struct document *document, struct bytes *text) TORC_MUST_USE;
@@ -24,7 +24,8 @@ int document_keep(struct document *document, struct bytes *text) TORC_MUST_USE;
 int document_reject(struct document *document, const struct schema_field *field, const char *format,
                     ...) TORC_PRINTF(3, 4);
 /* Counts towards DOCUMENT_ITEMS_MAX. 0 or TORC_EINVAL. */
-int document_count_item(struct document *document, const struct schema_field *field) TORC_MUST_USE;
+int document_count_items(struct document *document, const struct schema_field *field,
+                         uint32_t count) TORC_MUST_USE;
 
 /* Redis ignores a field with NOINDEX and without SORTABLE, so a bad value there must not keep the
  * key out of the index. Takes back such a rejection, and then returns true. */

@@ -145,7 +145,7 @@ static int read_scalar(struct reading *reading, struct json_value value)
     const enum field_type type = reading->field->type;
     const enum json_kind kind = json_kind(value);
     /* A null counts too, or else the limit would not bound the time. */
-    const int status = document_count_item(reading->document, reading->field);
+    const int status = document_count_items(reading->document, reading->field, 1);
     if (status != 0) {
         return status;
     }

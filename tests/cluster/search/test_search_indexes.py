@@ -1,6 +1,8 @@
 """Search indexes where they meet the rest of a cluster: their definitions, and how they follow the keys."""
 
 import concurrent.futures
+import itertools
+import json
 import signal
 import struct
 import threading
@@ -259,6 +261,46 @@ def test_a_search_never_sees_inside_a_transaction(cluster):
         finally:
             done.set()
     assert [writer.result() for writer in writers] == [None, None]
+
+
+@pytest.mark.parametrize("source", ["HASH", "JSON"])
+def test_a_write_analyzes_only_the_fields_that_it_changes(cluster, source):
+    node, words = cluster[0], " ".join(f"w{i}" for i in range(2000))
+    path = "$." if source == "JSON" else ""
+    ok(node, *f"""FT.CREATE shop ON {source} PREFIX 1 doc: SCHEMA {path}body AS body TEXT
+                  {path}size AS size NUMERIC {path}colour AS colour TAG
+                  {path}v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2""".split())
+
+    def analyzed_by(*command):
+        """At each of the key's two copies."""
+        indexed = total(cluster, "search_total_indexed_keys")
+        analyzed = total(cluster, "search_total_analyzed_fields")
+        ok(node, *command)
+        wait_until(lambda: total(cluster, "search_total_indexed_keys") == indexed + 2)
+        return (total(cluster, "search_total_analyzed_fields") - analyzed) / 2
+
+    def write(**fields):
+        if source == "JSON":
+            return analyzed_by("JSON.MERGE", "doc:1", "$", json.dumps(fields))
+        if "v" in fields:
+            fields["v"] = struct.pack("<2f", *fields["v"])
+        return analyzed_by("HSET", "doc:1", *itertools.chain(*fields.items()))
+
+    wait_until(lambda: total(cluster, "search_pending_slots") == 0)
+    assert write(body=words, size=1, colour="red", v=[1, 2]) == 4
+    assert analyzed_by("EXPIRE", "doc:1", 1000) == 0
+    assert write(views=1) == 0
+    assert write(body=words, size=2, colour="red", v=[1, 2]) == 1
+    assert found(node, '"w1998 w1999" @size:[2 2] @colour:{red}') == ["doc:1"]
+    assert not found(node, "@size:[1 1]")
+    assert write(body=words + "x") == 1
+    assert found(node, "w1999x @size:[2 2]") == ["doc:1"] and not found(node, "w1999")
+    write(size="large")
+    assert not found(node)
+    assert write(size=3) == 4
+    near = struct.pack("<2f", 1, 4)
+    assert node.ask("FT.SEARCH", "shop", "(w7)=>[KNN 1 @v $v AS d]", "PARAMS", 2, "v", near,
+                    "RETURN", 1, "d", "DIALECT", 2) == [1, b"doc:1", [b"d", b"4"]]
 
 
 def test_a_large_key_is_indexed_by_a_helper(cluster):

@@ -38,6 +38,7 @@ struct model {
     struct schema_field fields[FIELD_COUNT];
     struct key *keys;
     size_t key_count;
+    uint64_t digests;    /* given so far */
     uint32_t vocabulary; /* how many of the texts are used */
 
     struct query query;
@@ -129,6 +130,7 @@ static inline void random_field(struct key *key, uint32_t number)
     field->has_sort_value = field->count > 0 && declared->type != FIELD_VECTOR;
     field->sort_number = random_number();
     field->sort_text = below(9) == 0 ? (struct bytes){0} : random_text();
+    field->digest = field->is_present && below(9) != 0 ? ++model.digests : NO_DIGEST;
     field->tags = key->values[number].texts; /* the same address for all types */
     for (uint32_t i = 0, tag = below(model.vocabulary); i < field->count; i++) {
         const struct bytes word = random_text();
@@ -143,6 +145,9 @@ static inline void random_field(struct key *key, uint32_t number)
             key->values[number].words[i] = (struct document_word){
                 word, declared->no_stem ? word : stem_of(word), i < 5 ? i : i + 3};
         }
+    }
+    if (declared->type == FIELD_NUMERIC && field->count > 0 && below(2) == 0) {
+        field->sort_number = field->numbers[0];
     }
 }
 

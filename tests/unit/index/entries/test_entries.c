@@ -31,9 +31,27 @@ static void end(void)
     ck_assert_uint_eq(bytes_in_use, 0);
 }
 
+/* The key's document as the feed makes it: an unchanged field has not been analyzed. */
+static const struct document *compared(struct key *key)
+{
+    static struct document document;
+    static struct document_field fields[FIELD_COUNT];
+    document = key->document;
+    document.fields = memcpy(fields, key->fields, sizeof(fields));
+    key->key.hint = below(model.key_count + 70); /* mostly wrong */
+    (void)index_compare(tested, &key->key, &document);
+    for (size_t i = 0; i < FIELD_COUNT; i++) {
+        if (fields[i].is_unchanged) {
+            fields[i].tags = NULL;
+            fields[i].has_sort_value = false;
+        }
+    }
+    return &document;
+}
+
 static void put(struct key *key)
 {
-    const int result = index_put(tested, &key->key, &key->document);
+    const int result = index_put(tested, &key->key, compared(key));
     require(result == 0 || (result == TORC_ENOMEM && allocations_left == 0));
     key->exists = result == 0;
 }
@@ -357,6 +375,7 @@ static void put_tagged(struct key *key, const char *tag)
     for (uint32_t i = 0; i <= FIELD_VECTOR; i++) {
         key->fields[i].is_present = i == FIELD_TAG || i == FIELD_NUMERIC || i == FIELD_VECTOR;
         key->fields[i].count = key->fields[i].is_present;
+        key->fields[i].digest = key->fields[i].is_present ? ++model.digests : NO_DIGEST;
         key->fields[i].tags = key->values[i].texts;
     }
     put(key);
@@ -434,7 +453,7 @@ START_TEST(the_growth_of_an_index_is_known_before_a_key_is_put)
         struct key *key = &model.keys[2 * i];
         snprintf(tags[i], sizeof(tags[i]), "%zu", i);
         put_tagged(key, tags[i]);
-        require(index_growth(tested, &key->key, &key->document) == 0);
+        require(index_growth(tested, &key->key, compared(key)) == 0);
         require(index_remove(tested, 0, key->key.name));
         estimated += index_growth(tested, &key->key, &key->document);
         put(key);

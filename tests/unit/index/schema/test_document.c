@@ -206,31 +206,50 @@ START_TEST(the_analysis_needs_only_the_copy_of_a_compressed_hash)
 }
 END_TEST
 
+static struct digest_key digest_key = {{0x0706050403020100, 0x0f0e0d0c0b0a0908}};
+
 static uint64_t digest_of(const char *json)
 {
     put_key(keys, OBJECT_JSON, json);
     ck_assert_int_eq(read_within(NOW_MS, METER_UNLIMITED), 0);
-    return document_digest(&document);
+    ck_assert_int_eq(document_digest(&document, &digest_key, &METER_UNLIMITED), 0);
+    return document.fields[0].digest;
 }
 
-START_TEST(the_digest_follows_only_the_indexed_values)
+START_TEST(a_digest_follows_only_the_values_of_its_field)
 {
     static const char *const different[] = {"{}",
                                             "{\"a\":[]}",
                                             "{\"a\":\"\"}",
-                                            "{\"b\":\"\"}",
+                                            "{\"a\":[\"\",\"\"]}",
+                                            "{\"a\":\"\\u0000\"}",
                                             "{\"a\":\"xy\"}",
-                                            "{\"b\":\"xy\"}",
                                             "{\"a\":[\"x\",\"y\"]}",
                                             "{\"a\":[\"y\",\"x\"]}",
-                                            "{\"a\":\"x\",\"b\":\"y\"}"};
+                                            "{\"a\":\"12345678\"}",
+                                            "{\"a\":\"12345679\"}",
+                                            "{\"a\":\"123456789\"}",
+                                            "{\"a\":[\"12345678\",\"9\"]}"};
     define(JSON "$.a TAG $.b TAG");
     for (int i = 0; i < COUNT(different); i++) {
         for (int j = 0; j < i; j++) {
             ck_assert(digest_of(different[i]) != digest_of(different[j]));
         }
     }
-    ck_assert(digest_of("{\"a\":\"x\",\"c\":1}") == digest_of("{\"c\":2,\"a\":\"x\"}"));
+    const uint64_t digest = digest_of("{\"a\":\"x\",\"b\":\"y\"}");
+    (void)digest_of("{\"a\":\"what stays behind the next value\"}");
+    ck_assert(digest_of("{\"b\":\"z\",\"a\":\"x\"}") == digest);
+}
+END_TEST
+
+/* The value is that of `openssl mac` with SIPHASH, one c-round and three d-rounds. */
+START_TEST(a_digest_is_siphash_with_the_key)
+{
+    define(JSON "$.a TEXT");
+    ck_assert(digest_of("{\"a\":\"hello world\"}") == UINT64_C(0x24cd894dad42d8d0));
+    digest_key.words[1]++;
+    ck_assert(digest_of("{\"a\":\"hello world\"}") != UINT64_C(0x24cd894dad42d8d0));
+    digest_key.words[1]--;
 }
 END_TEST
 
@@ -264,6 +283,23 @@ START_TEST(the_items_of_a_key_are_limited)
     ck_assert_uint_eq(document.fields[0].count, DOCUMENT_ITEMS_MAX);
     put_field(keys, "b", bytes_of("1"), 0);
     assert_rejected("more than 262144 words and values");
+}
+END_TEST
+
+/* Otherwise it would depend on a key's history whether the key is indexed. */
+START_TEST(an_unchanged_field_is_not_analyzed_but_counts_towards_the_limit)
+{
+    define(JSON "$.a TAG $.b NUMERIC");
+    ck_assert(digest_of("{\"a\":[\"x\",\"x\"],\"b\":1}") != NO_DIGEST);
+    ck_assert_int_eq(document_analyze(&document, analyzer, &METER_UNLIMITED), 0);
+    ck_assert(document.fields[0].digest == NO_DIGEST); /* its count lacks the repeat */
+    document.fields[0].is_unchanged = true;
+    document.fields[0].count = DOCUMENT_ITEMS_MAX - 1;
+    ck_assert_int_eq(document_analyze(&document, analyzer, &METER_UNLIMITED), 0);
+    ck_assert_ptr_null(document.fields[0].tags);
+    document.fields[0].count++;
+    ck_assert_int_eq(document_analyze(&document, analyzer, &METER_UNLIMITED), TORC_EINVAL);
+    ck_assert(!document_keeps_field(&document, 0));
 }
 END_TEST
 
@@ -337,7 +373,9 @@ int main(void)
     tcase_add_test(tests, another_type_is_no_document);
     tcase_add_loop_test(tests, a_document_is_stale_when_a_field_expires, 0, 2);
     tcase_add_test(tests, the_analysis_needs_only_the_copy_of_a_compressed_hash);
-    tcase_add_test(tests, the_digest_follows_only_the_indexed_values);
+    tcase_add_test(tests, a_digest_follows_only_the_values_of_its_field);
+    tcase_add_test(tests, a_digest_is_siphash_with_the_key);
+    tcase_add_test(tests, an_unchanged_field_is_not_analyzed_but_counts_towards_the_limit);
     tcase_add_test(tests, the_size_of_a_key_is_limited);
     tcase_add_test(tests, the_items_of_a_key_are_limited);
     tcase_add_test(tests, the_vectors_of_a_field_are_limited);
