@@ -171,6 +171,13 @@ static int analyze(struct step *step, struct index_key *key)
     return document_analyze(document, analyzer, &analysis.meter);
 }
 
+static void settle(struct step *step)
+{
+    for (unsigned slot; !index_settle(step->index->entries, &slot);) {
+        marks_put_slot(step->index, (uint16_t)slot, true);
+    }
+}
+
 static void account(struct step *step)
 {
     index_room_account(step->index);
@@ -283,6 +290,7 @@ static void index_marked_keys(struct step *step, struct mark_batch *batch)
             }
             batch->is_done[i] = index_key(step, keys[i], batch->marks[i], false);
         }
+        settle(step);
     }
 }
 
@@ -553,6 +561,7 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
         struct step_meter progress = {{KEY_WORK_STEPS, show_progress}, &step};
         index_show_progress(index->entries, &progress.meter);
         take_turns(&step, &batch);
+        settle(&step);
         index_show_progress(index->entries, NULL);
         account(&step);
         marks_end_batch(index, &batch);

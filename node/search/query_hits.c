@@ -84,7 +84,9 @@ static int index_alone(struct walk *walk, const struct hit *hit, const struct ob
         result = document_analyze(&walk->document, analyzer, part->meter);
     }
     const struct index_key key = {.slot = hit->slot, .name = hit->key};
-    return result == TORC_OK ? index_put(walk->scratch, &key, &walk->document) : result;
+    result = result == TORC_OK ? index_put(walk->scratch, &key, &walk->document) : result;
+    unsigned lost_slot;
+    return index_settle(walk->scratch, &lost_slot) ? result : TORC_ENOMEM;
 }
 
 static bool falls_back(const struct walk *walk, const struct hit *before, const struct hit *now)

@@ -247,6 +247,7 @@ struct entry *entry_create(struct index *index, const struct index_key *key,
         .name_size = (uint32_t)key->name.size,
         .name_offset = (uint16_t)name_offset,
         .slot = (uint16_t)key->slot,
+        .small_size = size <= UINT16_MAX ? (uint16_t)size : 0,
         .has_failed = has_failed,
     };
     memset(entry->sections, 0, schema->field_count * sizeof(uint32_t));
@@ -262,7 +263,8 @@ struct entry *entry_create(struct index *index, const struct index_key *key,
     return entry;
 }
 
-void entry_destroy(struct index *index, struct entry *entry)
+/* Gives up all that the entry holds, but its memory. */
+static void release_content(struct index *index, const struct entry *entry)
 {
     for (uint32_t i = 0; i < index->schema->field_count; i++) {
         const struct section *section = entry_section(entry, i);
@@ -273,9 +275,32 @@ void entry_destroy(struct index *index, struct entry *entry)
             lexicon_release(&index->fields[i].lexicon, code_term(section->codes[at]));
         }
     }
-    index->entry_memory -= store_allocated_size(entry);
     index->credit -= entry->credit;
+}
+
+static void release_memory(struct index *index, struct entry *entry)
+{
+    index->entry_memory -= store_allocated_size(entry);
     store_release(entry);
+}
+
+void entry_destroy(struct index *index, struct entry *entry)
+{
+    release_content(index, entry);
+    release_memory(index, entry);
+}
+
+/* What the allocator knows of the new block is still in the cache, so that block is the cheaper one
+ * to free. And it leaves no hole in an old page. */
+struct entry *entry_replace(struct index *index, struct entry *before, struct entry *after)
+{
+    const bool fits = after->small_size != 0 && after->small_size == before->small_size;
+    release_content(index, before);
+    if (fits) {
+        memcpy(before, after, after->small_size);
+    }
+    release_memory(index, fits ? after : before);
+    return fits ? before : after;
 }
 
 struct sort_value entry_sort_value(const struct entry *entry, const struct schema_field *field)

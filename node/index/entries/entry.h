@@ -44,6 +44,7 @@ struct entry {
     uint32_t name_size;
     uint16_t name_offset;
     uint16_t slot;
+    uint16_t small_size; /* bytes of the entry; 0 if they are too many */
     bool has_failed;     /* the entry has no sections, and the reason follows the name */
     uint32_t sections[]; /* from the start of the entry; 0 = the key lacks the field */
 };
@@ -53,6 +54,8 @@ struct entry {
 struct entry *entry_create(struct index *index, const struct index_key *key,
                            const struct document *document, struct entry *before);
 void entry_destroy(struct index *index, struct entry *entry);
+/* Destroys `before`, and returns the address of `after`, which may now be that of `before`. */
+struct entry *entry_replace(struct index *index, struct entry *before, struct entry *after);
 
 /* Of the allocation that entry_create would make. */
 size_t entry_size_for(const struct schema *schema, const struct index_key *key,

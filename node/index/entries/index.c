@@ -102,19 +102,38 @@ static inline uint64_t pass(struct walk *walk, uint64_t value, unsigned shift)
     return next;
 }
 
-static int change_codes(struct pair_tree *tree, uint32_t number, struct walk before,
-                        struct walk after)
+static int insert_value(struct index *index, struct pair_tree *tree, struct pair pair)
+{
+    if (index->late_count == PAIR_SEEKS_MAX) {
+        return pair_tree_insert(tree, pair);
+    }
+    index->late[index->late_count++] = (struct late_value){tree, pair};
+    return 0;
+}
+
+static void remove_value(struct index *index, struct pair_tree *tree, struct pair pair)
+{
+    for (size_t i = pair_tree_remove(tree, pair) ? 0 : index->late_count; i-- > 0;) {
+        struct late_value *late = &index->late[i];
+        if (late->tree == tree && late->pair.key == pair.key && late->pair.number == pair.number) {
+            *late = index->late[--index->late_count];
+        }
+    }
+}
+
+static int change_codes(struct index *index, struct pair_tree *tree, uint32_t number,
+                        struct walk before, struct walk after)
 {
     uint64_t old_code = value_at(before, 0), new_code = value_at(after, 0);
     while (old_code != NO_VALUE || new_code != NO_VALUE) {
         if (old_code < new_code) {
-            pair_tree_remove(tree, (struct pair){old_code, number});
+            remove_value(index, tree, (struct pair){old_code, number});
             old_code = pass(&before, old_code, 0);
             continue;
         }
         if (old_code == new_code) {
             old_code = pass(&before, old_code, 0);
-        } else if (pair_tree_insert(tree, (struct pair){new_code, number}) != 0) {
+        } else if (insert_value(index, tree, (struct pair){new_code, number}) != 0) {
             return TORC_ENOMEM;
         }
         new_code = pass(&after, new_code, 0);
@@ -211,7 +230,7 @@ static int change_field(struct index *index, size_t field, const struct change *
     case FIELD_TEXT: return change_terms(index, field, change->number, before, after);
     case FIELD_NUMERIC:
     case FIELD_GEO:
-        return change_codes(&index->fields[field].values, change->number, before, after);
+        return change_codes(index, &index->fields[field].values, change->number, before, after);
     case FIELD_VECTOR: break;
     }
     return change_vectors(index, field, change->number, before.section, after.section,
@@ -381,8 +400,9 @@ static int replace_entry(struct index *index, uint32_t number, struct entry *bef
         assert(result == 0); /* `before` is still counted in the slot */
         count_out(index, before);
     }
-    *numbering_place(&index->entries, number) = after;
-    entry_destroy(index, before);
+    if (entry_replace(index, before, after) == after) {
+        *numbering_place(&index->entries, number) = after;
+    }
     return 0;
 }
 
@@ -401,6 +421,21 @@ int index_put(struct index *index, const struct index_key *key, const struct doc
         return TORC_ENOMEM;
     }
     return 0;
+}
+
+bool index_settle(struct index *index, unsigned *lost_slot)
+{
+    index_prefetch_late(index);
+    while (index->late_count > 0) {
+        const struct late_value late = index->late[--index->late_count];
+        if (pair_tree_insert(late.tree, late.pair) != 0) {
+            const struct entry *entry = index_entry(index, late.pair.number);
+            *lost_slot = entry->slot;
+            (void)index_remove(index, entry->slot, entry_name(entry));
+            return false;
+        }
+    }
+    return true;
 }
 
 bool index_remove(struct index *index, unsigned slot, struct bytes name)

@@ -86,6 +86,10 @@ size_t index_growth_bound(const struct index_key *key, const struct document *do
  * 0, or TORC_ENOMEM: the key then has no entry. */
 int index_put(struct index *index, const struct index_key *key,
               const struct document *document) TORC_MUST_USE;
+/* An index keeps some new numbers and points aside, and inserts them here, so that their cache
+ * misses overlap. Call this between index_put and a search, until it returns true. False: there was
+ * no memory, and a key of *lost_slot has lost its entry. */
+bool index_settle(struct index *index, unsigned *lost_slot) TORC_MUST_USE;
 /* Frees the key's entry. False if the key has none. */
 bool index_remove(struct index *index, unsigned slot, struct bytes name);
 /* Removes at most `most` entries of a slot. False if the slot has no entry left. */

@@ -19,9 +19,10 @@ static void find_entries(const struct index *index, struct index_key *keys, size
 {
     struct pair wanted[INDEX_PREFETCH_MAX], found[INDEX_PREFETCH_MAX];
     for (size_t i = 0; i < count; i++) {
-        found[i] = wanted[i] = (struct pair){index_name_key(index, keys[i].slot, keys[i].name), 0};
+        found[i] = wanted[i] =
+            (struct pair){index_name_key(index, keys[i].slot, keys[i].name), UINT32_MAX - 1};
     }
-    pair_tree_prefetch(&index->names, found, count);
+    pair_tree_guess(&index->names, found, count);
     batch->count = 0;
     for (size_t i = 0; i < count; i++) {
         if (found[i].key == wanted[i].key) {
@@ -73,5 +74,25 @@ void index_prefetch(const struct index *index, struct index_key *keys, size_t co
             prefetch_field(index, &index->schema->fields[i], &batch);
             left--;
         }
+    }
+}
+
+void index_prefetch_late(const struct index *index)
+{
+    bool is_taken[PAIR_SEEKS_MAX] = {0};
+    for (size_t first = 0; first < index->late_count; first++) {
+        if (is_taken[first]) {
+            continue;
+        }
+        const struct pair_tree *tree = index->late[first].tree;
+        struct pair pairs[PAIR_SEEKS_MAX];
+        size_t count = 0;
+        for (size_t i = first; i < index->late_count; i++) {
+            if (index->late[i].tree == tree) {
+                is_taken[i] = true;
+                pairs[count++] = index->late[i].pair;
+            }
+        }
+        pair_tree_prefetch(tree, pairs, count);
     }
 }

@@ -316,6 +316,7 @@ static void find(struct finder *finder)
 
 int index_search(const struct index *index, const struct index_search *search, struct hits *out)
 {
+    assert(index->late_count == 0);
     const struct hit_order *order = &search->order;
     assert(order->kind != HITS_BY_FIELD || order->position < index->schema->field_count);
     assert(order->kind != HITS_BY_DISTANCE || order->position < search->query->distance_count);

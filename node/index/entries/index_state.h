@@ -27,6 +27,12 @@ struct field_index {
     bool has_changed; /* in the last change, and so probably in the next: index_prefetch.c */
 };
 
+/* A number or point that index_settle has yet to insert. */
+struct late_value {
+    struct pair_tree *tree;
+    struct pair pair;
+};
+
 struct index {
     const struct schema *schema;
     uint64_t seed;
@@ -40,6 +46,8 @@ struct index {
     struct pair_tree stale;    /* the same for stale_at_ms */
     struct pair_tree failures; /* the entries of keys that could not be indexed */
     struct tallies tallies;
+    struct late_value late[PAIR_SEEKS_MAX];
+    size_t late_count;
     struct field_index fields[];
 };
 
@@ -50,6 +58,9 @@ static inline const struct entry *index_entry(const struct index *index, uint32_
 
 /* The key in `names`. Several names may have the same key. */
 uint64_t index_name_key(const struct index *index, unsigned slot, struct bytes name);
+
+/* Pulls into the cache what index_settle will need. In index_prefetch.c. */
+void index_prefetch_late(const struct index *index);
 
 /* NULL if the key has none. */
 const struct entry *index_find_entry(const struct index *index, const struct index_key *key);

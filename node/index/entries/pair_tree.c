@@ -12,6 +12,7 @@
 #define JOINED_MAX (PAIR_NODE_MAX * 3 / 4)
 /* A new level takes some thirty times as many insertions as the level before it. */
 #define HEIGHT_MAX 12u
+#define CACHED_HEIGHT 2u /* a lower tree stays in the cache anyway */
 
 /* The first pair of a branch is (0, 0), so that every pair has a child. */
 struct branch {
@@ -103,9 +104,19 @@ static inline void remove_item(struct pair_node *node, uint32_t at, unsigned hei
 
 /* ---- finding ---- */
 
-/* The position of the first pair that is not less than `pair`. A binary search without a branch,
- * since no processor can predict its way. */
-static inline uint32_t first_not_less(const struct pair_node *node, struct pair pair)
+/* The next two are binary searches without a branch, since no processor can predict their way. */
+
+static inline uint32_t count_keys_below(const struct pair_node *node, uint64_t key)
+{
+    size_t at = 0;
+#pragma GCC unroll 6
+    for (size_t step = (PAIR_NODE_MAX + 1) / 2; step > 0; step /= 2) {
+        at += step & -(size_t)(node->keys[at + step - 1] < key);
+    }
+    return (uint32_t)at;
+}
+
+static uint32_t count_pairs_below(const struct pair_node *node, struct pair pair)
 {
     size_t at = 0;
 #pragma GCC unroll 6
@@ -116,17 +127,27 @@ static inline uint32_t first_not_less(const struct pair_node *node, struct pair 
     return (uint32_t)at;
 }
 
+/* The position of the first pair that is not less than `pair`. Mostly the keys decide, and the
+ * numbers, which lie in other cache lines, are not read. */
+static inline uint32_t first_not_less(const struct pair_node *node, struct pair pair)
+{
+    const uint32_t at = count_keys_below(node, pair.key);
+    return at < PAIR_NODE_MAX && node->keys[at] == pair.key && node->numbers[at] < pair.number
+               ? count_pairs_below(node, pair)
+               : at;
+}
+
 static inline uint32_t child_for(const struct branch *branch, struct pair pair)
 {
     return first_not_less(&branch->node, (struct pair){pair.key, pair.number + 1}) - 1;
 }
 
-/* A binary search would wait for one cache line after the other. The levels further up are few,
- * and stay in the cache. `height` is the child's. */
+/* A binary search would wait for one cache line after the other. The branches are few,
+ * and mostly stay in the cache. `height` is the child's. */
 static inline struct pair_node *enter(const struct branch *branch, uint32_t child, unsigned height)
 {
     struct pair_node *node = branch->children[child];
-    if (height <= 1) {
+    if (height == 0) {
 #pragma GCC unroll 12
         for (size_t at = 0; at < sizeof(*node); at += CACHE_LINE) {
             __builtin_prefetch((const char *)node + at);
@@ -159,27 +180,66 @@ size_t pair_tree_count(const struct pair_tree *tree, struct key_range range)
     return count_less(tree, range.high + 1) - count_less(tree, range.low);
 }
 
-void pair_tree_prefetch(const struct pair_tree *tree, struct pair *pairs, size_t count)
+/* A binary search in each node, for the number of keys below the pair's key plus `more`. All take
+ * each step together, so their cache misses overlap, and each loads only the lines it needs. */
+static inline void search_together(struct pair_node *const *nodes, const struct pair *pairs,
+                                   size_t count, uint64_t more, uint32_t *at)
+{
+    memset(at, 0, count * sizeof(*at));
+    for (uint32_t step = (PAIR_NODE_MAX + 1) / 2; step > 0; step /= 2) {
+        for (size_t i = 0; i < count; i++) {
+            at[i] += step & -(uint32_t)(nodes[i]->keys[at[i] + step - 1] < pairs[i].key + more);
+        }
+    }
+}
+
+/* Sets nodes[i] to the leaf of each pair. The tree is not empty. */
+static void descend_together(const struct pair_tree *tree, const struct pair *pairs, size_t count,
+                             struct pair_node **nodes)
 {
     assert(count <= PAIR_SEEKS_MAX);
-    struct pair_node *nodes[PAIR_SEEKS_MAX];
-    uint32_t children[PAIR_SEEKS_MAX];
+    uint32_t at[PAIR_SEEKS_MAX];
     for (size_t i = 0; i < count; i++) {
         nodes[i] = tree->root;
     }
     for (unsigned height = tree->height; height > 0; height--) {
+        search_together(nodes, pairs, count, 1, at);
         for (size_t i = 0; i < count; i++) {
-            children[i] = child_for(as_branch(nodes[i]), pairs[i]);
-            __builtin_prefetch(&as_branch(nodes[i])->children[children[i]]);
-            __builtin_prefetch(&as_branch(nodes[i])->sizes[children[i]]);
-        }
-        for (size_t i = 0; i < count; i++) {
-            nodes[i] = enter(as_branch(nodes[i]), children[i], height - 1);
+            const struct branch *branch = as_branch(nodes[i]);
+            const bool is_tie = branch->node.keys[at[i] - 1] == pairs[i].key;
+            const uint32_t child = is_tie ? child_for(branch, pairs[i]) : at[i] - 1;
+            __builtin_prefetch(branch);
+            __builtin_prefetch(&branch->sizes[child]);
+            nodes[i] = branch->children[child];
         }
     }
+}
+
+void pair_tree_guess(const struct pair_tree *tree, struct pair *pairs, size_t count)
+{
+    struct pair_node *leaves[PAIR_SEEKS_MAX];
+    uint32_t at[PAIR_SEEKS_MAX];
+    descend_together(tree, pairs, count, leaves);
+    search_together(leaves, pairs, count, 0, at);
     for (size_t i = 0; i < count; i++) {
-        const uint32_t at = nodes[i] == NULL ? PAIR_NODE_MAX : first_not_less(nodes[i], pairs[i]);
-        pairs[i] = at == PAIR_NODE_MAX ? (struct pair){UINT64_MAX, 0} : pair_at(nodes[i], at);
+        pairs[i] =
+            at[i] == PAIR_NODE_MAX ? (struct pair){UINT64_MAX, 0} : pair_at(leaves[i], at[i]);
+    }
+}
+
+void pair_tree_prefetch(const struct pair_tree *tree, const struct pair *pairs, size_t count)
+{
+    struct pair_node *leaves[PAIR_SEEKS_MAX];
+    if (tree->height < CACHED_HEIGHT) {
+        return;
+    }
+    descend_together(tree, pairs, count, leaves);
+    /* Loads, since a processor drops prefetches when so many come at once. */
+    for (size_t i = 0; i < count; i++) {
+#pragma GCC unroll 12
+        for (size_t at = 0; at < sizeof(*leaves[i]); at += CACHE_LINE) {
+            (void)((const volatile char *)leaves[i])[at];
+        }
     }
 }
 
@@ -341,7 +401,9 @@ static void remove_child(struct pair_tree *tree, struct branch *parent, uint32_t
 static void join(struct pair_tree *tree, struct branch *parent, uint32_t at, unsigned height)
 {
     struct pair_node *left = parent->children[at - 1], *right = parent->children[at];
-    if (left->count + right->count > JOINED_MAX) {
+    /* The parent knows the counts of leaves, which saves a cache miss. */
+    if ((height == 0 ? parent->sizes[at - 1] + parent->sizes[at] : left->count + right->count) >
+        JOINED_MAX) {
         return;
     }
     if (height > 0) {

@@ -62,9 +62,13 @@ bool pair_tree_compact(struct pair_tree *tree, struct pair *at, size_t *moved);
 
 #define PAIR_SEEKS_MAX 32u
 
-/* Descends for several pairs together, so that their cache misses overlap. Replaces each pair by
- * the first pair of its leaf that is not less, or by a key above PAIR_KEY_MAX. */
-void pair_tree_prefetch(const struct pair_tree *tree, struct pair *pairs, size_t count);
+/* These two descend for several pairs together, so that their cache misses overlap. */
+
+/* Replaces each pair by the first pair of its leaf whose key is not less, or by a key above
+ * PAIR_KEY_MAX. The tree is not empty. */
+void pair_tree_guess(const struct pair_tree *tree, struct pair *pairs, size_t count);
+/* Pulls into the cache what inserting or removing the pairs will need. */
+void pair_tree_prefetch(const struct pair_tree *tree, const struct pair *pairs, size_t count);
 
 /* Walks over the pairs of a range in order. Valid until the tree changes. */
 struct pair_cursor {

@@ -2,6 +2,7 @@
 #include "base/error.h"
 #include "node/index/entries/index.h"
 #include "node/index/entries/index_prefetch.h"
+#include "node/index/entries/index_state.h"
 #include "tests/unit/index/entries/allocator.h"
 #include "tests/unit/index/entries/model.h"
 #include "tests/unit/seeds.h"
@@ -49,11 +50,33 @@ static const struct document *compared(struct key *key)
     return &document;
 }
 
-static void put(struct key *key)
+static void put_unsettled(struct key *key)
 {
     const int result = index_put(tested, &key->key, compared(key));
     require(result == 0 || (result == TORC_ENOMEM && allocations_left == 0));
     key->exists = result == 0;
+}
+
+static void settle(void)
+{
+    for (unsigned slot; !index_settle(tested, &slot);) {
+        require(allocations_left == 0);
+        size_t lost = 0;
+        for (struct key *key = model.keys; key < model.keys + model.key_count; key++) {
+            if (key->exists && key->key.slot == slot &&
+                index_find_entry(tested, &key->key) == NULL) {
+                key->exists = false;
+                lost++;
+            }
+        }
+        require(lost == 1);
+    }
+}
+
+static void put(struct key *key)
+{
+    put_unsettled(key);
+    settle();
 }
 
 static void change_some(size_t count, unsigned removals_in_ten)
@@ -68,7 +91,10 @@ static void change_some(size_t count, unsigned removals_in_ten)
             require(index_remove(tested, key->key.slot, key->key.name) == key->exists);
             key->exists = false;
         } else {
-            put(key);
+            put_unsettled(key);
+        }
+        if (below(20) == 0) {
+            settle();
         }
         size_t moved = 0;
         for (uint64_t left = below(6); left > 0; left--) {
@@ -78,6 +104,7 @@ static void change_some(size_t count, unsigned removals_in_ten)
         allocations_left = SIZE_MAX;
         require(index_memory(tested) == bytes_in_use);
     }
+    settle();
 }
 
 /* ---- searches ---- */
