@@ -109,6 +109,7 @@ enum feature {
 
     FEATURE_FLUSH_BY_SLOT,   /* a delayed flush records its slots, and they discard their keys */
     FEATURE_CANCELLED_READS, /* FRAME_WORKING offers to end a long read, by FRAME_CANCEL */
+    FEATURE_SHORT_FLOATS,    /* a definition can have vectors of FLOAT16 and BFLOAT16 */
     FEATURE_SIZED_READS,     /* torc.sizes: a large MGET is sized before its values are read */
     FEATURE_KEEP_OLDER_ONCE, /* the proposal of TORC.RECOVER KEEP-OLDER */
     FEATURE_READS_COME_BACK, /* key_terms say how long a read may wait at the peer */
@@ -205,6 +206,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
 
     [FEATURE_FLUSH_BY_SLOT] = 4,
     [FEATURE_CANCELLED_READS] = 4,
+    [FEATURE_SHORT_FLOATS] = 4,
     [FEATURE_SIZED_READS] = 4,
     [FEATURE_KEEP_OLDER_ONCE] = 4,
     [FEATURE_READS_COME_BACK] = 4,

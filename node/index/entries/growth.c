@@ -8,7 +8,7 @@
 #define KEY_BYTES 128     /* in the tables of names, times and slots */
 #define VALUE_BYTES 24    /* in a tree, or in the postings of a term */
 #define TERM_BYTES 160    /* of a new term, without its text and stem */
-#define VECTOR_BYTES 320  /* without its components and links */
+#define VECTOR_BYTES 320  /* without its components, sketch and links */
 #define LINK_BYTES 48     /* for each of M */
 #define FIELD_BYTES 32    /* in an entry, without its values */
 #define TEXT_GROWTH_MAX 8 /* folding may triple a text, which is a term, a stem and a sort key */
@@ -45,8 +45,8 @@ static size_t field_growth(const struct index *index, const struct schema_field 
                            const struct document_field *values, const struct section *before)
 {
     if (field->type == FIELD_VECTOR) {
-        const size_t each =
-            VECTOR_BYTES + vector_size(&field->vector) * 3 / 2 + LINK_BYTES * field->vector.m;
+        const size_t each = VECTOR_BYTES + vector_size(&field->vector) * 5 / 4 +
+                            field->vector.dimensions + LINK_BYTES * field->vector.m;
         return values->count * each;
     }
     const size_t old_count = before == NULL ? 0 : before->count;

@@ -178,7 +178,6 @@ static int read_scalars(struct reading *reading, struct json_value array)
 
 static int write_components(struct reading *reading, struct json_value array, char *data)
 {
-    const bool is_single = reading->field->vector.type == VECTOR_FLOAT32;
     struct json_cursor cursor;
     json_cursor_init(&cursor, array, 0);
     size_t i = 0;
@@ -187,14 +186,9 @@ static int write_components(struct reading *reading, struct json_value array, ch
             return document_reject(reading->document, reading->field,
                                    "element %zu of the vector is not a number", i);
         }
-        const double component = json_number_real(json_number(element));
-        if (is_single) {
-            /* A number that is too large becomes infinite, which document_analyze refuses. */
-            const float single = (float)component;
-            memcpy(data + i * sizeof(single), &single, sizeof(single));
-        } else {
-            memcpy(data + i * sizeof(component), &component, sizeof(component));
-        }
+        /* A number that is too large becomes infinite, which document_analyze refuses. */
+        vector_set_component(reading->field->vector.type, data, i,
+                             json_number_real(json_number(element)));
     }
     return 0;
 }

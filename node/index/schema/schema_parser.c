@@ -16,16 +16,19 @@ const char *const field_type_words[] = {
     [FIELD_TAG] = "TAG", [FIELD_NUMERIC] = "NUMERIC", [FIELD_TEXT] = "TEXT",
     [FIELD_GEO] = "GEO", [FIELD_VECTOR] = "VECTOR",   NULL};
 const char *const vector_algorithm_words[] = {[VECTOR_FLAT] = "FLAT", [VECTOR_HNSW] = "HNSW", NULL};
-const char *const vector_type_words[] = {
-    [VECTOR_FLOAT32] = "FLOAT32", [VECTOR_FLOAT64] = "FLOAT64", NULL};
+const char *const vector_type_words[] = {[VECTOR_FLOAT32] = "FLOAT32",
+                                         [VECTOR_FLOAT64] = "FLOAT64",
+                                         [VECTOR_FLOAT16] = "FLOAT16",
+                                         [VECTOR_BFLOAT16] = "BFLOAT16",
+                                         NULL};
 const char *const vector_metric_words[] = {
     [VECTOR_L2] = "L2", [VECTOR_IP] = "IP", [VECTOR_COSINE] = "COSINE", NULL};
 
 /* Redis has these words. To ignore one of them would change results. */
 static const char *const unsupported_words[] = {
-    "FILTER",    "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "SKIPINITIALSCAN",
-    "NOOFFSETS", "NOFIELDS",       "NOFREQS",     "PHONETIC",      "GEOSHAPE",  "SVS-VAMANA",
-    "FLOAT16",   "BFLOAT16",       "INT8",        "UINT8",         NULL};
+    "FILTER",          "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "TEMPORARY",
+    "SKIPINITIALSCAN", "NOOFFSETS",      "NOFIELDS",    "NOFREQS",       "PHONETIC",
+    "GEOSHAPE",        "SVS-VAMANA",     "INT8",        "UINT8",         NULL};
 
 /* ---- arguments and errors ---- */
 
@@ -298,7 +301,8 @@ static bool read_vector_attribute(struct schema_parser *parser, struct vector_op
                                   struct vector_choices *choices)
 {
     if (take_word(parser, "TYPE")) {
-        return take_choice(parser, "FLOAT32 or FLOAT64", vector_type_words, &choices->type);
+        return take_choice(parser, "FLOAT16, BFLOAT16, FLOAT32 or FLOAT64", vector_type_words,
+                           &choices->type);
     }
     if (take_word(parser, "DISTANCE_METRIC")) {
         return take_choice(parser, "L2, IP or COSINE", vector_metric_words, &choices->metric);

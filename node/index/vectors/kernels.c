@@ -31,19 +31,48 @@
 DEFINE_FOLD(float)
 DEFINE_FOLD(double)
 
-/* Each position in a block has a sum of its own, however many registers of `width` bytes the block
- * takes. The product is a statement of its own, or clang would fuse it with the addition. */
-#define DEFINE_SUM(name, target, width, type, of_differences)                                      \
-    target static double name(const void *a, const void *b, size_t size)                           \
+/* Each of these sets `out` to the lanes that are stored at `at`. */
+#define LOAD_PLAIN(out, at, factor) memcpy(&(out), at, sizeof(out))
+
+#define WIDEN(out, at)                                                                             \
+    typedef uint16_t halves __attribute__((vector_size(sizeof(out) / 2)));                         \
+    typedef int32_t words __attribute__((vector_size(sizeof(out))));                               \
+    typedef uint32_t unsigned_words __attribute__((vector_size(sizeof(out))));                     \
+    halves stored;                                                                                 \
+    memcpy(&stored, at, sizeof stored);                                                            \
+    const words bits = __builtin_convertvector(stored, words)
+
+#define LOAD_BFLOAT16(out, at, factor)                                                             \
+    do {                                                                                           \
+        WIDEN(out, at);                                                                            \
+        (out) = (lanes)((unsigned_words)bits << 16) * (factor);                                    \
+    } while (0)
+
+/* Only finite numbers come here. A subnormal number gets the leading 1 of the smallest normal
+ * number, which is then subtracted. So no float is subnormal, which would be slow. */
+#define LOAD_FLOAT16(out, at, factor)                                                              \
+    do {                                                                                           \
+        WIDEN(out, at);                                                                            \
+        const words smallest = ((bits & 0x7c00) == 0) & (113 << 23);                               \
+        const words rebiased = (((bits & 0x7fff) << 13) + (112 << 23)) | smallest;                 \
+        const unsigned_words magnitude = (unsigned_words)((lanes)rebiased - (lanes)smallest);      \
+        (out) = (lanes)(magnitude | (unsigned_words)(bits & 0x8000) << 16) * (factor);             \
+    } while (0)
+
+/* Each position in a block of sums has a sum of its own, however many registers of `width` bytes
+ * the block takes. Each product is a statement of its own, or clang would fuse it with a sum. */
+#define DEFINE_SUM(name, target, width, type, stored_type, load, of_differences)                   \
+    target static double name(struct operand a, struct operand b, size_t size)                     \
     {                                                                                              \
         typedef type lanes __attribute__((vector_size(width)));                                    \
+        const size_t step = (width) / sizeof(type) * sizeof(stored_type);                          \
         lanes sums[KERNEL_COMPONENT_BLOCK / (width)] = {{0}};                                      \
-        for (size_t at = 0; at < size; at += KERNEL_COMPONENT_BLOCK) {                             \
+        for (size_t at = 0; at < size; at += KERNEL_COMPONENT_BLOCK / (width)*step) {              \
             UNROLLED                                                                               \
             for (size_t i = 0; i < KERNEL_COMPONENT_BLOCK / (width); i++) {                        \
                 lanes x, y;                                                                        \
-                memcpy(&x, (const char *)a + at + i * (width), width);                             \
-                memcpy(&y, (const char *)b + at + i * (width), width);                             \
+                load(x, (const char *)a.components + at + i * step, a.factor);                     \
+                load(y, (const char *)b.components + at + i * step, b.factor);                     \
                 const lanes product = (of_differences) ? (x - y) * (x - y) : x * y;                \
                 sums[i] += product;                                                                \
             }                                                                                      \
@@ -51,11 +80,23 @@ DEFINE_FOLD(double)
         return fold_##type(sums);                                                                  \
     }
 
+#define DEFINE_BOTH(name, ...)                                                                     \
+    DEFINE_SUM(products_##name, __VA_ARGS__, false)                                                \
+    DEFINE_SUM(squares_##name, __VA_ARGS__, true)
+
 #define DEFINE_SUMS(path, target, width)                                                           \
-    DEFINE_SUM(products32_##path, target, width, float, false)                                     \
-    DEFINE_SUM(squares32_##path, target, width, float, true)                                       \
-    DEFINE_SUM(products64_##path, target, width, double, false)                                    \
-    DEFINE_SUM(squares64_##path, target, width, double, true)
+    DEFINE_BOTH(float32_##path, target, width, float, float, LOAD_PLAIN)                           \
+    DEFINE_BOTH(float64_##path, target, width, double, double, LOAD_PLAIN)                         \
+    DEFINE_BOTH(float16_##path, target, width, float, uint16_t, LOAD_FLOAT16)                      \
+    DEFINE_BOTH(bfloat16_##path, target, width, float, uint16_t, LOAD_BFLOAT16)
+
+#define KERNELS_OF(path, code_products)                                                            \
+    {                                                                                              \
+        [VECTOR_FLOAT32] = {products_float32_##path, squares_float32_##path, code_products},       \
+        [VECTOR_FLOAT64] = {products_float64_##path, squares_float64_##path, code_products},       \
+        [VECTOR_FLOAT16] = {products_float16_##path, squares_float16_##path, code_products},       \
+        [VECTOR_BFLOAT16] = {products_bfloat16_##path, squares_bfloat16_##path, code_products},    \
+    }
 
 DEFINE_SUMS(portable, TARGET_PORTABLE, 16)
 
@@ -94,15 +135,12 @@ TARGET_AVX2 static int32_t code_products_avx2(const int8_t *a, const int8_t *b, 
 
 struct kernels kernels_for(enum vector_path path, enum vector_type type)
 {
-    static const struct kernels all[VECTOR_AVX512 + 1][VECTOR_FLOAT64 + 1] = {
-        [VECTOR_PORTABLE] = {{products32_portable, squares32_portable, code_products_portable},
-                             {products64_portable, squares64_portable, code_products_portable}},
+    static const struct kernels all[VECTOR_AVX512 + 1][VECTOR_BFLOAT16 + 1] = {
+        [VECTOR_PORTABLE] = KERNELS_OF(portable, code_products_portable),
 #ifdef TARGET_AVX2
-        [VECTOR_AVX2] = {{products32_avx2, squares32_avx2, code_products_avx2},
-                         {products64_avx2, squares64_avx2, code_products_avx2}},
+        [VECTOR_AVX2] = KERNELS_OF(avx2, code_products_avx2),
         /* Codes arrive from memory no faster than AVX2 multiplies them. */
-        [VECTOR_AVX512] = {{products32_avx512, squares32_avx512, code_products_avx2},
-                           {products64_avx512, squares64_avx512, code_products_avx2}},
+        [VECTOR_AVX512] = KERNELS_OF(avx512, code_products_avx2),
 #endif
     };
     return all[path][type];

@@ -17,10 +17,16 @@
 #define KERNEL_CODE_BLOCK 32
 #define KERNEL_CODE_MAX 127
 
+struct operand {
+    const void *components;
+    float factor; /* by which those of a short type are multiplied first; other types ignore it */
+};
+
 struct kernels {
-    /* Sums over the components in `size` bytes: of products, and of squared differences. */
-    double (*products)(const void *a, const void *b, size_t size);
-    double (*squares)(const void *a, const void *b, size_t size);
+    /* Sums over the components in `size` bytes: of products, and of squared differences. Those of
+     * a short type are computed in floats. */
+    double (*products)(struct operand a, struct operand b, size_t size);
+    double (*squares)(struct operand a, struct operand b, size_t size);
     /* The sum of products of at most VECTOR_DIMENSIONS_MAX codes, each within KERNEL_CODE_MAX of 0.
      */
     int32_t (*code_products)(const int8_t *a, const int8_t *b, size_t count);

@@ -10,6 +10,7 @@
 /* Beyond so many bytes the processor's own prefetcher has taken over. */
 #define PREFETCH_SIZE_MAX 2048
 #define BYTES_PER_STEP 256
+#define SHORT_EXPONENT 15 /* the largest of FLOAT16: scaling up to it loses no bit */
 
 /* The bounds must hold for the distance that a kernel computes. A kernel adds at most 1024 floats
  * in a row, so its relative error is below 7e-5. This share of the vector's length covers that. */
@@ -58,9 +59,12 @@ static double largest_magnitude(const struct vector_options *options, const void
     return largest;
 }
 
-/* Returns the new largest magnitude. Dividing by `largest` first keeps the squares in range. */
-static double normalize(const struct vector_options *options, void *components, double largest)
+/* Returns the new largest magnitude, with the vector's factor. Dividing by `largest` first keeps
+ * the squares in range. */
+static double normalize(const struct vector_options *options, struct stored_vector *vector,
+                        double largest)
 {
+    void *components = vector->components;
     double squares = 0;
     for (size_t i = 0; i < options->dimensions; i++) {
         const double value = vector_component(options->type, components, i) / largest;
@@ -68,15 +72,15 @@ static double normalize(const struct vector_options *options, void *components, 
         squares += square;
     }
     const double factor = 1 / sqrt(squares);
+    /* A short type would lose precision by being rounded again. So its components are only scaled
+     * by a power of two, which keeps their factor within the range of a float. */
+    const bool is_short = vector_type_is_short(options->type);
+    const double divisor = is_short ? ldexp(1, ilogb(largest) - SHORT_EXPONENT) : largest;
     for (size_t i = 0; i < options->dimensions; i++) {
-        const double value = vector_component(options->type, components, i) / largest * factor;
-        if (options->type == VECTOR_FLOAT32) {
-            const float single = (float)value;
-            memcpy((char *)components + i * sizeof single, &single, sizeof single);
-        } else {
-            memcpy((char *)components + i * sizeof value, &value, sizeof value);
-        }
+        const double value = vector_component(options->type, components, i) / divisor;
+        vector_set_component(options->type, components, i, is_short ? value : value * factor);
     }
+    vector->factor = is_short ? (float)(divisor / largest * factor) : 1;
     return factor;
 }
 
@@ -86,7 +90,7 @@ static void make_sketch(const struct vector_space *space, struct stored_vector *
     const struct vector_options options = space->options;
     const void *components = vector->components;
     const float scale = (float)(largest / KERNEL_CODE_MAX);
-    const double inverse = 1.0 / scale;
+    const double inverse = (double)vector->factor / scale;
     double errors = 0;
     for (size_t i = 0; i < options.dimensions; i++) {
         const double unrounded = vector_component(options.type, components, i) * inverse;
@@ -122,8 +126,9 @@ struct stored_vector *stored_vector_create(const struct vector_space *space, str
 
     double largest = largest_magnitude(&space->options, vector->components);
     vector->is_zero = largest == 0;
+    vector->factor = 1;
     if (space->options.metric == VECTOR_COSINE && !vector->is_zero) {
-        largest = normalize(&space->options, vector->components, largest);
+        largest = normalize(&space->options, vector, largest);
     }
     if (!is_small && largest >= SKETCHED_MIN && largest <= SKETCHED_MAX) {
         make_sketch(space, vector, largest);
@@ -151,7 +156,7 @@ static double distance_of_sum(const struct vector_options *options, double sum)
     } else if (options->metric == VECTOR_COSINE) {
         distance = sum < 4 ? sum / 2 : 2;
     }
-    distance = options->type == VECTOR_FLOAT32 ? (float)distance : distance;
+    distance = options->type == VECTOR_FLOAT64 ? distance : (float)distance;
     return isfinite(distance) ? distance : INFINITY;
 }
 
@@ -163,9 +168,9 @@ double stored_vector_distance(const struct vector_space *space, const struct sto
         return 1;
     }
     const size_t size = space->components_size;
-    const double sum = metric == VECTOR_IP
-                           ? space->kernels.products(a->components, b->components, size)
-                           : space->kernels.squares(a->components, b->components, size);
+    const struct operand x = {a->components, a->factor}, y = {b->components, b->factor};
+    const double sum = metric == VECTOR_IP ? space->kernels.products(x, y, size)
+                                           : space->kernels.squares(x, y, size);
     return distance_of_sum(&space->options, sum);
 }
 

@@ -48,7 +48,7 @@ struct links {
 
 struct stored_vector {
     struct stored_vector *next_of_entry;
-    void *components; /* for COSINE scaled to length 1 */
+    void *components; /* for COSINE: times `factor`, they have the length 1 */
     uint32_t entry;
     bool is_zero;
 
@@ -59,6 +59,8 @@ struct stored_vector {
     struct links *upper; /* layers 1 to top_layer */
     struct stored_vector *next_vertex, *previous_vertex;
     struct stored_vector *next_twin, *previous_twin;
+
+    float factor; /* 1, except for COSINE of a short type */
 
     /* The sketch is scale * codes. */
     float scale; /* 0: there is no sketch */

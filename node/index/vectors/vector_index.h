@@ -71,7 +71,7 @@ struct vector_search {
 };
 
 struct vector_neighbour {
-    double distance; /* for FLOAT32, a value that a float can hold */
+    double distance; /* except for FLOAT64, a value that a float can hold */
     uint32_t entry;
 };
 

@@ -25,9 +25,11 @@
 #define VECTOR_EPSILON_DEFAULT 0.01
 
 enum vector_algorithm { VECTOR_FLAT, VECTOR_HNSW };
-enum vector_type { VECTOR_FLOAT32, VECTOR_FLOAT64 };
+/* The last two are the *short* types. BFLOAT16 is the upper half of a FLOAT32. */
+enum vector_type { VECTOR_FLOAT32, VECTOR_FLOAT64, VECTOR_FLOAT16, VECTOR_BFLOAT16 };
 
-/* A distance is never NaN. If the vectors' type cannot hold a distance, it is +infinity. */
+/* A distance is a double for FLOAT64, and otherwise a float. It is never NaN, and +infinity if it
+ * is too large. */
 enum vector_metric {
     VECTOR_L2,     /* the square of the Euclidean distance */
     VECTOR_IP,     /* 1 - the inner product */
@@ -47,10 +49,17 @@ struct vector_options {
     double epsilon;           /* only shown to clients: a search within a radius is exact */
 };
 
-/* The bytes of one vector: its components in IEEE 754, little-endian, at any alignment. */
+static inline bool vector_type_is_short(enum vector_type type)
+{
+    return type == VECTOR_FLOAT16 || type == VECTOR_BFLOAT16;
+}
+
+/* The bytes of one vector: its components, little-endian, at any alignment. */
 static inline size_t vector_size(const struct vector_options *options)
 {
-    return options->dimensions * (options->type == VECTOR_FLOAT32 ? sizeof(float) : sizeof(double));
+    return options->dimensions * (options->type == VECTOR_FLOAT32   ? sizeof(float)
+                                  : options->type == VECTOR_FLOAT64 ? sizeof(double)
+                                                                    : sizeof(uint16_t));
 }
 
 /* About the most steps that adding one vector to the field's graph takes: each candidate leads to
@@ -62,6 +71,9 @@ static inline uint64_t vector_graph_steps(const struct vector_options *options)
     return width * options->m * (4 + vector_size(options) / 256);
 }
 
+/* For vector_component. */
+float vector_short_component(enum vector_type type, const void *vector, size_t index);
+
 /* `index` counts components, and lies within `vector`. */
 static inline double vector_component(enum vector_type type, const void *vector, size_t index)
 {
@@ -70,10 +82,17 @@ static inline double vector_component(enum vector_type type, const void *vector,
         memcpy(&single, (const char *)vector + index * sizeof single, sizeof single);
         return single;
     }
+    if (type != VECTOR_FLOAT64) {
+        return vector_short_component(type, vector, index);
+    }
     double value;
     memcpy(&value, (const char *)vector + index * sizeof value, sizeof value);
     return value;
 }
+
+/* Rounds to the nearest value of the type, and a tie to the even one. A value that is too large
+ * becomes infinite. */
+void vector_set_component(enum vector_type type, void *vector, size_t index, double value);
 
 /* True if `vector` has the right size, and no component is NaN or infinite. */
 bool vector_is_valid(const struct vector_options *options, struct bytes vector);

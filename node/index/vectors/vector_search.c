@@ -245,7 +245,7 @@ int vector_index_search(const struct vector_index *index, const struct vector_se
     if (run.count_max == 0) {
         return 0;
     }
-    if (options->type == VECTOR_FLOAT32) { /* so that a printed distance is within itself */
+    if (options->type != VECTOR_FLOAT64) { /* so that a printed distance is within itself */
         run.radius = (float)run.radius;
     }
     run.query = stored_vector_create(&index->space, search->vector, &run.memory);

@@ -40,6 +40,8 @@ def fill(node):
                 *(("ITEM.SET", key, b"\0text", f"F{flags}") for key, flags in FLAGS.items()),
                 f"PEXPIREAT item:2 {FAR}",
                 f"FT.CREATE books PREFIX 1 book: LANGUAGE german STOPWORDS 1 stop{database} SCHEMA "
+                "v AS half VECTOR HNSW 6 TYPE FLOAT16 DIM 4 DISTANCE_METRIC IP "
+                "v AS brain VECTOR FLAT 6 TYPE BFLOAT16 DIM 4 DISTANCE_METRIC COSINE "
                 "v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 title TEXT WEIGHT 2 SORTABLE",
                 # In one FT.CREATE, this field would be an option of the field before it.
                 "FT.ALTER books SCHEMA ADD weight NUMERIC", "FT.ALIASADD library books")

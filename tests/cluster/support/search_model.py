@@ -19,6 +19,7 @@ STOP_WORDS = frozenset("a is the an and are as at be but by for if in into it no
 STEMS = {"running": "run", "runs": "run", "caches": "cach", "cached": "cach", "cache": "cach",
          "studies": "studi", "study": "studi", "strasse": "strass"}
 EARTH_RADIUS_M = 6372797.560856
+NUMBER_FORMATS = {"FLOAT16": "e", "BFLOAT16": None, "FLOAT32": "f", "FLOAT64": "d"}  # of struct
 POSITION_GAP = 100  # between the strings of a JSON array
 
 
@@ -42,11 +43,23 @@ class Field:
     separator: str = ""
     weight: float = 1.0
     metric: str = ""
-    number_format: str = "f"
+    number_type: str = "FLOAT32"
     vectors: list = default(default_factory=list)  # that keys choose from
 
     def pack(self, vector):
-        return struct.pack(f"<{len(vector)}{self.number_format}", *vector)
+        if self.number_type != "BFLOAT16":
+            return struct.pack(f"<{len(vector)}{NUMBER_FORMATS[self.number_type]}", *vector)
+        parts = map(math.frexp, vector)  # of which eight bits stay
+        return b"".join(struct.pack("<f", math.ldexp(round(fraction * 256), exponent - 8))[2:]
+                        for fraction, exponent in parts)
+
+    def unpack(self, packed):
+        if self.number_type == "BFLOAT16":
+            return [struct.unpack("<f", b"\0\0" + packed[at:at + 2])[0] for at in range(0, len(packed), 2)]
+        return [number for number, in struct.iter_unpack("<" + NUMBER_FORMATS[self.number_type], packed)]
+
+    def rounded(self, vector):
+        return self.unpack(self.pack(vector))
 
     def matches(self, key):
         """What the field's JSON path matches."""
@@ -93,7 +106,7 @@ def hash_values(field, key):
     value = key.members[field.member]
     if field.type == "VECTOR":
         require(len(value) == len(field.pack(field.vectors[0])))
-        return [struct.unpack(f"<{len(field.vectors[0])}{field.number_format}", value)]
+        return [field.unpack(value)]
     if field.type == "NUMERIC":
         require(re.fullmatch(rb"[-+]?(inf|\d+\.?\d*(e[-+]?\d+)?)", value))
         return [float(value)]
@@ -108,7 +121,7 @@ def json_values(field, key):
         for match in matches:
             require(isinstance(match, list) and len(match) == len(field.vectors[0]))
             require(all(map(is_number, match)))
-        return matches
+        return [field.rounded(match) for match in matches]
     values = [value for match in matches for value in (match if isinstance(match, list) else [match])
               if value is not None]
     if field.type == "TAG":

@@ -6,7 +6,6 @@ import itertools
 import math
 import operator
 import re
-import struct
 from dataclasses import dataclass
 
 import search_model as model
@@ -48,8 +47,7 @@ class Chooser:
     def vector(self, field, dimensions):
         if field.metric != "COSINE":
             return [self.rng.randint(-4, 4) / 4 for _ in range(dimensions)]
-        numbers = [self.rng.uniform(-1, 1) for _ in range(dimensions)]
-        return list(struct.unpack(f"{dimensions}f", struct.pack(f"{dimensions}f", *numbers)))
+        return field.rounded([self.rng.uniform(-1, 1) for _ in range(dimensions)])
 
 
 class Definition(Chooser):
@@ -90,12 +88,13 @@ class Definition(Chooser):
             field.weight = self.rng.choice([0.5, 2, 5])
             words += ["WEIGHT", field.weight]
         elif type == "VECTOR":
-            field.metric, field.number_format = self.rng.choice(["L2", "IP", "COSINE"]), self.rng.choice("fd")
+            field.metric = self.rng.choice(["L2", "IP", "COSINE"])
+            field.number_type = self.rng.choice(list(model.NUMBER_FORMATS))
             dimensions = self.rng.choice([2, 3, 8, 17, 70])
             field.vectors = [self.vector(field, dimensions) for _ in range(12)] + [[0.0] * dimensions]
             is_graph = len(self.key_names) <= KEY_COUNT and self.chance(0.5)  # only a small graph is exact
             words += ["HNSW" if is_graph else "FLAT", 6, "DIM", dimensions, "DISTANCE_METRIC",
-                      field.metric, "TYPE", {"f": "FLOAT32", "d": "FLOAT64"}[field.number_format]]
+                      field.metric, "TYPE", field.number_type]
         flags = [flag for flag in FLAGS[type] if self.chance(0.35)]
         if "SORTABLE" in flags and self.chance(0.3):
             flags.append("UNF")
@@ -113,7 +112,8 @@ class Definition(Chooser):
             return "%s,%s" % self.rng.choice(POINTS)
         if field.type == "NUMERIC":
             return self.rng.choice(NUMBERS) if self.chance(0.7) else self.rng.randint(-500, 5000) / 4
-        return self.rng.choice(field.vectors)
+        off = self.rng.choice([1, 1.0002]) if "16" in field.number_type else 1  # less than either type keeps
+        return [number * off for number in self.rng.choice(field.vectors)]
 
     def hash_value(self, field):
         if self.chance(0.02):

@@ -179,6 +179,16 @@ def expect_documents(node, allowed):
     assert node.ask("EXISTS", *keys) == (8 if allowed else 0)
 
 
+def expect_short_floats(node, allowed):
+    field = ("v", "VECTOR", "FLAT", 6, "DIM", 2, "DISTANCE_METRIC", "L2", "TYPE")
+    ok(node, "FT.CREATE", "plain", "PREFIX", 1, "vector:", "SCHEMA", "tag", "TAG")
+    for words in (("FT.ALTER", "plain", "SCHEMA", "ADD", *field, "BFLOAT16"),
+                  ("FT.CREATE", "short", "PREFIX", 1, "vector:", "SCHEMA", *field, "FLOAT16")):
+        reply = node.ask(*words)
+        assert reply == b"OK" if allowed else "once all nodes" in str(reply), reply
+    ok(node, "FT.DROPINDEX", "plain")
+
+
 def expect_level_3_settings(node, allowed):
     for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own"),
                         ("stream-idmp-maxsize", 50)):
@@ -224,6 +234,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         upgrade(cluster, node)
         if old.level >= 3:
             expect_level_3_works(cluster, node.index)
+            expect_short_floats(node, node is cluster.nodes[-1])
         expect_features(cluster)
         allowed = old.level >= 3 or node is cluster.nodes[-1]
         expect_level_3_settings(node, allowed)

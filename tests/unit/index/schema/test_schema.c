@@ -115,7 +115,7 @@ static const char *const mistakes[][2] = {
     {"SCHEMA v VECTOR FLAT 8 " VECTOR, "an attribute of FLAT but the command ends"},
     {"SCHEMA v VECTOR FLAT 8 " VECTOR " M 16", "an attribute of FLAT but got 'M'"},
     {"SCHEMA v VECTOR HNSW 8 " VECTOR " M 1", "from 2 to 256 after M"},
-    {"SCHEMA v VECTOR FLAT 6 TYPE bfloat16", "BFLOAT16 is not supported, at argument 8"},
+    {"SCHEMA v VECTOR FLAT 6 TYPE uint8", "UINT8 is not supported, at argument 8"},
     {"SCHEMA v VECTOR FLAT 6 DIM 0", "from 1 to 32768 after DIM"},
     {"SCHEMA v VECTOR FLAT 6 DIM 32769", "from 1 to 32768 after DIM"},
 };

@@ -22,6 +22,7 @@
 #define PER_ENTRY_MAX 3
 #define DIMENSIONS_MAX 70
 #define K 10
+#define TYPES 4
 
 static _Noreturn void fail_at(int line, const char *condition)
 {
@@ -115,7 +116,10 @@ static struct point random_point(void)
 {
     struct point point = {{0}};
     for (size_t i = 0; i < options.dimensions; i++) {
-        point.at[i] = i < 5 ? (float)(2 * prng_unit(&prng) - 1) : point.at[i - 5];
+        double stored;
+        vector_set_component(options.type, &stored, 0,
+                             i < 5 ? (float)(2 * prng_unit(&prng) - 1) : point.at[i - 5]);
+        point.at[i] = vector_component(options.type, &stored, 0);
     }
     return point;
 }
@@ -125,11 +129,7 @@ static struct bytes encode(const struct point *point)
 {
     static _Alignas(8) char bytes[1 + sizeof *point];
     for (size_t i = 0; i < options.dimensions; i++) {
-        if (options.type == VECTOR_FLOAT32) {
-            memcpy(bytes + 1 + i * sizeof(float), &(float){(float)point->at[i]}, sizeof(float));
-        } else {
-            memcpy(bytes + 1 + i * sizeof(double), &point->at[i], sizeof(double));
-        }
+        vector_set_component(options.type, bytes + 1, i, point->at[i]);
     }
     return (struct bytes){bytes + 1, vector_size(&options)};
 }
@@ -221,7 +221,7 @@ static int compare_numbers(const void *a, const void *b)
 static size_t misses_of(const struct point *query, struct vector_search search)
 {
     REQUIRE(try_search(query, search) == 0);
-    const double tolerance = options.type == VECTOR_FLOAT32 ? 1e-4 : 1e-12;
+    const double tolerance = options.type == VECTOR_FLOAT64 ? 1e-12 : 1e-4;
     bool passes[ENTRIES_MAX];
     size_t passing = 0;
     memset(passes, !search.has_candidates, sizeof passes);
@@ -326,24 +326,22 @@ static void check_graph(void)
 START_TEST(all_processors_compute_the_same_bits)
 {
     prng_init(&prng, 1);
-    float singles[2][320];
-    double doubles[2][160];
+    char components[2][320 * sizeof(double)];
     int8_t codes[2][320];
     for (size_t round = 0; round < 200; round++) {
         const size_t blocks = 1 + below(10);
+        const enum vector_type type = round % TYPES;
         int32_t expected = 0;
         for (size_t i = 0; i < 320; i++) {
             for (size_t side = 0; side < 2; side++) {
-                doubles[side][i / 2] = prng_unit(&prng) - 0.5;
-                singles[side][i] = (float)doubles[side][i / 2];
+                vector_set_component(type, components[side], i, prng_unit(&prng) - 0.5);
                 codes[side][i] = (int8_t)(round < 2 ? -127 : (int)below(255) - 127);
             }
             expected += i < blocks * KERNEL_CODE_BLOCK ? codes[0][i] * codes[1][i] : 0;
         }
-        const enum vector_type type = round % 2 == 0 ? VECTOR_FLOAT32 : VECTOR_FLOAT64;
-        const void *a = type == VECTOR_FLOAT32 ? (void *)singles[0] : (void *)doubles[0];
-        const void *b = type == VECTOR_FLOAT32 ? (void *)singles[1] : (void *)doubles[1];
-        const size_t size = blocks * KERNEL_COMPONENT_BLOCK;
+        const struct operand a = {components[0], 0.3F}, b = {components[1], 0.7F};
+        const size_t size =
+            (vector_type_is_short(type) ? (blocks + 1) / 2 : blocks) * KERNEL_COMPONENT_BLOCK;
         const struct kernels portable = kernels_for(VECTOR_PORTABLE, type);
         for (enum vector_path path = VECTOR_PORTABLE; path <= vector_best(); path++) {
             const struct kernels other = kernels_for(path, type);
@@ -359,12 +357,13 @@ END_TEST
 /* Whole numbers up to 127 have a sketch without error, so only the slack covers the rounding. */
 START_TEST(sketches_bound_the_distance)
 {
-    begin((struct vector_options){.type = (unsigned)_i % 2,
-                                  .metric = (unsigned)_i / 2,
+    begin((struct vector_options){.type = (unsigned)_i % TYPES,
+                                  .metric = (unsigned)_i / TYPES,
                                   .dimensions = DIMENSIONS_MAX},
           _i);
     for (size_t round = 0; round < 2000; round++) {
-        const double unit = round % 2 == 0 ? 0.3 : pow(10, (double)below(70) - 35);
+        const double power = options.type == VECTOR_FLOAT16 ? below(12) - 9.0 : below(70) - 35.0;
+        const double unit = round % 2 == 0 ? 0.3 : pow(10, power);
         const bool whole = below(2) == 0;
         struct point point;
         struct stored_vector *pair[2];
@@ -381,7 +380,7 @@ START_TEST(sketches_bound_the_distance)
         const double distance = stored_vector_distance(&vectors->space, pair[0], pair[1]);
         REQUIRE(bounds.least <= distance && distance <= bounds.most);
         REQUIRE(unit != 0.3 ||
-                bounds.most - bounds.least < (_i / 2 == VECTOR_COSINE ? 0.04 : 2000));
+                bounds.most - bounds.least < (options.metric == VECTOR_COSINE ? 0.04 : 2000));
         stored_vector_destroy(pair[0], &vectors->memory);
         stored_vector_destroy(pair[1], &vectors->memory);
     }
@@ -407,23 +406,29 @@ END_TEST
 
 START_TEST(extreme_vectors_have_distances)
 {
+    static const double huge_of[] = {FLT_MAX, DBL_MAX, 65504, 0x1.fep127};
+    static const double tiny_of[] = {FLT_TRUE_MIN, DBL_TRUE_MIN, 0x1p-24, 0x1p-133};
     static const double expected[3][4] = {
         [VECTOR_L2] = {INFINITY, 0, INFINITY, INFINITY},
         [VECTOR_IP] = {1, INFINITY, INFINITY, 1},
         [VECTOR_COSINE] = {1, 0, 2, 1},
     };
-    struct vector_options chosen = graph_options((unsigned)_i / 2, 40);
-    chosen.type = (unsigned)_i % 2;
+    struct vector_options chosen = graph_options((unsigned)_i / TYPES, DIMENSIONS_MAX);
+    chosen.type = (unsigned)_i % TYPES;
     begin(chosen, 0);
-    const double huge = options.type == VECTOR_FLOAT32 ? FLT_MAX : DBL_MAX;
-    const double tiny = options.type == VECTOR_FLOAT32 ? FLT_TRUE_MIN : DBL_TRUE_MIN;
+    const double huge = huge_of[options.type], tiny = tiny_of[options.type];
     const struct point all[] = {{{0}}, {{huge, 0}}, {{-huge, 0}}, {{0, tiny}}};
     for (uint32_t entry = 0; entry < 4; entry++) {
         add(entry, all[entry]);
     }
     REQUIRE(try_search(&all[1], (struct vector_search){.k = SIZE_MAX}) == 0);
     for (size_t i = 0; i < 4; i++) {
-        REQUIRE(found_at(i).distance == expected[options.metric][found_at(i).entry]);
+        const struct vector_neighbour hit = found_at(i);
+        const double distance = options.type == VECTOR_FLOAT16 /* a float holds all of these */
+                                    ? (float)naive_distance(&all[1], hit.entry)
+                                    : expected[options.metric][hit.entry];
+        REQUIRE(hit.distance == distance ||
+                (vector_type_is_short(options.type) && fabs(hit.distance - distance) < 1e-6));
     }
     check_graph();
     end();
@@ -459,8 +464,8 @@ START_TEST(small_and_flat_indexes_are_exact)
 {
     static const uint32_t dimensions[] = {1, 3, 32, 33, DIMENSIONS_MAX};
     struct vector_options chosen = graph_options((unsigned)_i % 3, dimensions[_i % 5]);
-    chosen.type = (unsigned)_i % 2;
-    chosen.algorithm = (unsigned)_i / 6 % 2;
+    chosen.type = (unsigned)_i % TYPES;
+    chosen.algorithm = (unsigned)_i / (3 * TYPES);
     begin(chosen, _i);
     const uint32_t entries = options.algorithm == VECTOR_FLAT ? 1600 : 200;
     for (size_t round = 0; round < 40; round++) {
@@ -747,11 +752,11 @@ int main(void)
     TCase *tests = tcase_create("vector_index");
     tcase_set_timeout(tests, 120);
     tcase_add_test(tests, all_processors_compute_the_same_bits);
-    tcase_add_loop_test(tests, sketches_bound_the_distance, 0, 6);
-    tcase_add_loop_test(tests, what_is_no_vector_is_refused, 0, 2);
-    tcase_add_loop_test(tests, extreme_vectors_have_distances, 0, 6);
+    tcase_add_loop_test(tests, sketches_bound_the_distance, 0, 3 * TYPES);
+    tcase_add_loop_test(tests, what_is_no_vector_is_refused, 0, TYPES);
+    tcase_add_loop_test(tests, extreme_vectors_have_distances, 0, 3 * TYPES);
     tcase_add_test(tests, a_printed_distance_is_within_itself);
-    tcase_add_loop_test(tests, small_and_flat_indexes_are_exact, 0, 12);
+    tcase_add_loop_test(tests, small_and_flat_indexes_are_exact, 0, 6 * TYPES);
     tcase_add_loop_test(tests, the_graph_stays_good_while_vectors_are_replaced, 0, 3);
     tcase_add_test(tests, the_graph_stays_good_while_it_shrinks);
     tcase_add_test(tests, the_graph_finds_k_entries_behind_any_filter);
