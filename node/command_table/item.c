@@ -13,7 +13,7 @@ const struct command item_rows[] = {
      "Returns a memcached item.", "7.0.0", "O(1)", .syntax = "key [options]", .level = 3},
     {"item.getex", -2, GROW | FAST | MAY_WIN, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_getex_command,
      "Returns a memcached item and sets its expiry, or creates an empty item.", "7.0.0", "O(1)",
-     .syntax = "key [options]", .level = 3},
+     .syntax = "key [options]", .level = 3, .traits = TRAIT_SELDOM_GROWS},
     {"item.incr", -2, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, item_incr_command,
      "Adds to or takes from the number of a memcached item.", "7.0.0", "O(1)",
      .syntax = "key [options]", .level = 3},

@@ -123,10 +123,10 @@ struct call {
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
     bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
-    bool no_memory;         /* for COMMAND_BATCH: the node is over --memory */
-    bool lacks_replicas;    /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
-    bool may_consume;       /* the arguments are not needed again: see base/consume.h */
-    uint8_t attempt;        /* enum call_attempt */
+    bool no_memory;      /* for COMMAND_BATCH and TRAIT_SELDOM_GROWS: the node is over --memory */
+    bool lacks_replicas; /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
+    bool may_consume;    /* the arguments are not needed again: see base/consume.h */
+    uint8_t attempt;     /* enum call_attempt */
     /* Set *must_wait if the read cannot be answered here and now. NULL except in the reads of
      * locked_read.h and replica_read.h. */
     bool *must_wait;

@@ -113,6 +113,7 @@ enum command_trait {
     TRAIT_ALL_KEYS = 1 << 9,    /* its handler asks all slots, so it waits while keys move */
     TRAIT_NO_MULTI = 1 << 10,   /* refused between MULTI and EXEC */
     TRAIT_ENDS_MULTI = 1 << 11, /* EXEC and DISCARD */
+    TRAIT_SELDOM_GROWS = 1 << 12, /* with DENYOOM: on a full node, its handler decides */
 };
 
 /* Where a command is executed if it is part of a transaction or of a script. A command that changes

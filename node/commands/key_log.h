@@ -23,6 +23,7 @@ enum key_use {
     KEY_USE_CHANGE,  /* its value or its expiry time has changed */
     KEY_USE_GROUPS,  /* a stream's groups or counters have changed, but not its entries */
     KEY_USE_PENDING, /* like KEY_USE_GROUPS, but the change cannot end the wait of any reader */
+    KEY_USE_ITEM,    /* a read has given an item a token or a winner; Redis clients see no change */
     KEY_USE_EXPIRY,  /* the key or some of its fields had expired, and were removed */
     KEY_USE_SWAP,    /* SWAPDB has replaced the database's keys; the entry has no key */
 };
@@ -57,7 +58,7 @@ bool key_log_next(const struct key_log *log, size_t *at, struct key_log_entry *o
 static inline bool key_use_changes_key(enum key_use use)
 {
     return use == KEY_USE_CHANGE || use == KEY_USE_GROUPS || use == KEY_USE_PENDING ||
-           use == KEY_USE_EXPIRY;
+           use == KEY_USE_ITEM || use == KEY_USE_EXPIRY;
 }
 /* The changed keys of all databases, each name once. Free the array; its keys are borrowed from the
  * log. NULL without memory. */

@@ -61,9 +61,10 @@ void item_renew_token(const struct call *call, const struct item_options *option
 /* The effect is `torc.item KEY HEAD TEXT`. HEAD has the edit, the expiry and the trailer. */
 #define HEAD_TRAILER_AT 9
 
-static void record_effect(struct call *call, struct bytes key, const struct item_change *change)
+static void record_effect(struct call *call, struct bytes key, const struct item_change *change,
+                          enum key_use use)
 {
-    call_change(call, KEY_USE_CHANGE, key);
+    call_change(call, use, key);
     if (call->effects != NULL) {
         char head[HEAD_TRAILER_AT + ITEM_TRAILER_SIZE_MAX] = {(char)change->edit};
         memcpy(head + 1, &change->expire_at_ms, sizeof(change->expire_at_ms));
@@ -95,8 +96,8 @@ static bool extend(struct call *call, struct bytes key, uint64_t hash,
     return done;
 }
 
-bool item_write(struct call *call, struct bytes key, uint64_t hash,
-                const struct item_change *change, const char *event)
+static inline bool write_as(struct call *call, struct bytes key, uint64_t hash,
+                            const struct item_change *change, const char *event, enum key_use use)
 {
     if (TORC_UNLIKELY(!call->applying && call_has_expired(call, change->expire_at_ms))) {
         if (call_find(call, key, hash) != NULL && keyspace_delete(call->keys, key, hash)) {
@@ -113,7 +114,7 @@ bool item_write(struct call *call, struct bytes key, uint64_t hash,
             : !extend(call, key, hash, change, &object)) {
         return false;
     }
-    record_effect(call, key, change);
+    record_effect(call, key, change, use);
     if (event != NULL) {
         keyspace_touch(call->keys, object, call->now_ms);
         call_event(call, EVENT_STRING, event, key);
@@ -122,6 +123,19 @@ bool item_write(struct call *call, struct bytes key, uint64_t hash,
         call_event(call, EVENT_GENERIC, change->expire_at_ms == 0 ? "persist" : "expire", key);
     }
     return true;
+}
+
+bool item_write(struct call *call, struct bytes key, uint64_t hash,
+                const struct item_change *change, const char *event)
+{
+    return write_as(call, key, hash, change, event, KEY_USE_CHANGE);
+}
+
+bool item_write_for_read(struct call *call, struct bytes key, uint64_t hash,
+                         const struct item_change *change)
+{
+    const bool touches = find_expiry(call, key, hash) != change->expire_at_ms;
+    return write_as(call, key, hash, change, NULL, touches ? KEY_USE_CHANGE : KEY_USE_ITEM);
 }
 
 void torc_item_command(struct call *call)

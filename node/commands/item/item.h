@@ -32,6 +32,10 @@ void item_renew_token(const struct call *call, const struct item_options *option
  */
 bool item_write(struct call *call, struct bytes key, uint64_t hash,
                 const struct item_change *change, const char *event) TORC_MUST_USE;
+/* The same for a read that gives the item a token or a winner. Unless the expiry changes too, WATCH
+ * and tracking do not notice. */
+bool item_write_for_read(struct call *call, struct bytes key, uint64_t hash,
+                         const struct item_change *change) TORC_MUST_USE;
 
 void item_reply(struct call *call, const struct item_reply *reply);
 static inline void item_reply_status(struct call *call, enum item_status status)

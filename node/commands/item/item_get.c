@@ -57,7 +57,9 @@ static void reply_created(const struct fetch *fetch)
     struct item_change change = {.item.has_winner = true,
                                  .expire_at_ms = item_expire_at_ms(call, fetch->options->vivify)};
     item_renew_token(call, fetch->options, &change.item);
-    if (!item_write(call, fetch->key, fetch->hash, &change, "set")) {
+    const bool is_full =
+        call->no_memory && !call->inner; /* a script or an EXEC has judged itself */
+    if (is_full || !item_write(call, fetch->key, fetch->hash, &change, "set")) {
         call_reply_no_memory(call);
         return;
     }
@@ -119,7 +121,7 @@ reply_and_change(const struct fetch *fetch, struct object *object, struct item_r
     if (call->reply->dropped > 0) { /* the meter has stopped the call, which will run again */
         return;
     }
-    if (changes ? !item_write(call, fetch->key, fetch->hash, &change, NULL)
+    if (changes ? !item_write_for_read(call, fetch->key, fetch->hash, &change)
                 : new_ms != old_ms && !touch(fetch, new_ms)) {
         reply_undo(call, savepoint);
         call_reply_no_memory(call);

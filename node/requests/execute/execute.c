@@ -121,8 +121,9 @@ static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, 
 static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
                                                                struct call *call, bool no_memory)
 {
-    if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_BATCH) != 0) {
-        call->no_memory = true; /* a script or an EXEC decides itself */
+    if (TORC_UNLIKELY(no_memory) && ((call->command->flags & COMMAND_BATCH) != 0 ||
+                                     command_has(call->command, TRAIT_SELDOM_GROWS))) {
+        call->no_memory = true; /* a script, an EXEC or a touch decides itself */
     } else if (TORC_UNLIKELY(no_memory)) {
         refuse_with_error(call, NO_MEMORY_ERROR);
         return true;

@@ -280,6 +280,22 @@ def test_at_the_memory_limit_the_connection_stays_in_step(new_cluster):
         assert int(client.stats()["store_no_memory"]) == replies.count(full) + 2
 
 
+def test_a_full_node_touches_items_but_creates_none(new_cluster):
+    node = new_cluster(1, [*OPTIONS, "--memory", "64mb", "--threads", 1, "--eviction", "none"])[0]
+    with connect(node) as client, connect(node) as binary:
+        fill(client)
+        assert node.ask("SETRANGE", "ballast", 16 * MEGABYTE, "x") > 0
+        assert node.ask("CONFIG", "SET", "maxmemory", "16mb") == b"OK"
+        wait_until(lambda: client.ask(storing("more", "1")) == b"SERVER_ERROR out of memory storing object")
+        assert client.ask("touch key0 100") == b"TOUCHED" and client.ask("touch absent 100") == b"NOT_FOUND"
+        client.send(b"gat 100 key1\r\nmg key2 T100\r\nmg key3 N30\r\n")
+        client.expect(found("key1", "key1") + b"END\r\nHD\r\nHD\r\n")
+        assert binary.call(wire.GAT, b"key4", extras=(100).to_bytes(4)).value == b"key4"
+        assert all(node.ask("TTL", f"key{number}") > 0 for number in (0, 1, 2, 4))
+        assert client.ask("mg absent N30").startswith(b"SERVER_ERROR OOM")
+        assert node.ask("EXISTS", "absent") == 0
+
+
 # ---- who may connect ----
 
 @pytest.mark.parametrize("head", [b"POST / HTTP/1.1", b"get /a HTTP/1.1",

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from memcached_wire import Memcached, storing
+from memcached_wire import GET, Memcached, packet, storing
 from persisted import MODES, kill_all, ok, persisting, start_all
 from recovery import fast_arguments
 from released import each_of, of_levels, released
@@ -150,7 +150,7 @@ def test_transactions_and_scripts_write_items(nodes):
 
 
 @pytest.mark.parametrize("write", [storing("key", "2"), storing("key", "2", "append"), "incr key 1",
-                                   "md key I", "delete key", "touch key 99"], ids=repr)
+                                   "md key I", "delete key", "touch key 99", "mg key c T99"], ids=repr)
 def test_watchers_and_trackers_hear_of_a_write(nodes, write):
     assert ask(nodes[0], storing("key", "1")) == b"STORED"
     with nodes[1].raw() as watcher, resp3(nodes[2].port, "ON") as tracker:
@@ -159,6 +159,21 @@ def test_watchers_and_trackers_hear_of_a_write(nodes, write):
         assert b"ERROR" not in ask(nodes[0], write)
         assert [watcher.command(name) for name in ("MULTI", "EXEC")] == [b"OK", None]
         wait_told(tracker, "key")
+
+
+@pytest.mark.parametrize("read", ["gets key", "gets key other", "gats 0 key", "mg key c", "mg key R99999",
+                                  packet(GET, b"key")], ids=repr)
+def test_watchers_and_trackers_do_not_hear_of_a_token_or_a_winner(nodes, read):
+    ok(nodes[0], "SET", "key", "1\r\n", *(["EX", 9999] if "R9" in str(read) else []))
+    primary = nodes.primaries()[slot_of("key")]
+    with nodes[1].raw() as watcher, resp3(primary.port, "ON") as tracker:
+        assert tracker.value("key") == "1\r\n"
+        assert watcher.command("WATCH", "key") == b"OK"
+        plain = ok(primary, "ITEM.GET", "key")
+        ask(nodes[0], read)
+        assert ok(primary, "ITEM.GET", "key") != plain
+        assert [watcher.command(name) for name in ("MULTI", "EXEC")] == [b"OK", []]
+        assert tracker.changes() == []
 
 
 def test_keyspace_events(nodes):

@@ -60,7 +60,7 @@ OTHER_WRITES = set("""flushall flushdb swapdb migrate restore-asking debug|crash
 # The servers that the tests run have no modules, and no memcached items.
 NEWER["set @t 1"] += """;
     bf.add @n a; bf.insert @n items a; bf.loadchunk @n 1 a; bf.madd @n a b; bf.reserve @n 0.1 1;
-    item.getex @t; item.incr @t; item.set @t 1; json.arrappend @n $ 1; json.arrinsert @n $ 0 1;
+    item.getex @n N0; item.incr @t; item.set @t 1; json.arrappend @n $ 1; json.arrinsert @n $ 0 1;
     json.merge @n $ 1; json.mset @n $ 1 @n2 $ 2; json.numincrby @n $ 1; json.nummultby @n $ 1;
     json.numpowby @n $ 1; json.set @n $ 1; json.strappend @n $ 1"""
 NEWER["del @t @l"] += """;
