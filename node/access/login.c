@@ -86,12 +86,28 @@ bool login_is_barred(const struct login *login)
            access_is_protected(node, login->policy);
 }
 
+/* The name of the user that the client's port gives it without a password. NULL if there is none.
+ */
+static const char *port_user_name(const struct login *login)
+{
+    const char *name = login->worker->node->config.memcached_user;
+    return login->session->is_memcached && name[0] != '\0' ? name : NULL;
+}
+
+/* The login's user in its policy, or the user that it may become without a password. If the port's
+ * user is missing, the default user does not stand in: it may have far more rights. */
+static const struct user *find_user(const struct login *login)
+{
+    const char *name = login->user != NULL ? login->user->name : port_user_name(login);
+    return name == NULL ? login->policy->default_user : policy_user(login->policy, bytes_of(name));
+}
+
 /* `user` has the login's name in the new policy, or is NULL. As in Redis, a confirmed login
  * survives a change of passwords and "off". */
 static enum login_state next_state(const struct login *login, const struct user *user, bool current)
 {
     if (user == NULL || login->state == LOGIN_REVOKED) {
-        return LOGIN_REVOKED;
+        return login->state == LOGIN_ANONYMOUS ? LOGIN_ANONYMOUS : LOGIN_REVOKED;
     }
     if (login->state == LOGIN_CONFIRMED) {
         return user->id == login->user->id ? LOGIN_CONFIRMED : LOGIN_REVOKED;
@@ -101,7 +117,8 @@ static enum login_state next_state(const struct login *login, const struct user 
                : current                         ? LOGIN_CONFIRMED
                                                  : LOGIN_UNCONFIRMED;
     }
-    if (user_is_open(user) && !login_is_barred(login)) {
+    const bool is_open = port_user_name(login) != NULL ? user->enabled : user_is_open(user);
+    if (is_open && !login_is_barred(login)) {
         return current ? LOGIN_CONFIRMED : LOGIN_ASSUMED;
     }
     /* Whatever the client has begun under a wrongly assumed login, such as a subscription, must
@@ -121,9 +138,7 @@ void login_refresh(struct login *login)
     struct policy *before = login->policy;
     login->generation = atomic_load(&node->access->generation);
     login->policy = access_policy(node->access);
-    const struct user *user = login->user == NULL
-                                  ? login->policy->default_user
-                                  : policy_user(login->policy, bytes_of(login->user->name));
+    const struct user *user = find_user(login);
     const enum login_state state = next_state(login, user, current);
     login_accept(login, state == LOGIN_ANONYMOUS || state == LOGIN_REVOKED ? NULL : user, state);
     policy_release(before);

@@ -19,7 +19,7 @@ struct worker;
  * up. */
 enum login_state {
     LOGIN_ANONYMOUS,
-    LOGIN_ASSUMED, /* provisional: by the last known users, the default user needs no password */
+    LOGIN_ASSUMED,     /* provisional: by the last known users, the client needs no password */
     LOGIN_UNCONFIRMED, /* provisional: by the last known users, the password is right */
     LOGIN_CONFIRMED,
     LOGIN_REVOKED, /* the connection must close */

@@ -74,6 +74,7 @@ struct config {
     uint16_t announce_replica_port;
     uint16_t memcached_port; /* 0 = none */
     uint16_t memcached_database;
+    char memcached_user[USER_NAME_SIZE_MAX + 1]; /* "" = none */
     char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
     bool clients_reach_nodes;                   /* at their announced addresses; default no */
     char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */

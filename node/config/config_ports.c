@@ -32,6 +32,10 @@ static const char *find_conflict(const struct config *config)
     if (config->tls_replica_port == 0 && config->announce_tls_replica_port != 0) {
         return "--announce-tls-replica-port has no effect without --tls-replica-port";
     }
+    if (config->memcached_user[0] != '\0' && config->memcached_port == 0 &&
+        config->tls_memcached_port == 0) {
+        return "--memcached-user has no effect without --memcached-port";
+    }
     if (config->memcached_database >= config->databases) {
         return "--memcached-database must be below --databases";
     }

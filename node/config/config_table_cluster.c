@@ -138,6 +138,15 @@ static const struct config_option options[] = {
      .initial = "0",
      .help =
          "database that has the keys of memcached clients; give all nodes the same (default 0)"},
+    {.name = "memcached-user",
+     .argument = "NAME",
+     .kind = CONFIG_TEXT,
+     .storage = STORE_CHARS,
+     AT(memcached_user),
+     .max = USER_NAME_SIZE_MAX,
+     .initial = "",
+     .help = "memcached clients are this user without a login, while it exists and is on (default "
+             "none: they log in as other clients do)"},
     {.name = "sentinel-port",
      .argument = "PORT",
      PORT_OR_ZERO,

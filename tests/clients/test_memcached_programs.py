@@ -1,6 +1,7 @@
 """Real clients of memcached, with the settings of docs/memcached.md. `pytest -s` shows what each saw."""
 
 import contextlib
+import re
 import subprocess
 import sys
 
@@ -11,7 +12,7 @@ import pytest
 import counters
 from failover_setup import LIMIT_SECONDS, build_go, find_stuck, load_balancer
 from torc_cluster import MEMCACHED_PORT, PATIENCE, ROOT, Cluster
-from users import add_user
+from users import LockedCluster, add_user
 
 PORT = ["--memcached-port", MEMCACHED_PORT]
 PYTHON = [sys.executable, counters.FOLDER / "memcached.py"]
@@ -98,3 +99,24 @@ def test_pylibmc_logs_in_by_sasl(nodes):
     assert cache.set("shop:cart", [1, 2]) and cache.get("shop:cart") == [1, 2]
     with pytest.raises(pylibmc.Error):
         cache.set("bank:account", 1)
+
+
+def test_the_options_of_the_chart_serve_a_client_that_cannot_log_in(tmp_path):
+    def options_of(values, pattern):
+        rendered = (ROOT / f"tests/deploy/chart/{values}.rendered.yaml").read_text()
+        return [word for option in re.findall(rf'- "?(--(?:{pattern})=[^"\n]*)', rendered)
+                for word in option.replace("/etc/torc/secrets", str(tmp_path)).split("=")]
+
+    for name in ("secret", "password"):
+        (tmp_path / name).touch(0o600)
+        (tmp_path / name).write_text(name * 8)
+    options = options_of("default", "secret-file|requirepass-file") + options_of("full", "memcached-user")
+    notes = (ROOT / "deploy/helm/torc/templates/NOTES.txt").read_text()
+    with LockedCluster(2, [*PORT, *options], ["password" * 8], steady=True) as cluster:
+        with pytest.raises(pymemcache.MemcacheClientError, match="unauthenticated"):
+            pymemcache.Client(addresses(cluster.nodes)[0]).get("page")
+        assert cluster[0].ask(*re.search("ACL .*", notes)[0].replace("{{ . }}", options[-1]).split()) == b"OK"
+        one, other = (pymemcache.Client(each, default_noreply=False) for each in addresses(cluster.nodes))
+        assert one.set("page", 1) and other.incr("page", 1) == 2
+        with pytest.raises(pymemcache.MemcacheClientError, match="NOPERM"):
+            one.flush_all()

@@ -142,7 +142,7 @@ def test_options_reach_the_node_as_they_were_written():
 @pytest.mark.parametrize("values", [
     {"replicas": -1}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
     {"tls": {"clients": "yes"}}, {"persist": True}, {"options": {"persist": "always"}},
-    {"options": {"memcached-port": 11211}},
+    {"options": {"memcached-port": 11211}}, {"memcachedUser": "$(POD_NAME)"},
 ], ids=str)
 def test_wrong_values_are_refused(values):
     with pytest.raises(jsonschema.ValidationError):

@@ -20,8 +20,11 @@ announce: ""
 # Open port 11001, for clients that are set up to read from replicas. See also options.replica-reads.
 replicaPort: false
 
-# Open port 11211, for memcached clients. They log in as other clients do: see docs/memcached.md.
+# Open port 11211, for memcached clients: see docs/memcached.md.
 memcachedPort: false
+# Many of them cannot log in. With a name here, whoever reaches that port is this user. Create it in
+# auth.usersSecret, or with ACL SETUSER, and limit networkPolicy.clients.
+memcachedUser: ""
 
 # More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
 options: {}

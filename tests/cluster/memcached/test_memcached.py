@@ -21,7 +21,7 @@ from seeds import random_bytes
 from torc_cluster import (MEMCACHED_PORT, Cluster, Raw, encode, free_port_base, parse_info, run_node,
                           wait_until)
 from upgrade_steps import upgrade
-from users import LockedCluster, add_user, http_get
+from users import LockedCluster, add_user, anonymous, code, http_get, set_user, try_login
 
 OPTIONS = ["--memcached-port", MEMCACHED_PORT]
 MEGABYTE = 2**20
@@ -373,6 +373,36 @@ def test_the_login_of_the_text_protocol(locked):
         assert client.get("any") is None and client.get("app:1") == b"1"
 
 
+def test_the_user_of_the_port_needs_no_login():
+    refusal = b"CLIENT_ERROR unauthenticated"
+    with LockedCluster(1, [*OPTIONS, "--requirepass", "pw", "--memcached-user", "pages"], ["pw"]) as cluster:
+        node = cluster[0]
+        with connect(node) as early, connect(node) as binary:
+            assert early.ask("get page:1") == refusal
+            set_user(node, "pages", "off", "~page:*", "+@string")
+            assert early.ask("get page:1") == refusal
+            set_user(node, "pages", "on")
+            wait_until(lambda: early.ask("get page:1") == b"END")
+            assert early.ask(storing("page:1", "default pw")) == b"STORED"
+            for line in ("get other", "flush_all", "config get cluster"):
+                assert early.ask(line).startswith(b"CLIENT_ERROR NOPERM"), line
+            assert binary.call(wire.GET, b"page:1").value == b"default pw"
+            assert binary.call(wire.SASL_AUTH, b"PLAIN", b"\0default\0pw").status == 0
+            assert binary.call(wire.GET, b"other").status == 1
+            assert code(try_login(node, "pages", "")) == "WRONGPASS"
+            with anonymous(node) as stranger:
+                assert code(stranger.command("GET", "page:1")) == "NOAUTH"
+            assert node.ask("ACL", "DELUSER", "pages") == 1
+            assert early.rest() == b""
+        set_user(node, "default", "nopass")
+        with connect(node) as late:
+            assert late.ask("get other") == refusal
+
+
+def test_a_user_for_no_port_is_refused(tmp_path):
+    assert "has no effect" in run_node("--state-dir", tmp_path, "--memcached-user", "pages").stderr
+
+
 def test_the_permissions_that_the_manual_names(locked):
     def answers(*rules):
         add_user(locked, "some", "reset", "on", ">pw", "~*", *rules)
@@ -435,8 +465,10 @@ def test_a_quiet_get_that_fails_is_a_miss(locked):
     assert locked.ask("TORC.LIMIT", "DEL", "PREFIX", "app:hot") == 1
 
 
-def test_protected_mode():
-    with Network(1) as network, network.namespaces[0], Cluster(1, [*OPTIONS, "--bind", "0.0.0.0"]) as cluster:
+@pytest.mark.parametrize("user", ["", "default"])
+def test_protected_mode(user):
+    options = [*OPTIONS, "--bind", "0.0.0.0", "--memcached-user", user]
+    with Network(1) as network, network.namespaces[0], Cluster(1, options) as cluster:
         for request in storing("key", "default any"), b"version\r\n", packet(wire.SET, b"k", b"1", bytes(8)):
             with Raw(cluster[0].memcached_port, host=network.address(0)) as client:
                 client.send(request * 2)

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 4ffe57545181d4a6b53dd1eff4944510. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest d12f5c3b860242c1ed62c05f16015ab0. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 6d5458f061d2e2fb02f51ece2b806f66. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 993abb405f637ebb1279776229254629. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -271,6 +271,7 @@ spec:
             - --sentinel-port=26379
             - --replica-port=11001
             - --memcached-port=11211
+            - "--memcached-user=pages"
             - --zone=$(ZONE)
             - --leave-timeout=120
             - --persist=everysec

@@ -4,6 +4,7 @@ replicas: 4
 persist: everysec
 replicaPort: true
 memcachedPort: true
+memcachedUser: pages
 options:
   cluster-name: a"$(POD_NAME)
   latency-tracking: no

@@ -87,6 +87,9 @@ spec:
             {{- end }}
             {{- if .Values.memcachedPort }}
             - --memcached-port=11211
+            {{- with .Values.memcachedUser }}
+            - {{ printf "--memcached-user=%s" . | quote }}
+            {{- end }}
             {{- end }}
             - --zone=$(ZONE)
             - --leave-timeout={{ .Values.shutdown.handOverSeconds }}
