@@ -10,6 +10,7 @@
 #include "node/memcached/memcached_codec.h"
 #include "node/requests/commands/delayed_flush.h"
 
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -131,6 +132,34 @@ void item_stats_command(struct call *call)
         buf_append(call->reply->out, buf_head(&text), buf_size(&text));
     }
     buf_deinit(&text);
+}
+
+static bool is_address(const char *host)
+{
+    struct in6_addr address;
+    return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+}
+
+/* This node's part: "name|address|port epoch", if it has such a port. As in ElastiCache, the
+ * address may be empty. The view does not have the memcached ports, so each node is asked for its
+ * own. */
+void item_cluster_command(struct call *call)
+{
+    const struct node *node = call->worker->node;
+    const struct view *view = worker_view(call->worker);
+    const int own = view == NULL ? -1 : view_find(view, &node->id);
+    const bool wants_tls = call->argc == 2 && call_argument_is(call, 1, "tls");
+    const uint16_t port = wants_tls ? node->config.tls_memcached_port : node->config.memcached_port;
+    if (call->argc > 1 && !wants_tls) {
+        call_reply_syntax_error(call);
+    } else if (own < 0 || port == 0) {
+        reply_array(call->reply, 0);
+    } else {
+        const char *host = view_node_client_host(&view->nodes[own]);
+        reply_array(call->reply, 1);
+        reply_bulk_format(call->reply, "%s|%s|%u %" PRIu64, host, is_address(host) ? host : "",
+                          port, view->epoch);
+    }
 }
 
 void item_noop_command(struct call *call)

@@ -3,6 +3,9 @@
 #include "node/commands/handlers.h"
 
 const struct command memcached_rows[] = {
+    {"item.cluster", -1, 0, ROUTE_ALL_NODES, NO_KEY, GROUP_CONNECTION, item_cluster_command,
+     "Lists the memcached ports of all nodes, for ElastiCache's config get cluster.", "7.0.0",
+     O_N_NODES, .syntax = "[TLS]", .merge = &merge_union, .level = 4},
     {"item.flush", 2, WRITE, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, item_flush_command,
      "Deletes all keys of the database, now or later: memcached's flush_all.", "7.0.0", O_N_KEYS,
      .syntax = "time:int", .level = 3, .traits = TRAIT_ALL_KEYS,

@@ -498,6 +498,7 @@
     X(waitaof)                                                                                     \
     X(shutdown)                                                                                    \
     X(subscribe)                                                                                   \
+    X(item_cluster)                                                                                \
     X(item_flush)                                                                                  \
     X(item_noop)                                                                                   \
     X(item_stats)                                                                                  \

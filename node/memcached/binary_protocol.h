@@ -58,6 +58,7 @@ enum binary_opcode {
     OPCODE_SASL_STEP = 0x22,
     OPCODE_GATK = 0x23,
     OPCODE_GATKQ = 0x24,
+    OPCODE_CONFIG_GET = 0x60, /* of ElastiCache */
     OPCODE_COUNT
 };
 

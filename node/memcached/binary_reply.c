@@ -116,6 +116,20 @@ static void write_stats(struct buf *out, const struct pending *pending,
     }
 }
 
+/* As the response to a get, with the flags 0. */
+static void write_cluster(struct buf *out, const struct pending *pending,
+                          const struct node_reply *reply)
+{
+    struct buf value = {0};
+    reply_describe_cluster(reply, &value);
+    const struct response response =
+        value.failed
+            ? failure(STATUS_NO_MEMORY, "Out of memory")
+            : (struct response){.extras = BYTES_LITERAL("\0\0\0\0"), .value = buf_bytes(&value)};
+    write_response(out, pending, &response);
+    buf_deinit(&value);
+}
+
 bool binary_write_reply(struct translator *self, const struct pending *pending,
                         const struct node_reply *reply)
 {
@@ -131,6 +145,7 @@ bool binary_write_reply(struct translator *self, const struct pending *pending,
     case OPERATION_FLUSH:
     case OPERATION_RESET: break;
     case OPERATION_STATS: write_stats(out, pending, reply); break; /* an empty response ends them */
+    case OPERATION_CLUSTER: write_cluster(out, pending, reply); return false;
     case OPERATION_LOGIN: response.value = BYTES_LITERAL("Authenticated"); break;
     default: return write_item(out, pending, reply);
     }

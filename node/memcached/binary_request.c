@@ -113,6 +113,13 @@ static void stats(struct translator *self, struct binary_request *request)
     }
 }
 
+static void config(struct translator *self, struct binary_request *request)
+{
+    if (!translator_send_config(self, request->pending.head, request->key)) {
+        translator_answer(self, failing(request, STATUS_NOT_FOUND), "Not found");
+    }
+}
+
 static void answer(struct translator *self, struct binary_request *request)
 {
     const uint8_t opcode = request->pending.head.opcode;
@@ -178,6 +185,7 @@ static const struct opcode_row rows[OPCODE_COUNT] = {
     [OPCODE_FLUSH] = {flush, OPERATION_FLUSH, 0, 4, KEY_NONE, false, 0},
     [OPCODE_FLUSHQ] = {flush, OPERATION_FLUSH, QUIET, 4, KEY_NONE, false, 0},
     [OPCODE_STAT] = {stats, OPERATION_STATS, 0, 0, KEY_OPTIONAL, false, 0},
+    [OPCODE_CONFIG_GET] = {config, OPERATION_CLUSTER, 0, 0, KEY_NEEDED, false, 0},
     [OPCODE_NOOP] = {answer, OPERATION_FIXED, 0, 0, KEY_NONE, false, 0},
     [OPCODE_VERSION] = {answer, OPERATION_FIXED, 0, 0, KEY_NONE, false, 0},
     [OPCODE_QUIT] = {quit, OPERATION_FIXED, 0, 0, KEY_NONE, false, 0},

@@ -338,7 +338,8 @@ static void destroy(struct transport_codec *codec)
     free(self);
 }
 
-struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic uint64_t *counters)
+struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic uint64_t *counters,
+                                               bool is_tls)
 {
     struct translator *self = malloc(sizeof(*self));
     if (self == NULL) {
@@ -347,6 +348,7 @@ struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic ui
     *self = (struct translator){.codec = {.decode = decode, .encode = encode, .destroy = destroy},
                                 .anonymous = anonymous,
                                 .counters = counters,
+                                .is_tls = is_tls,
                                 .last_value_size = COMMAND_REPLY_BYTES / 16};
     translator_count(self, MEMCACHED_TOTAL_CONNECTIONS, 1);
     return &self->codec;

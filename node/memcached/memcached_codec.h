@@ -28,7 +28,8 @@
 
 /* `anonymous` is true while the client has yet to log in. `counters` is an array for enum
  * memcached_counter. Both are borrowed until the codec is destroyed. NULL without memory. */
-struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic uint64_t *counters);
+struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic uint64_t *counters,
+                                               bool is_tls);
 /* For a connection that another thread takes over. */
 void memcached_codec_set_counters(struct transport_codec *codec, _Atomic uint64_t *counters);
 

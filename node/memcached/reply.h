@@ -2,6 +2,7 @@
 #ifndef TORC_NODE_MEMCACHED_REPLY_H
 #define TORC_NODE_MEMCACHED_REPLY_H
 
+#include "base/buf.h"
 #include "node/commands/item/item_format.h"
 #include "node/resp/element.h"
 
@@ -41,5 +42,9 @@ static inline struct bytes reply_take_bulk(struct bytes *elements)
     *elements = (struct bytes){body.data + size + 2, body.size - size - 2};
     return (struct bytes){body.data, size};
 }
+
+/* Appends the value of `config get cluster` for the reply to ITEM.CLUSTER: a line with a version
+ * that grows, and a line with the nodes. */
+void reply_describe_cluster(const struct node_reply *reply, struct buf *out);
 
 #endif

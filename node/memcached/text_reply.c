@@ -187,6 +187,20 @@ static void write_stats(struct buf *out, const struct node_reply *reply)
     write_line(out, BYTES_LITERAL("END"));
 }
 
+static void write_cluster(struct buf *out, const struct node_reply *reply)
+{
+    struct buf value = {0};
+    reply_describe_cluster(reply, &value);
+    if (value.failed) {
+        write_line(out, BYTES_LITERAL("SERVER_ERROR out of memory"));
+    } else {
+        buf_append_format(out, "CONFIG cluster 0 %zu\r\n", buf_size(&value));
+        write_line(out, buf_bytes(&value));
+        write_line(out, BYTES_LITERAL("END"));
+    }
+    buf_deinit(&value);
+}
+
 /* The reply of a command that is answered with one line. */
 static struct bytes line_of(const struct pending *pending, const struct node_reply *reply)
 {
@@ -236,6 +250,8 @@ bool text_write_reply(struct translator *self, const struct pending *pending,
         return write_value(self, pending, reply);
     } else if (pending->head.operation == OPERATION_STATS) {
         write_stats(out, reply);
+    } else if (pending->head.operation == OPERATION_CLUSTER) {
+        write_cluster(out, reply);
     } else if (pending->head.operation == OPERATION_DEBUG) {
         write_debug(out, pending, reply);
     } else {

@@ -308,6 +308,14 @@ static void stats(struct translator *self, const struct line *line)
     }
 }
 
+static void config(struct translator *self, const struct line *line)
+{
+    if (!bytes_equal(line->words[1], BYTES_LITERAL("get")) ||
+        !translator_send_config(self, plain, line->words[2])) {
+        translator_answer(self, plain, "ERROR");
+    }
+}
+
 /* It has no effect: the level of the log is an option of the node. */
 static void verbosity(struct translator *self, const struct line *line)
 {
@@ -354,6 +362,7 @@ static const struct text_command {
     {NAME("me"), 1, LINE_WORDS_MAX, meta_debug, NULL},
     {NAME("version"), 1, LINE_WORDS_MAX, NULL, "VERSION " MEMCACHED_VERSION},
     {NAME("stats"), 1, LINE_WORDS_MAX, stats, NULL},
+    {NAME("config"), 3, 3, config, NULL},
     {NAME("flush_all"), 1, 3, flush_all, NULL},
     {NAME("verbosity"), 2, 3, verbosity, NULL},
     {NAME("quit"), 1, LINE_WORDS_MAX, quit, NULL},

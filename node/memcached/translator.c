@@ -225,6 +225,17 @@ bool translator_send_stats(struct translator *self, struct pending_head head, st
     return false;
 }
 
+bool translator_send_config(struct translator *self, struct pending_head head, struct bytes key)
+{
+    const struct bytes argv[] = {BYTES_LITERAL("item.cluster"), BYTES_LITERAL("tls")};
+    const bool is_known = bytes_equal(key, BYTES_LITERAL("cluster"));
+    head.operation = OPERATION_CLUSTER;
+    if (is_known) {
+        translator_send(self, &(struct pending){.head = head}, self->is_tls ? 2 : 1, argv);
+    }
+    return is_known;
+}
+
 static void send_fixed(struct translator *self, struct pending_head head, const char *text,
                        struct bytes command)
 {

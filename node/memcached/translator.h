@@ -46,6 +46,7 @@ struct translator {
     struct transport_codec codec; /* must be first: the codec is cast to the translator */
     const bool *anonymous;
     _Atomic uint64_t *counters;
+    bool is_tls;
     enum dialect dialect;
     struct buf pending; /* see pending.h */
 
@@ -125,6 +126,8 @@ void translator_send_login(struct translator *self, struct pending_head head, st
                            struct bytes password);
 /* False: there is no such group of statistics, and nothing was sent. */
 bool translator_send_stats(struct translator *self, struct pending_head head, struct bytes group);
+/* For ElastiCache's `config get`. False: there is no such key, and nothing was sent. */
+bool translator_send_config(struct translator *self, struct pending_head head, struct bytes key);
 /* Has `text` sent as the reply: a line without its end, or the body of a binary reply. */
 void translator_answer(struct translator *self, struct pending_head head, const char *text);
 /* As translator_answer, and then closes the connection. */

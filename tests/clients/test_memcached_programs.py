@@ -85,6 +85,11 @@ def test_the_cache_of_django(nodes, backend):
     subprocess.run([sys.executable, program, backend, *addresses(nodes)], timeout=60 * PATIENCE, check=True)
 
 
+def test_a_client_for_elasticache_discovers_the_nodes(nodes):
+    program = ROOT / "tests" / "clients" / "programs" / "memcached_discovery.js"
+    subprocess.run(["node", program, *addresses(nodes)], timeout=60 * PATIENCE, check=True)
+
+
 def test_a_program_changes_its_protocol_one_service_at_a_time(nodes):
     old, new = pymemcache.HashClient(addresses(nodes), default_noreply=False), nodes[0].client()
     assert old.set("visits", 1, expire=600) and new.incr("visits") == 2 and old.incr("visits", 1) == 3

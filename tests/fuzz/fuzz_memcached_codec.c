@@ -68,6 +68,8 @@ static void execute(struct fake_node *node, const struct bytes *argv, size_t arg
     struct reply_writer writer = {.out = &node->out, .protocol = 2};
     if (bytes_equal_nocase(argv[0], "item.stats")) {
         buf_append_text(&node->out, "*2\r\n$3\r\npid\r\n$1\r\n1\r\n");
+    } else if (bytes_equal_nocase(argv[0], "item.cluster")) {
+        buf_append_text(&node->out, "*2\r\n$6\r\na||1 7\r\n$6\r\nb||2 8\r\n");
     } else if (bytes_equal_nocase(argv[0], "auth")) {
         node->anonymous = false;
         reply_ok(&writer);
@@ -129,7 +131,7 @@ static struct buf converse(struct bytes input, size_t step, size_t room_size, bo
     struct fake_node node = {.anonymous = anonymous};
     struct buf result = {0};
     char *room = malloc(room_size);
-    node.codec = memcached_codec_create(&node.anonymous, counters);
+    node.codec = memcached_codec_create(&node.anonymous, counters, false);
     for (size_t at = 0; at < input.size; at += step) {
         buf_append(&node.codec->wire_in, input.data + at,
                    step < input.size - at ? step : input.size - at);

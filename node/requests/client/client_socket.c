@@ -57,7 +57,7 @@ static bool add_memcached(struct worker *worker, struct session *session,
                           struct transport_codec **codec)
 {
     struct transport_codec *memcached =
-        memcached_codec_create(&session->anonymous, worker->stats.memcached);
+        memcached_codec_create(&session->anonymous, worker->stats.memcached, *codec != NULL);
     if (memcached == NULL) {
         return false;
     }

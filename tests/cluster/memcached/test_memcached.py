@@ -86,6 +86,52 @@ def test_every_node_has_every_key_for_both_kinds_of_clients(nodes):
         reader.expect(b"".join(found(key, key) for key in KEYS) + found("plain", "1") + b"END\r\n")
 
 
+def discover(client):
+    """The version and the nodes."""
+    name, size = client.ask("config get cluster").rsplit(b" ", 1)
+    value = client._take(int(size), 2)
+    assert name == b"CONFIG cluster 0" and client.line() == b"END"
+    version, nodes, rest = value.decode().split("\n")
+    assert rest == ""
+    return int(version), nodes.split(" ")
+
+
+def listed(nodes):
+    return sorted(f"127.0.0.1|127.0.0.1|{node.memcached_port}" for node in nodes)
+
+
+def test_config_get_cluster_names_all_nodes(nodes, tls_node):
+    for node in nodes.nodes:
+        with connect(node) as client, connect(node) as binary:
+            assert discover(client)[1] == listed(nodes.nodes)
+            assert {client.ask(f"config {words}") for words in ("get", "get a", "set cluster")} == {b"ERROR"}
+            response = binary.call(wire.CONFIG_GET, b"cluster", opaque=7)
+            assert (response.status, response.opaque, response.extras) == (0, 7, bytes(4))
+            assert response.value.decode().split()[1:] == listed(nodes.nodes)
+            assert binary.call(wire.CONFIG_GET, b"other").status == 1
+    with connect(tls_node, context=tls_node.cluster.context) as client:
+        assert discover(client)[1] == listed([tls_node])
+
+
+def test_a_node_with_a_name_has_no_address_in_config_get_cluster(new_cluster):
+    node = new_cluster(1, [*OPTIONS, "--announce", "localhost"])[0]
+    with connect(node) as client:
+        assert discover(client)[1] == [f"localhost||{node.memcached_port}"]
+
+
+@pytest.mark.failover
+def test_config_get_cluster_follows_the_nodes_that_have_the_port(new_cluster):
+    cluster = new_cluster(3, [*OPTIONS, *fast_arguments(lease_ms=2000)], room=4)
+    cluster.add("--memcached-port", 0)
+    cluster.wait_formed()
+    with connect(cluster[0]) as client:
+        version, nodes = discover(client)
+        assert nodes == listed(cluster.nodes[:3])
+        cluster[1].kill_process()
+        wait_until(lambda: discover(client)[0] > version)
+        assert discover(client)[1] == listed([cluster[0], cluster[2]])
+
+
 def test_the_example_of_a_stampede(nodes):
     with connect(nodes[0]) as first, connect(nodes[1]) as second:
         assert first.ask("mg report v N30") + first.line() == b"VA 0 W"
@@ -400,7 +446,8 @@ def test_the_user_of_the_port_needs_no_login():
 
 
 def test_a_user_for_no_port_is_refused(tmp_path):
-    assert "has no effect" in run_node("--state-dir", tmp_path, "--memcached-user", "pages").stderr
+    status, said = run_node("--state-dir", tmp_path, "--memcached-user", "pages")
+    assert status != 0 and "--memcached-user has no effect" in said
 
 
 def test_the_permissions_that_the_manual_names(locked):

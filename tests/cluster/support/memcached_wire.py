@@ -12,6 +12,7 @@ from torc_cluster import Raw, listening_socket, wait_until
  PREPEND, STAT, SETQ, ADDQ, REPLACEQ, DELETEQ, INCREMENTQ, DECREMENTQ, QUITQ, FLUSHQ, APPENDQ,
  PREPENDQ) = range(0x1b)
 TOUCH, GAT, GATQ, SASL_LIST, SASL_AUTH, GATK, GATKQ = 0x1c, 0x1d, 0x1e, 0x20, 0x21, 0x23, 0x24
+CONFIG_GET = 0x60  # of ElastiCache
 HEADER = struct.Struct(">BBHBBHIIQ")
 Response = collections.namedtuple("Response", "opcode status opaque token extras key value")
 

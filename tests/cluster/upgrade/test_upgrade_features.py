@@ -217,6 +217,9 @@ def expect_level_3_works(cluster, step):
         rows = ok(node, "FT.AGGREGATE", "shared", "*", "GROUPBY", 0, "REDUCE", "SUM", 1, "@n", "AS", "sum")
         assert rows == [1, [b"sum", b"%d" % ((step + 1) * sum(range(len(pairs))))]]
         with Memcached(node.memcached_port) as client:
+            if node.program == NEW.node:
+                assert client.ask("config get cluster").startswith(b"CONFIG cluster 0 ")
+                assert b"|%d" % node.memcached_port in client.until(b"END\r\n")
             for number, (_, key) in enumerate(pairs):
                 assert ok(node, "BF.MEXISTS", f"filter:{{{key}}}", "in", "out") == [1, 0]
                 assert client.ask(f"mg item:{{{key}}} f") == b"HD f%d" % number

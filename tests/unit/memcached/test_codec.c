@@ -206,7 +206,7 @@ static void answer(struct transport_codec *codec, struct buf *replies, size_t cu
 static void play(const struct conversation *self, size_t input_cut, size_t cut, size_t room_size)
 {
     _Atomic uint64_t counters[MEMCACHED_COUNTER_COUNT] = {0};
-    struct transport_codec *codec = memcached_codec_create(&self->is_anonymous, counters);
+    struct transport_codec *codec = memcached_codec_create(&self->is_anonymous, counters, false);
     const size_t first = input_cut < self->input.size ? input_cut : self->input.size;
     struct buf resp = {0};
     feed(codec, (struct bytes){self->input.data, first}, room_size, &resp);
@@ -271,7 +271,7 @@ START_TEST(long_requests_stream_through)
     static const char *const starts[] = {"get", "set a 0 0 60000\r\n", "set a 0 0 600000000\r\n"};
     _Atomic uint64_t counters[MEMCACHED_COUNTER_COUNT] = {0};
     const bool is_anonymous = false;
-    struct transport_codec *codec = memcached_codec_create(&is_anonymous, counters);
+    struct transport_codec *codec = memcached_codec_create(&is_anonymous, counters, false);
     struct buf resp = {0};
     size_t most = 0;
     feed(codec, bytes_of(starts[_i]), 4096, &resp);
