@@ -296,6 +296,11 @@ class Reader:
     def haproxy(self, example):
         """test_failover_programs.py runs it."""
 
+    def php(self, example):
+        """test_memcached_programs.py runs it."""
+
+    ini = php
+
     def text(self, example):
         """Nothing to run."""
 

@@ -1,9 +1,11 @@
 """Real clients of memcached, with the settings of docs/memcached.md. `pytest -s` shows what each saw."""
 
+import collections
 import contextlib
 import re
 import subprocess
 import sys
+import urllib.request
 
 import pylibmc
 import pymemcache
@@ -11,8 +13,8 @@ import pytest
 
 import counters
 from failover_setup import LIMIT_SECONDS, build_go, find_stuck, load_balancer
-from torc_cluster import MEMCACHED_PORT, PATIENCE, ROOT, Cluster
-from users import LockedCluster, add_user
+from torc_cluster import MEMCACHED_PORT, PATIENCE, ROOT, Cluster, free_port_base, parse_info, wait_until
+from users import LockedCluster, add_user, http_get
 
 PORT = ["--memcached-port", MEMCACHED_PORT]
 PYTHON = [sys.executable, counters.FOLDER / "memcached.py"]
@@ -77,6 +79,68 @@ def test_no_value_is_missing_or_stale(language, fault, new_cluster, tmp_path):
     for counter in running:
         for count in counter.counts.values():
             assert count.missing == 0 and count.latest <= count.acknowledged + count.failed, counter.name
+
+
+PHP_PAGES = {
+    "cache": "%s $cache->add($_GET['key'], 0); echo $cache->increment($_GET['key']);",
+    "session": "session_id($_GET['key']); session_start(); echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;"}
+
+
+@contextlib.contextmanager
+def php_site(nodes, folder):
+    """The manual's recipes in a web server of one process. Gives a function that counts a key at a page."""
+    code, settings = (re.search(rf"```{language}\n(.*?)```", (ROOT / "docs/memcached.md").read_text(),
+                                re.DOTALL)[1] for language in ("php", "ini"))
+    for number, node in enumerate(nodes, 1):
+        code = code.replace(f"'10.0.0.{number}', 11211", f"'127.0.0.1', {node.memcached_port}")
+    for name, page in PHP_PAGES.items():
+        (folder / f"{name}.php").write_text("<?php " + page.replace("%s", code))
+    port = free_port_base(1)
+
+    def count(page, key):
+        """None if the request has failed."""
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/{page}.php?key={key}", timeout=60) as response:
+            text = response.read()
+        return int(text) if text.isdigit() else None
+
+    with load_balancer(nodes, folder, "memcached_port") as balancer:
+        (folder / "php.ini").write_text(
+            settings.replace("balancer:11211", f"127.0.0.1:{balancer}") + "display_errors = On\n")
+        with subprocess.Popen(["php", "-q", "-c", folder, "-t", folder, "-S", f"127.0.0.1:{port}"]) as server:
+            try:
+                wait_until(lambda: count("cache", "first"))
+                yield count
+            finally:
+                server.kill()
+
+
+@pytest.mark.failover
+def test_php_in_a_web_server_while_each_node_is_killed_in_turn(new_cluster, tmp_path):
+    cluster = new_cluster(3, PORT)
+    keys = [f"key{number}" for number in range(3 * KEYS_PER_NODE)]
+    counts = collections.Counter()
+
+    def failures(page):
+        failed = 0
+        for key in keys:
+            reply = count(page, key)
+            assert reply in (None, counts[page, key] + 1), "an update was lost or doubled"
+            counts[page, key] += reply is not None
+            failed += reply is None
+        return failed
+
+    def is_used(node):
+        before = parse_info(node.ask("INFO", "torc"))["memcached_sets"]
+        return failures("cache") == 0 and parse_info(node.ask("INFO", "torc"))["memcached_sets"] != before
+
+    with php_site(cluster.nodes, tmp_path) as count:
+        for node in cluster.nodes:
+            node.kill_process()
+            assert failures("cache") <= 3 and failures("session") == 0
+            node.start().wait_answers()
+            cluster.wait_formed()
+            wait_until(lambda: is_used(node), 30, "PHP takes the node back")
+            wait_until(lambda: all(http_get(each, "/safe-to-stop").status == 200 for each in cluster.nodes))
 
 
 @pytest.mark.parametrize("backend", ["PyMemcacheCache", "PyLibMCCache"])

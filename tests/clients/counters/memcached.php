@@ -6,7 +6,8 @@ $cache->setOptions([
     Memcached::OPT_LIBKETAMA_COMPATIBLE => true,
     Memcached::OPT_REMOVE_FAILED_SERVERS => true,
     Memcached::OPT_SERVER_FAILURE_LIMIT => 1,
-    Memcached::OPT_DEAD_TIMEOUT => 60,
+    Memcached::OPT_DEAD_TIMEOUT => 5,
+    Memcached::OPT_CONNECT_TIMEOUT => 1000,
 ]);
 $cache->addServers(array_map(fn ($address) => explode(':', $address), array_slice($argv, 4)));
 
