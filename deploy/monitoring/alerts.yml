@@ -141,6 +141,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its client connections."
 
+      - alert: TorcWorkersBusy
+        expr: rate(torc_workers_busy_seconds_total[5m]) / torc_threads > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The workers of {{ $labels.instance }} are busy for {{ $value | humanizePercentage }} of the time."
+
+      # The second condition asks for more than 8 waiting commands at a time: a few long ones are no overload.
+      - alert: TorcOverloaded
+        expr: >-
+          rate(torc_command_wait_seconds_total[2m])
+          / (rate(redis_commands_processed_total[2m]) + rate(torc_commands_from_peers_total[2m])) > 0.025
+          and rate(torc_command_wait_seconds_total[2m]) > 8
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Commands at {{ $labels.instance }} wait for {{ $value | humanizeDuration }} in the mean."
+
       - alert: TorcSlowCommands
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(redis_commands_latencies_usec_bucket[5m]))) > 10000

@@ -572,6 +572,7 @@ static const struct {
     {"latencystats", "Latencystats", info_write_latencies, true},
     {"cluster", "Cluster", write_cluster, false},
     {"torc", "Torc", write_torc, false},
+    {"load", "Load", info_write_load, false},
     {"migration", "Migration", write_migration, false},
     {"search", "Search", write_search, false},
     {"security", "Security", write_security, false},

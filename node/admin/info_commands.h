@@ -23,6 +23,7 @@ void info_write_errors(struct buf *out, struct node *node, const struct call *ca
 /* The section Advice: how many transactions cross slots, and the key groups that would help. */
 void info_write_advice(struct buf *out, struct node *node);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
+void info_write_load(struct buf *out, struct node *node, const struct call *call);
 void info_write_persistence(struct buf *out, struct node *node, const struct call *call);
 /* Some lines of the section Torc. */
 void info_write_memcached(struct buf *out, struct node *node);

@@ -101,6 +101,28 @@ const struct plain_metric plain_metrics[] = {
     {"biggest_key_bytes", "torc_biggest_key_bytes", GAUGE,
      "Memory of the biggest key found; 0 = none of 64 KiB or more."},
 
+    /* Load */
+    {"total_workers_busy_usec", "torc_workers_busy_seconds_total", COUNTER,
+     "Time in which the workers did not sleep, added up.", MICRO},
+    {"busiest_worker_perc", "torc_busiest_worker_ratio", GAUGE,
+     "Share of the last 0.2 s in which the busiest worker did not sleep.", 100},
+    {"workers_behind", "torc_workers_behind", GAUGE,
+     "Workers whose waiting requests would take too long."},
+    {"total_command_wait_usec", "torc_command_wait_seconds_total", COUNTER,
+     "Time that commands have waited for a worker, slot, helper or another node.", MICRO},
+    {"postponed_clients", "torc_postponed_clients", GAUGE,
+     "Clients whose next command is put off."},
+    {"total_postponed_commands", "torc_postponed_commands_total", COUNTER,
+     "Times that a connected client's command was put off."},
+    {"total_postponed_new_clients", "torc_postponed_new_clients_total", COUNTER,
+     "New clients whose first command waited behind connected clients."},
+    {"total_accept_pauses", "torc_accept_pauses_total", COUNTER,
+     "Times that a worker stopped accepting connections."},
+    {"total_dropped_reads", "torc_dropped_reads_total", COUNTER,
+     "Reads that were not executed, because their client had gone."},
+    {"total_returned_reads", "torc_returned_reads_total", COUNTER,
+     "Reads of other nodes that were given back, because they had waited too long."},
+
     /* Persistence */
     {"loading", "redis_loading_dump_file", GAUGE, "1 while slots are being recovered from files."},
     {"rdb_changes_since_last_save", "redis_rdb_changes_since_last_save", GAUGE,

@@ -120,6 +120,17 @@ CASES = {
         5, NODE, "a uses 95% of its client connections.",
         {"redis_connected_clients": steady(95), "redis_max_clients": steady(100)},
         [{"redis_connected_clients": steady(90)}, REDIS]),
+    "TorcWorkersBusy": Case(
+        20, NODE, "The workers of a are busy for 90% of the time.",
+        {"torc_workers_busy_seconds_total": rising(216), "torc_threads": steady(4)},
+        [{"torc_threads": steady(5)}, {"torc_workers_busy_seconds_total": "0+216x10 " + steady(2160)}]),
+    "TorcOverloaded": Case(
+        4, NODE, "Commands at a wait for 100ms in the mean.",
+        {"torc_command_wait_seconds_total": rising(6000), "redis_commands_processed_total": rising(40000),
+         "torc_commands_from_peers_total": rising(20000)},
+        [{"torc_commands_from_peers_total": rising(6000000)},
+         {"torc_command_wait_seconds_total": rising(120), "redis_commands_processed_total": rising(2),
+          "torc_commands_from_peers_total": steady(0)}]),
     "TorcSlowCommands": Case(
         11, NODE, "More than 1% of the commands at a take over 10 ms.",
         latencies(20), [latencies(5), REDIS]),

@@ -84,6 +84,7 @@ export function summarize(nodes) {
   };
   const value = (name) => total((figures) => figures.value(name));
   const rate = (name) => total((figures) => figures.rate(name));
+  const waiting = rate('total_command_wait_usec') / 1e6; // commands at a time, in the mean
   const [p50, p99, p999] = percentiles(all, [0.5, 0.99, 0.999]);
   return {
     p50,
@@ -96,6 +97,13 @@ export function summarize(nodes) {
     misses: rate('keyspace_misses'),
     evictions: rate('evicted_keys'),
     cpu: rate('used_cpu_user') + rate('used_cpu_sys'),
+    busy: rate('total_workers_busy_usec') / 1e6 /
+      total((figures) => (Number.isFinite(figures.rate('total_workers_busy_usec')) ? figures.value('threads') : NaN)),
+    busiest: Math.max(...all.map((figures) => figures.value('busiest_worker_perc') / 100).filter(Number.isFinite)),
+    waiting,
+    waitNs: 1e9 * waiting / (rate('total_commands_processed') + rate('commands_from_peers')),
+    postponed: rate('total_postponed_commands') + rate('total_postponed_new_clients'),
+    dropped: rate('total_dropped_reads'),
     migrated: rate('migration_bytes_sent'),
     clients: value('connected_clients'),
     keys: value('keys_primary'),

@@ -45,6 +45,8 @@ export function tiles(history) {
       `for ${percent(now.compressionCpu)} of a core`] : [];
   return [
     tile('Commands per second', 'commands', count, format.plural(now.clients, 'client'), `${count(now.errors)} errors/s`),
+    tile('Workers busy', 'busy', percent, `busiest ${percent(now.busiest)}`),
+    tile('Wait, mean', 'waitNs', nanoseconds, `${count(now.postponed)} put off/s`, `${count(now.dropped)} dropped/s`),
     tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
     tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`),
     tile('Memory', 'memory', bytes,
@@ -65,11 +67,13 @@ function healthCell(node) {
 const NODE_COLUMNS = [
   ['Health', healthCell],
   ['Slots', (node) => [format.whole(node.primary_slots), small(`${format.whole(node.replicaSlots)} as replica`)]],
-  ['Commands/s', (_, now) => [format.count(now.commands), small(`${format.count(now.fromNodes)} from nodes`)]],
+  ['Commands/s', (_, now) => [format.count(now.commands), small(`${format.count(now.fromNodes)} from nodes`),
+    small(format.plural(now.clients, 'client'))]],
   ['p99', (_, now) => [format.nanoseconds(now.p99), small(`p50 ${format.nanoseconds(now.p50)}`)]],
   ['Memory', (_, now) => [format.bytes(now.memory), now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
   ['Keys', (_, now) => [format.count(now.keys), small(`hits ${format.percent(now.hitRatio)}`)]],
-  ['CPU', (_, now) => [format.percent(now.cpu), small(format.plural(now.clients, 'client'))]],
+  ['Busy', (_, now) => [format.percent(now.busy), small(`CPU ${format.percent(now.cpu)}`),
+    small(`wait ${format.nanoseconds(now.waitNs)}`)]],
 ];
 
 function nodeRow(node, selected) {

@@ -9,11 +9,19 @@ const LAG_BYTES_MAX = 16 * 2 ** 20;
 const OVERDUE_MS_MAX = 10000;
 const DISK_BUSY_MS_MAX = 2000;
 const CERTIFICATE_SECONDS_MIN = 14 * 86400;
+const BUSY_MAX = 0.8;
+const WAIT_NS_MAX = 25e6;
+const WAITING_MIN = 8; // commands at a time: a few long ones are no overload
 const COMPRESSION_PERCENT_MIN = 125; // as for torc-ring status
 
 const isSilent = (node) => node.status !== 'down' && node.figures.state === 'silent';
 const isRecovering = ({ figures }) => figures.value('loading') === 1;
 const lacksLease = (node) => node.status === 'up' && node.figures.value('lease_ms_left') === 0;
+
+function isOverloaded(node) {
+  const { waitNs, waiting } = summarize([node]);
+  return waitNs > WAIT_NS_MAX && waiting > WAITING_MIN;
+}
 
 // Returns a word and its severity.
 export function healthOf(node) {
@@ -38,6 +46,8 @@ const NODE_CHECKS = [
   ['warning', ({ figures }) => figures.value('disk_damaged_files') > 0, 'has found damaged data files',
     'Its log names them. Check the disk.'],
   ['warning', isSilent, 'does not answer', 'The totals below leave it out.'],
+  ['warning', isOverloaded, 'is overloaded',
+    'Commands wait long, and new clients longer. Look for the busiest node, hot keys and slow commands, or add a node.'],
   ['warning', ({ figures }) => figures.itemRates('errorstat_OOM').count > 0, 'refuses writes for lack of memory',
     'Raise --memory, add a node, or allow eviction.'],
   ['warning', ({ figures }) => figures.rate('evicted_queues') > 0, 'evicts lists or streams that have no expiry',
@@ -50,6 +60,8 @@ const NODE_CHECKS = [
     'has a certificate with less than 14 days left', 'Renew it.'],
   ['warning', ({ figures }) => figures.now.runs_twice, 'sees two processes with one node id',
     'A state directory was copied. Its log names both processes.'],
+  ['notice', (node) => summarize([node]).busy > BUSY_MAX && !isOverloaded(node), 'is nearly always busy',
+    'It has little room for more load. Raise --threads if it has idle cores, or add a node.'],
   ['notice', ({ figures }) => figures.rate('acl_access_denied_auth') > 0, 'refuses logins', 'ACL LOG names the clients.'],
   ['notice', ({ figures }) => figures.rate('rate_limited_commands') > 0, 'refuses commands over a rate limit',
     'TORC.LIMIT LIST shows which limit.'],

@@ -1,5 +1,7 @@
 """The dashboard, read and clicked in a real browser."""
 
+import contextlib
+
 import pytest
 from selenium.webdriver import ActionChains, Keys
 
@@ -8,7 +10,7 @@ from http_port import repeat, scrape
 from persisted import kill_all, persisting, start, wait_ready
 from released import COMMITS, NEW, released
 from ring_tool import address, well
-from torc_cluster import slot_of, wait_until
+from torc_cluster import encode, parse_info, slot_of, wait_until
 
 MARKUP = "<img/src=x/onerror=alert(1)>"
 
@@ -40,6 +42,8 @@ def test_a_healthy_cluster(cluster, browser):
     wait_until(shows_the_load, 20)
     browser.wait_for("#tile-hitRatio strong", "100%")
     browser.wait_for("#tile-p99 strong", "s")
+    browser.wait_for("#tile-busy strong", "%")
+    browser.wait_for("#tile-waitNs strong", "s")
     browser.wait_for("#big-keys code", r"big\x0d\x0adashboard_node:\xffggg")
     browser.wait_for("#health", "Healthy")
     assert browser.texts("#nodes button") == [address(node) for node in cluster.nodes]
@@ -97,6 +101,20 @@ def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, 
     assert not browser.one("#key-groups").is_displayed()
     assert node.ask("CONFIG", "SET", "persist", "everysec") == b"OK"
     browser.wait_for("#persistence", "Persistence: everysec, on disk as of")
+
+
+def test_a_node_at_which_many_commands_wait_is_overloaded(new_cluster, browser):
+    node = new_cluster(1)[0]
+    browser.show(node)
+    with contextlib.ExitStack() as stack:
+        script, *waiters = (stack.enter_context(node.raw()) for _ in range(21))
+        script.send(encode("EVAL", "while true do end", 1, "k"))
+        wait_until(lambda: parse_info(node.ask("INFO", "torc"))["slots_held"] == "1")
+        for waiter in waiters:
+            waiter.send(encode("SET", "k", "v"))
+        browser.wait_for("#warnings", f"{address(node)} is overloaded")
+        wait_until(lambda: node.ask("SCRIPT", "KILL") == b"OK")
+    browser.wait_for("#health", "Healthy")
 
 
 def test_a_lone_node_is_healthy_and_says_that_it_has_no_replica(new_cluster, browser):

@@ -152,6 +152,27 @@ def test_a_script_holds_its_slot(cluster):
     wait_until(lambda: scrape(node).value("torc_slots_held") == 0)
 
 
+def test_waiting_for_a_slot_counts_and_waiting_for_a_value_does_not(cluster):
+    def waited():
+        return scrape(node).value("torc_command_wait_seconds_total")
+
+    def wait_now():
+        return int(parse_info(node.kept_raw().command("INFO", "load"))["command_wait_usec"])
+
+    node = cluster.primary("k")
+    with node.raw() as popper, node.raw() as script:
+        popper.send(encode("BLPOP", "a", "b", "c", 0))
+        wait_until(lambda: parse_info(node.ask("INFO", "clients"))["blocked_clients"] == "1")
+        wait_until(lambda: wait_now() < 1000)
+        before = waited()
+        script.send(encode("EVAL", "while true do end", 1, "k"))
+        wait_until(lambda: waited() > before + 0.2 and wait_now() >= 1000)
+        wait_until(lambda: node.ask("SCRIPT", "KILL") == b"OK")
+        script.reply()
+    metrics, info = scrape(node), parse_info(node.ask("INFO", "load"))
+    assert 0 < metrics.value("torc_workers_busy_seconds_total") <= int(info["total_workers_busy_usec"]) / 1e6
+
+
 def test_big_keys_are_found_measured_again_and_dropped(cluster):
     node = cluster.primary("k")
 

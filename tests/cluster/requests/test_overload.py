@@ -4,7 +4,7 @@ import contextlib
 import socket
 import threading
 
-from torc_cluster import encode, wait_until
+from torc_cluster import encode, parse_info, wait_until
 
 DEAR = "local n = 0 for i = 1, 30000 do n = n + i % 7 end return redis.call('INCR', KEYS[1])"
 LOADERS, DEPTH = 40, 32
@@ -49,3 +49,5 @@ def test_a_client_that_has_closed_its_side_loses_only_plain_reads(new_cluster):
     assert not is_read_dropped()
     with saturated(node):
         wait_until(is_read_dropped)
+    load = parse_info(node.ask("INFO", "load"))
+    assert load["total_dropped_reads"] == "1" and int(load["total_postponed_commands"]) > 0

@@ -80,14 +80,14 @@ def test_an_error_of_any_command_fails_its_operation_alone(cluster, tmp_path):
     assert report["errors"] == {"ERR": 500 - report["operations"]}
 
 
-@pytest.mark.parametrize("words", [["--pipeline", 2], ["--rate", 200]])
+@pytest.mark.parametrize("words", [["--pipeline", 2], ["--rate", 6]])
 def test_an_operation_that_is_given_up_closes_its_connection(cluster, tmp_path, words):
     def connections():
         return int(parse_info(cluster[0].kept_raw().command("INFO", "stats"))["total_connections_received"])
 
     before = connections()
     report, text = run_bench(cluster, tmp_path, "--command", "BLPOP never 0", "--no-load", "--clients", 1,
-                             "--requests", 12, "--timeout", 100, *words, code=1)
+                             "--requests", 12, "--timeout", 200, *words, code=1)
     sent = sum(second["sent"] for second in report["timeline"])
     assert report["errors"] == {"(timed out)": sent} and sent + report["behind"] == 12, text
     assert report["operations"] == 0 and f"in time     0 of {sent} sent" in text
