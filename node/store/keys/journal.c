@@ -12,22 +12,36 @@
 #define OVERWRITTEN_SIZE_MAX 128 /* of key and value */
 #define LOOK_BACK 16             /* notes that are searched for one that makes another needless */
 
+/* A journal holds so much back from the store's total, which all threads write. The journals of
+ * most scripts and transactions stay below it. */
+#define UNCOUNTED_MAX 1024
+
+/* Zeroed = closed. */
 struct keyspace_journal {
     struct note *last;
-    size_t memory;     /* that is in the store's memory because of the journal */
+    size_t memory;     /* that the store has because of the journal */
+    size_t counted;    /* the part of it that is in the store's total */
     bool is_savepoint; /* keyspace_savepoint_begin has opened the journal */
+    char padding[CACHE_LINE - 3 * sizeof(size_t) - 1];
 };
+static_assert(sizeof(struct keyspace_journal) == CACHE_LINE, "slots write no common line");
 
 static struct keyspace_journal *journal_of(const struct keyspace *keys)
 {
     const struct database *database = keyspace_database(keys);
-    return atomic_load_explicit(&database->journals, memory_order_acquire)[keys->slot];
+    return &atomic_load_explicit(&database->journals, memory_order_acquire)[keys->slot];
 }
 
 void journal_account(struct keyspace *keys, int64_t delta)
 {
-    journal_of(keys)->memory += (size_t)delta;
-    atomic_fetch_add_explicit(&keyspace_store(keys)->memory, (size_t)delta, memory_order_relaxed);
+    struct keyspace_journal *journal = journal_of(keys);
+    journal->memory += (size_t)delta;
+    /* Unsigned, so it is also large if the memory has fallen below what is counted. */
+    const size_t uncounted = journal->memory - journal->counted;
+    if (uncounted > UNCOUNTED_MAX) {
+        atomic_fetch_add_explicit(&keyspace_store(keys)->memory, uncounted, memory_order_relaxed);
+        journal->counted = journal->memory;
+    }
 }
 
 /* ---- noting ---- */
@@ -285,8 +299,8 @@ int keyspace_journal_begin(struct keyspace *keys)
 {
     struct database *database = keyspace_database(keys);
     if (atomic_load_explicit(&database->journals, memory_order_acquire) == NULL) {
-        struct keyspace_journal **none = NULL;
-        struct keyspace_journal **journals = calloc(SLOT_COUNT, sizeof(struct keyspace_journal *));
+        struct keyspace_journal *none = NULL;
+        struct keyspace_journal *journals = calloc(SLOT_COUNT, sizeof(*journals));
         if (journals == NULL) {
             return TORC_ENOMEM;
         }
@@ -294,12 +308,7 @@ int keyspace_journal_begin(struct keyspace *keys)
             free(journals); /* another slot's came first */
         }
     }
-    struct keyspace_journal *journal = calloc(1, sizeof(*journal));
-    if (journal == NULL) {
-        return TORC_ENOMEM;
-    }
     assert(!keys->journaled);
-    atomic_load(&database->journals)[keys->slot] = journal;
     keys->journaled = true;
     return TORC_OK;
 }
@@ -314,9 +323,11 @@ static void end(struct keyspace *keys, bool undone)
         }
         pop(keys, undone);
     }
-    journal_account(keys, -(int64_t)journal->memory);
-    atomic_load(&keyspace_database(keys)->journals)[keys->slot] = NULL;
-    free(journal);
+    if (journal->counted != 0) {
+        atomic_fetch_sub_explicit(&keyspace_store(keys)->memory, journal->counted,
+                                  memory_order_relaxed);
+    }
+    *journal = (struct keyspace_journal){0};
 }
 
 static void end_all(struct keyspace *keys, bool undone)

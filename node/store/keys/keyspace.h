@@ -39,8 +39,8 @@ struct database {
     struct store *store;       /* constant */
     struct eviction *eviction; /* constant; the store's */
     unsigned number;           /* constant */
-    _Atomic(struct keyspace_journal **)
-        journals; /* by slot, whose lock guards it; NULL until needed */
+    /* By slot, whose lock guards it; NULL until needed. */
+    _Atomic(struct keyspace_journal *) journals;
     _Atomic(struct keyspace_snapshot **) snapshots; /* the same */
     _Atomic uint64_t filled[FILLED_WORDS]; /* any thread; a bit for each keyspace with keys */
     struct keyspace keyspaces[SLOT_COUNT];
