@@ -1,7 +1,7 @@
 #include "node/access/access.h"
 
 #include "base/error.h"
-#include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 
@@ -38,6 +38,9 @@ void access_destroy(struct node *node)
 {
     struct access *access = node->access;
     if (access != NULL) {
+        for (size_t i = 0; i < WORKERS_MAX; i++) {
+            policy_hold_release(access->holds[i]);
+        }
         policy_release(access->policy);
         settings_release(access->followed);
         user_options_deinit(&access->options);
@@ -54,6 +57,35 @@ struct policy *access_policy(struct access *access)
     struct policy *policy = policy_retain(access->policy);
     pthread_mutex_unlock(&access->lock);
     return policy;
+}
+
+struct policy_hold *access_hold_policy(struct worker *thread)
+{
+    struct access *access = thread->node->access;
+    const uint64_t generation = atomic_load(&access->generation); /* before the policy */
+    struct policy_hold *hold = thread->is_helper ? NULL : access->holds[thread->index];
+    if (hold == NULL || hold->generation != generation) {
+        hold = malloc(sizeof(*hold));
+        if (hold == NULL) {
+            return NULL;
+        }
+        *hold = (struct policy_hold){.generation = generation, .policy = access_policy(access)};
+        if (!thread->is_helper) {
+            policy_hold_release(access->holds[thread->index]);
+            access->holds[thread->index] = hold;
+            atomic_store(&hold->references, 1);
+        }
+    }
+    atomic_fetch_add(&hold->references, 1);
+    return hold;
+}
+
+void policy_hold_release(struct policy_hold *hold)
+{
+    if (hold != NULL && atomic_fetch_sub(&hold->references, 1) == 1) {
+        policy_release(hold->policy);
+        free(hold);
+    }
 }
 
 bool access_is_current(const struct node *node)

@@ -9,6 +9,7 @@
 #ifndef TORC_NODE_ACCESS_ACCESS_H
 #define TORC_NODE_ACCESS_ACCESS_H
 
+#include "base/limits.h"
 #include "node/access/denial_log.h"
 #include "node/access/policy.h"
 #include "node/access/user_options.h"
@@ -16,10 +17,20 @@
 #include <pthread.h>
 
 struct node;
+struct worker;
 
 #define SETTING_PROTECTED "access:protected" /* the cluster's founder knew protected mode */
 #define LOGIN_BUCKETS 4096
 #define ACCESS_BEHIND "CLUSTERDOWN this node may have missed changes of the cluster's users"
+
+/* One worker's reference to a policy. Its scripts retain the hold instead of the policy, whose
+ * count all workers would write. */
+struct policy_hold {
+    _Atomic unsigned references;
+    uint64_t generation;
+    struct policy *policy; /* retained */
+    char padding[40];      /* to a cache line */
+};
 
 struct access {
     /* constant after start */
@@ -33,6 +44,8 @@ struct access {
     pthread_mutex_t file_lock; /* held while --aclfile is written */
     pthread_mutex_t lock;
     struct policy *policy; /* lock guards the pointer */
+
+    struct policy_hold *holds[WORKERS_MAX]; /* each by its worker; NULL until needed */
 
     /* any thread */
     _Atomic uint64_t generation; /* grows after each new policy */
@@ -63,6 +76,9 @@ void access_follow(struct node *node, const struct access_cluster_state *cluster
 
 /* Retained: the caller releases it. */
 struct policy *access_policy(struct access *access);
+/* The same through a hold, which the caller releases, on any thread. NULL without memory. */
+struct policy_hold *access_hold_policy(struct worker *thread) TORC_MUST_USE;
+void policy_hold_release(struct policy_hold *hold); /* NULL is allowed */
 /* True if the policy has every change that any node has acknowledged. Call it before
  * access_policy. */
 bool access_is_current(const struct node *node);

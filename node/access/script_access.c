@@ -3,7 +3,7 @@
 #include "node/access/access.h"
 #include "node/access/denials.h"
 #include "node/access/login.h"
-#include "node/core/node.h"
+#include "node/core/worker.h"
 
 #include <assert.h>
 #include <string.h>
@@ -35,15 +35,19 @@ bool script_access_take_replica_suffix(struct bytes *caller)
     return true;
 }
 
-bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,
+bool script_access_init(struct script_access *access, struct worker *thread, struct bytes caller,
                         struct reply_writer *reply)
 {
-    *access = (struct script_access){.node = node};
+    *access = (struct script_access){.node = thread->node};
     if (caller.size == 0) {
         return true;
     }
-    access->policy = access_policy(node->access);
-    access->user = policy_user(access->policy, caller);
+    access->hold = access_hold_policy(thread);
+    if (access->hold == NULL) {
+        reply_error(reply, "ERR out of memory");
+        return false;
+    }
+    access->user = policy_user(access->hold->policy, caller);
     if (access->user == NULL) {
         reply_error(reply, "NOPERM the user who called the script was deleted");
         script_access_deinit(access);
@@ -53,8 +57,8 @@ bool script_access_init(struct script_access *access, struct node *node, struct 
 
 void script_access_deinit(struct script_access *access)
 {
-    policy_release(access->policy);
-    access->policy = NULL;
+    policy_hold_release(access->hold);
+    access->hold = NULL;
 }
 
 static struct verdict judge(const struct script_access *access, const struct invocation *request)

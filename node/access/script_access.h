@@ -11,13 +11,15 @@
 #include "node/resp/reply.h"
 
 struct node;
+struct policy_hold;
 struct session;
+struct worker;
 
 /* Zeroed = everything is permitted. */
 struct script_access {
     struct node *node;
-    struct policy *policy;   /* retained */
-    const struct user *user; /* NULL = no checks are needed */
+    struct policy_hold *hold; /* retained */
+    const struct user *user;  /* NULL = no checks are needed */
 };
 
 /* The name to send with a script of this client; empty if its commands need no checks. Borrowed
@@ -35,8 +37,8 @@ struct bytes script_access_write_caller(char out[SCRIPT_CALLER_SIZE_MAX], struct
 /* Removes the suffix from a caller. True if the caller had the suffix. */
 bool script_access_take_replica_suffix(struct bytes *caller);
 
-/* False: there is no such user any more, and an error was replied. */
-bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,
+/* False: there is no such user any more, or no memory, and an error was replied. */
+bool script_access_init(struct script_access *access, struct worker *thread, struct bytes caller,
                         struct reply_writer *reply) TORC_MUST_USE;
 void script_access_deinit(struct script_access *access);
 

@@ -1,14 +1,27 @@
 #include "node/core/script_cache.h"
 
 #include "base/limits.h"
+#include "node/store/store.h"
 
+#include <assert.h>
 #include <pthread.h>
+#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BUCKETS 1024
+#define SHELF_BUCKETS 32
+
+/* Only its worker touches it. */
+struct shelf {
+    alignas(CACHE_LINE) uint64_t changes; /* of the cache, when the shelf was last emptied */
+    struct known_script *buckets[SHELF_BUCKETS];
+};
 
 struct script_cache {
+    _Atomic uint64_t changes; /* counts the scripts that were added or dropped; lock to write */
+    struct shelf shelves[WORKERS_MAX];
+
     pthread_mutex_t lock;
     struct known_script *buckets[BUCKETS];
     struct known_script *newest, *oldest;
@@ -17,8 +30,9 @@ struct script_cache {
 
 struct script_cache *script_cache_create(void)
 {
-    struct script_cache *cache = calloc(1, sizeof(*cache));
+    struct script_cache *cache = aligned_alloc(CACHE_LINE, sizeof(*cache));
     if (cache != NULL) {
+        memset(cache, 0, sizeof(*cache));
         pthread_mutex_init(&cache->lock, NULL);
     }
     return cache;
@@ -28,6 +42,9 @@ void script_cache_destroy(struct script_cache *cache)
 {
     if (cache != NULL) {
         script_cache_clear(cache);
+        for (unsigned worker = 0; worker < WORKERS_MAX; worker++) {
+            script_cache_tidy_shelf(cache, worker);
+        }
         pthread_mutex_destroy(&cache->lock);
         free(cache);
     }
@@ -35,8 +52,10 @@ void script_cache_destroy(struct script_cache *cache)
 
 void script_cache_release(struct known_script *script)
 {
-    if (atomic_fetch_sub(&script->references, 1) == 1) {
+    while (script != NULL && atomic_fetch_sub(&script->references, 1) == 1) {
+        struct known_script *original = script->original == script ? NULL : script->original;
         free(script);
+        script = original;
     }
 }
 
@@ -46,17 +65,21 @@ static int digit_of(char c)
 }
 
 /* `sha` need not be valid: any bucket will do, since the caller compares it afterwards. */
-static struct known_script **bucket_of(struct script_cache *cache, const char *sha)
+static unsigned hash_of(const char *sha)
 {
-    const unsigned bucket = (unsigned)digit_of(sha[0]) << 8 | (unsigned)digit_of(sha[1]) << 4 |
-                            (unsigned)digit_of(sha[2]);
-    return &cache->buckets[bucket % BUCKETS];
+    return (unsigned)digit_of(sha[0]) << 8 | (unsigned)digit_of(sha[1]) << 4 |
+           (unsigned)digit_of(sha[2]);
 }
 
 /* Lock held. */
-static struct known_script *find(struct script_cache *cache, const char *sha)
+static struct known_script **bucket_of(struct script_cache *cache, const char *sha)
 {
-    struct known_script *script = *bucket_of(cache, sha);
+    return &cache->buckets[hash_of(sha) % BUCKETS];
+}
+
+/* `script` is the first of a bucket. */
+static struct known_script *find(struct known_script *script, const char *sha)
+{
     while (script != NULL && strncasecmp(script->sha, sha, SHA1_TEXT_SIZE) != 0) {
         script = script->next_in_bucket;
     }
@@ -87,6 +110,7 @@ static void drop(struct script_cache *cache, struct known_script *script)
     }
     *at = script->next_in_bucket;
     unlink_use(cache, script);
+    atomic_fetch_add(&cache->changes, 1);
     cache->count--;
     cache->eval_count -= !script->loaded;
     cache->bytes -= script->text.size;
@@ -107,7 +131,7 @@ bool script_cache_add(struct script_cache *cache, struct bytes text, const char 
                       bool loaded)
 {
     pthread_mutex_lock(&cache->lock);
-    struct known_script *script = find(cache, sha);
+    struct known_script *script = find(*bucket_of(cache, sha), sha);
     const bool is_new = script == NULL;
     if (!is_new) {
         unlink_use(cache, script);
@@ -125,11 +149,13 @@ bool script_cache_add(struct script_cache *cache, struct bytes text, const char 
         script->text = (struct bytes){copy, text.size};
         memcpy(script->sha, sha, SHA1_TEXT_SIZE);
         atomic_store(&script->references, 1);
+        script->original = script;
         script->loaded = loaded;
         struct known_script **bucket = bucket_of(cache, sha);
         script->next_in_bucket = *bucket;
         *bucket = script;
         link_newest(cache, script);
+        atomic_fetch_add(&cache->changes, 1);
         cache->count++;
         cache->eval_count += !loaded;
         cache->bytes += text.size;
@@ -148,7 +174,7 @@ struct known_script *script_cache_find(struct script_cache *cache, struct bytes 
         return NULL;
     }
     pthread_mutex_lock(&cache->lock);
-    struct known_script *script = find(cache, sha.data);
+    struct known_script *script = find(*bucket_of(cache, sha.data), sha.data);
     if (script != NULL) {
         atomic_fetch_add(&script->references, 1);
         if (script != cache->newest) {
@@ -158,6 +184,50 @@ struct known_script *script_cache_find(struct script_cache *cache, struct bytes 
     }
     pthread_mutex_unlock(&cache->lock);
     return script;
+}
+
+void script_cache_tidy_shelf(struct script_cache *cache, unsigned worker)
+{
+    assert(worker < WORKERS_MAX);
+    struct shelf *shelf = &cache->shelves[worker];
+    const uint64_t changes = atomic_load(&cache->changes);
+    if (TORC_LIKELY(shelf->changes == changes)) {
+        return;
+    }
+    shelf->changes = changes;
+    for (size_t i = 0; i < SHELF_BUCKETS; i++) {
+        while (shelf->buckets[i] != NULL) {
+            struct known_script *stand_in = shelf->buckets[i];
+            shelf->buckets[i] = stand_in->next_in_bucket;
+            script_cache_release(stand_in);
+        }
+    }
+}
+
+struct known_script *script_cache_find_shelved(struct script_cache *cache, unsigned worker,
+                                               struct bytes sha)
+{
+    if (sha.size != SHA1_TEXT_SIZE) {
+        return NULL;
+    }
+    script_cache_tidy_shelf(cache, worker);
+    struct known_script **bucket =
+        &cache->shelves[worker].buckets[hash_of(sha.data) % SHELF_BUCKETS];
+    struct known_script *stand_in = find(*bucket, sha.data);
+    if (stand_in == NULL) {
+        struct known_script *original = script_cache_find(cache, sha);
+        if (original == NULL || (stand_in = malloc(sizeof(*stand_in))) == NULL) {
+            return original;
+        }
+        *stand_in = (struct known_script){.text = original->text,
+                                          .original = original,
+                                          .references = 1,
+                                          .next_in_bucket = *bucket};
+        memcpy(stand_in->sha, original->sha, SHA1_TEXT_SIZE);
+        *bucket = stand_in;
+    }
+    atomic_fetch_add(&stand_in->references, 1);
+    return stand_in;
 }
 
 void script_cache_clear(struct script_cache *cache)

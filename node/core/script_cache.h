@@ -2,6 +2,10 @@
  * The script cache for EVALSHA, shared by all threads of a node. Scripts from SCRIPT LOAD stay. Of
  * scripts from EVAL only the most recently used stay, as in Redis 7.4. The total size is bounded
  * too: beyond it, the least recently used scripts are dropped.
+ *
+ * Each worker has a *shelf* of stand-ins for the scripts that it has used since the cache last
+ * changed. A stand-in has a reference count of its own, so using it writes nothing that is shared.
+ * The LRU list only learns of a worker's first use of a script after each change.
  */
 #ifndef TORC_NODE_CORE_SCRIPT_CACHE_H
 #define TORC_NODE_CORE_SCRIPT_CACHE_H
@@ -23,7 +27,8 @@ enum script_reach { SCRIPT_NOT_ANALYSED, SCRIPT_CONFINED, SCRIPT_UNCONFINED };
 struct known_script {
     struct bytes text;
     char sha[SHA1_TEXT_SIZE];
-    _Atomic(enum script_reach) reach;
+    struct known_script *original;    /* itself, unless it is a stand-in; then it is retained */
+    _Atomic(enum script_reach) reach; /* only the original's counts */
     /* private to the cache */
     _Atomic unsigned references;
     bool loaded; /* by SCRIPT LOAD */
@@ -41,6 +46,11 @@ bool script_cache_add(struct script_cache *cache, struct bytes text, const char 
                       bool loaded);
 /* Finds a script by its SHA-1, ignoring case. NULL if it is not known; otherwise release it. */
 struct known_script *script_cache_find(struct script_cache *cache, struct bytes sha) TORC_MUST_USE;
+/* The same for a worker, which names its shelf by its index. Any thread may release the result. */
+struct known_script *script_cache_find_shelved(struct script_cache *cache, unsigned worker,
+                                               struct bytes sha) TORC_MUST_USE;
+/* Empties the worker's shelf if the cache has changed, so that dropped scripts are freed. */
+void script_cache_tidy_shelf(struct script_cache *cache, unsigned worker);
 void script_cache_release(struct known_script *script);
 void script_cache_clear(struct script_cache *cache);
 /* The number of scripts, and the size of their texts. */

@@ -204,7 +204,7 @@ enum load_result called_script_init(struct called_script *called, struct call *c
     struct bytes user = request->caller;
     called->at_replica_port = script_access_take_replica_suffix(&user) ||
                               (call->session != NULL && call->session->is_replica);
-    if (!script_access_init(&called->access, call->worker->node, user, call->reply)) {
+    if (!script_access_init(&called->access, call->worker, user, call->reply)) {
         return LOAD_REFUSED;
     }
     const enum load_result result = load(called, slot);

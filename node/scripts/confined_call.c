@@ -7,18 +7,18 @@
 #include "node/scripts/script_worker.h"
 
 /* False if this node does not know the script. */
-static bool named_script_is_confined(struct node *node, struct bytes sha, bool *is_confined)
+static bool named_script_is_confined(struct worker *worker, struct bytes sha, bool *is_confined)
 {
-    struct known_script *script = script_cache_find(node->scripts, sha);
+    struct known_script *script = script_worker_find(worker, sha);
     if (script == NULL) {
         return false;
     }
     /* Two workers may analyse it at the same time. They get the same answer. */
-    enum script_reach reach = atomic_load_explicit(&script->reach, memory_order_relaxed);
+    enum script_reach reach = atomic_load_explicit(&script->original->reach, memory_order_relaxed);
     if (reach == SCRIPT_NOT_ANALYSED) {
-        reach = confinement_of_script(node->commands, script->text) ? SCRIPT_CONFINED
-                                                                    : SCRIPT_UNCONFINED;
-        atomic_store_explicit(&script->reach, reach, memory_order_relaxed);
+        reach = confinement_of_script(worker->node->commands, script->text) ? SCRIPT_CONFINED
+                                                                            : SCRIPT_UNCONFINED;
+        atomic_store_explicit(&script->original->reach, reach, memory_order_relaxed);
     }
     script_cache_release(script);
     *is_confined = reach == SCRIPT_CONFINED;
@@ -35,7 +35,7 @@ static bool text_is_confined(struct worker *worker, struct bytes text)
         worker->scripts == NULL ? NULL : engine_find(worker->scripts->engine, text);
     bool is_confined;
     if (compiled != NULL &&
-        named_script_is_confined(worker->node, (struct bytes){compiled->name, SHA1_TEXT_SIZE},
+        named_script_is_confined(worker, (struct bytes){compiled->name, SHA1_TEXT_SIZE},
                                  &is_confined)) {
         return is_confined;
     }
@@ -69,7 +69,7 @@ bool script_is_confined(struct worker *worker, const struct command *command,
         return false;
     }
     if (handler == evalsha_command || handler == evalsha_ro_command) {
-        return named_script_is_confined(worker->node, argv[1], &is_confined) && is_confined;
+        return named_script_is_confined(worker, argv[1], &is_confined) && is_confined;
     }
     if (handler == eval_command || handler == eval_ro_command) {
         return text_is_confined(worker, argv[1]);

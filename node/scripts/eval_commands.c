@@ -301,7 +301,11 @@ static bool remember(struct call *call, struct bytes text)
     } else {
         return false;
     }
-    if (call->inner) { /* a slot is locked, so tell no other node: they ask when they need it */
+    struct known_script *known = script_worker_find(call->worker, (struct bytes){sha, sizeof(sha)});
+    if (known != NULL) {
+        script_cache_release(known);
+    } else if (call->inner) { /* a slot is locked, so tell no other node: they ask when they need it
+                               */
         (void)script_cache_add(call->worker->node->scripts, text, sha, false);
     } else {
         known_scripts_add(call->worker, text, sha, false);
@@ -416,7 +420,7 @@ static void evalsha(struct call *call, bool readonly)
     if (!known_scripts_allowed(call) || !read_arguments(call, &request)) {
         return;
     }
-    struct known_script *known = script_cache_find(call->worker->node->scripts, call->argv[1]);
+    struct known_script *known = script_worker_find(call->worker, call->argv[1]);
     if (known != NULL) {
         request.text = known->text;
         if (call->inner) {

@@ -5,9 +5,9 @@
 #include "node/core/worker.h"
 #include "node/scripts/script_worker.h"
 
-static unsigned flags_of_named(struct node *node, struct bytes sha)
+static unsigned flags_of_named(struct worker *worker, struct bytes sha)
 {
-    struct known_script *script = script_cache_find(node->scripts, sha);
+    struct known_script *script = script_worker_find(worker, sha);
     if (script == NULL) {
         return 0;
     }
@@ -28,7 +28,7 @@ static unsigned flags_of_function(struct worker *worker, struct bytes name)
 static unsigned flags_of(struct worker *worker, const struct command *command, struct bytes script)
 {
     return command->handler == eval_command      ? script_flags_of_text(script)
-           : command->handler == evalsha_command ? flags_of_named(worker->node, script)
+           : command->handler == evalsha_command ? flags_of_named(worker, script)
            : command->handler == fcall_command   ? flags_of_function(worker, script)
                                                  : 0;
 }

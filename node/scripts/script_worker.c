@@ -107,6 +107,7 @@ void script_worker_return(struct worker *worker, struct script_worker *own)
 
 void script_worker_tick(struct worker *worker, uint64_t now_ms)
 {
+    script_cache_tidy_shelf(worker->node->scripts, worker->index);
     if (worker->scripts == NULL) {
         return;
     }
@@ -118,6 +119,13 @@ void script_worker_tick(struct worker *worker, uint64_t now_ms)
         destroy_later(worker, *spare);
         *spare = NULL;
     }
+}
+
+struct known_script *script_worker_find(struct worker *worker, struct bytes sha)
+{
+    struct script_cache *cache = worker->node->scripts;
+    return worker->is_helper ? script_cache_find(cache, sha)
+                             : script_cache_find_shelved(cache, worker->index, sha);
 }
 
 struct library_set *script_worker_libraries(struct worker *worker)

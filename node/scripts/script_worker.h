@@ -11,6 +11,7 @@
 #include "node/scripts/library_set.h"
 
 struct fiber;
+struct known_script;
 struct worker;
 
 struct script_worker {
@@ -28,6 +29,8 @@ struct script_worker *script_worker_of(struct worker *worker);
 /* The libraries in the cluster's present settings. Borrowed until the next call. NULL without
  * memory. */
 struct library_set *script_worker_libraries(struct worker *worker);
+/* As script_cache_find, through the worker's shelf. A helper has none, since it has no tick. */
+struct known_script *script_worker_find(struct worker *worker, struct bytes sha) TORC_MUST_USE;
 /* See engine_load. If *takes_long is set, there is no reply, and a helper must compile the text.
  * SCRIPT KILL can end that compilation, and clients of `slot` get BUSY if it lasts. A text of
  * REQUEST_LARGE bytes or more always takes long; the helper adds it to the node's script cache. */
@@ -52,7 +55,7 @@ void script_worker_log(struct worker *worker, int level, struct bytes text);
 struct script_worker *script_worker_take(struct worker *worker) TORC_MUST_USE;
 /* Returns what script_worker_take gave, to this thread or to another. */
 void script_worker_return(struct worker *worker, struct script_worker *own);
-/* Call it regularly on a worker: frees the spare engines that have not been needed. */
+/* Call it regularly on a worker: frees the spare engines and scripts that are not needed. */
 void script_worker_tick(struct worker *worker, uint64_t now_ms);
 void script_worker_destroy(struct worker *worker);
 

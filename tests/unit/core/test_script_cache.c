@@ -81,6 +81,41 @@ START_TEST(what_only_eval_has_brought_is_forgotten_first)
 }
 END_TEST
 
+static struct known_script *find_shelved(unsigned worker)
+{
+    return script_cache_find_shelved(cache, worker, /* "return 1" */
+                                     bytes_of("E0E1F9FABFC9D4800C877A703B823AC0578FF8DB"));
+}
+
+START_TEST(each_worker_has_a_stand_in_until_the_script_is_dropped)
+{
+    ck_assert_ptr_null(find_shelved(0));
+    ck_assert(add(1, true));
+    struct known_script *found[] = {find_shelved(0), find_shelved(0), find_shelved(1)};
+    ck_assert_ptr_eq(found[0], found[1]);
+    ck_assert_ptr_ne(found[0], found[2]);
+    ck_assert_ptr_eq(found[0]->original, found[2]->original);
+    script_cache_clear(cache);
+    ck_assert_ptr_null(find_shelved(0));
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert(bytes_equal(found[i]->text, bytes_of("return 1")));
+        script_cache_release(found[i]);
+    }
+}
+END_TEST
+
+START_TEST(the_use_of_a_stand_in_keeps_its_script)
+{
+    for (unsigned i = 1; i <= 2 * SCRIPTS_OF_EVAL_MAX; i++) {
+        ck_assert(add(i, false));
+        struct known_script *script = find_shelved(0);
+        ck_assert_ptr_nonnull(script);
+        script_cache_release(script);
+    }
+    ck_assert(!knows(2));
+}
+END_TEST
+
 START_TEST(all_together_are_bounded)
 {
     const size_t size = SCRIPT_CACHE_BYTES_MAX / 4 + 1;
@@ -107,6 +142,8 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, a_script_is_found_by_its_name_in_any_case);
     tcase_add_test(tests, what_only_eval_has_brought_is_forgotten_first);
+    tcase_add_test(tests, each_worker_has_a_stand_in_until_the_script_is_dropped);
+    tcase_add_test(tests, the_use_of_a_stand_in_keeps_its_script);
     tcase_add_test(tests, all_together_are_bounded);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
