@@ -92,10 +92,8 @@ void full_disks_happen(bool is_alone)
 
 static void set_up(unsigned node_count, enum persist_mode mode)
 {
-    scenario = (struct scenario){.node_count = node_count,
-                                 .copies = 2,
-                                 .pause_max = 100 * MS,
-                                 .persist = mode};
+    scenario = (struct scenario){
+        .node_count = node_count, .copies = 2, .pause_max = 100 * MS, .persist = mode};
 }
 
 void full_disks_set_up_always(void)
@@ -227,6 +225,18 @@ static void end_trouble(struct client *client, uint64_t until)
     check_counters(client);
 }
 
+/* A rewrite may use most of the reserve. Deletions are then refused until the old files go. */
+static void must_delete(struct client *client, unsigned key)
+{
+    const uint64_t until = world_now() + 2 * SECOND;
+    const struct reply *reply = client_call(client, "DEL quiet:%u", key);
+    while (is_misconf(reply) && world_now() < until) {
+        fiber_sleep(50 * MS);
+        reply = client_call(client, "DEL quiet:%u", key);
+    }
+    must(client, reply);
+}
+
 /* The reserve takes the writes under way, so all keys can be read and deleted. */
 void full_disks_of_other_programs(struct client *client)
 {
@@ -239,7 +249,7 @@ void full_disks_of_other_programs(struct client *client)
         refused += is_misconf(reply);
         (void)(is_misconf(reply) || must(client, reply));
         if (i < QUIET_KEYS / 3) {
-            must(client, client_call(client, "DEL quiet:%u", i));
+            must_delete(client, i);
         }
     }
     if (refused == 0 && scenario.node_count < 4) {
