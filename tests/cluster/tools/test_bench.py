@@ -220,6 +220,12 @@ def test_a_comparison_of_documents_has_all_its_figures(tables):
     assert shape(tables("documents", "--only", "JSON.", " KB", " MB")) == [4 * [2], 2 * [2]]
 
 
+def test_a_measurement_finds_few_cache_lines_that_workers_share(tables):
+    [rows] = tables("lines", "--only", "users", "everysec")
+    assert shape([rows]) == [2 * [3]]
+    assert max(moves for row in rows.values() for moves in row.values()) < 1, rows
+
+
 def test_a_measurement_of_search_has_all_its_figures(tables):
     assert shape(tables("search")) == [2 * [2], 4 * [2]]
 
