@@ -153,6 +153,7 @@ struct copy {
     uint16_t index;     /* of the slot; constant */
     uint16_t level;     /* the view's feature level: see ring/feature_level.h */
     bool is_from_files; /* with `restored_epoch`: recovery could load this copy again */
+    uint32_t disk_stage; /* for the host: where the last effect may still wait for the log */
     struct copy_member *members; /* owned; a follower has one member during copy_send_whole */
     uint64_t sequence;           /* of the last effect */
     uint64_t effect_epoch;       /* of the last effect */

@@ -1,9 +1,13 @@
 #include "node/core/disk.h"
 
+#include "base/error.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
 #include <assert.h>
+#include <stdalign.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define LARGE_OP_SIZE (DISK_BATCH_SIZE / 4)
 #ifndef DISK_QUEUE_BYTES_MAX
@@ -11,8 +15,24 @@
 #endif
 #define CHECK_BYTES (DISK_BATCH_SIZE / 4) /* of operations, between two looks at the bound */
 #define BOUND_MIN (4 * (uint64_t)DISK_BATCH_SIZE)
+#define STAGE_SIZE (DISK_BATCH_SIZE / 2 < 16384 ? DISK_BATCH_SIZE / 2 : 16384)
+#define STAGED_OP_SIZE_MAX (STAGE_SIZE / 2)
+#define TICKET_WORKER_BITS 8
+static_assert(WORKERS_MAX < 1 << TICKET_WORKER_BITS, "a ticket names its worker");
 
-void disk_init(struct disk *disk, struct node *node)
+struct disk_stage {
+    /* Names the worker, and what its stage has now. Each slot with an effect here has the same
+     * number in copy.disk_stage. Other workers read it, so it has a line of its own. Both locks to
+     * write. */
+    alignas(CACHE_LINE) _Atomic uint32_t ticket;
+
+    alignas(CACHE_LINE) struct spinlock lock;
+    struct buf effects; /* lock; encoded */
+    uint64_t taken;     /* lock; equal to disk.taken */
+    bool was_used;      /* its worker; in this round */
+};
+
+int disk_init(struct disk *disk, struct node *node)
 {
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
@@ -22,6 +42,24 @@ void disk_init(struct disk *disk, struct node *node)
     pthread_cond_init(&disk->advanced, &monotonic);
     pthread_condattr_destroy(&monotonic);
     disk->node = node;
+    const size_t size = node->config.threads * sizeof(*disk->stages);
+    disk->stages = aligned_alloc(CACHE_LINE, size);
+    if (disk->stages == NULL) {
+        return TORC_ENOMEM;
+    }
+    memset(disk->stages, 0, size);
+    for (unsigned i = 0; i < node->config.threads; i++) {
+        atomic_store(&disk->stages[i].ticket, i + 1);
+    }
+    return TORC_OK;
+}
+
+void disk_deinit(struct disk *disk)
+{
+    for (unsigned i = 0; disk->stages != NULL && i < disk->node->config.threads; i++) {
+        buf_deinit(&disk->stages[i].effects);
+    }
+    free(disk->stages);
 }
 
 /* ---- the bound ---- */
@@ -134,6 +172,111 @@ bool disk_stays_crowded(struct disk *disk)
     return disk_is_crowded(disk);
 }
 
+/* ---- stages ---- */
+
+/* `lock` held. Moves the stage into the queue, and leaves it locked. */
+static void lock_and_empty(struct disk *disk, struct disk_stage *stage)
+{
+    spin_lock(&stage->lock);
+    if (buf_size(&stage->effects) > 0) {
+        disk_log_add_effects(disk->log, buf_bytes(&stage->effects));
+        buf_reset(&stage->effects, SIZE_MAX);
+        /* If it wraps around, an old ticket only has the stage emptied early. */
+        atomic_fetch_add(&stage->ticket, 1u << TICKET_WORKER_BITS);
+    }
+}
+
+/* Releases `lock`, and asks for a kick if the writer is due. */
+static void unlock_after_adding(struct disk *disk, enum disk_cause cause)
+{
+    const uint64_t untaken = disk->log->position - disk->taken;
+    const bool is_due = untaken >= DISK_KICK_BYTES ||
+                        (untaken > 0 && cause == DISK_CHANGE && disk_is_awaited(disk));
+    disk_unlock(disk);
+    if (is_due) {
+        atomic_store_explicit(&disk->wants_kick, true, memory_order_release);
+    }
+}
+
+static void empty_stage(struct disk *disk, struct disk_stage *stage)
+{
+    spin_lock(&disk->lock);
+    lock_and_empty(disk, stage);
+    spin_unlock(&stage->lock);
+    unlock_after_adding(disk, DISK_CHANGE);
+}
+
+/* Slot lock held. Queues the slot's staged effects, unless they are in `own`, which may be NULL. */
+static void keep_order(struct disk *disk, const struct copy *copy, const struct disk_stage *own)
+{
+    const uint32_t ticket = copy->disk_stage;
+    if (ticket != 0) {
+        struct disk_stage *stage = &disk->stages[ticket % (1u << TICKET_WORKER_BITS) - 1];
+        if (stage != own && atomic_load(&stage->ticket) == ticket) {
+            empty_stage(disk, stage);
+        }
+    }
+}
+
+/* Slot lock held. Returns the position for disk_add_or_lend; 0 = there is no memory. */
+static uint64_t add_to_stage(struct disk *disk, struct disk_stage *stage, const struct op *op)
+{
+    struct copy *copy = &disk->node->slots[op->slot].copy;
+    keep_order(disk, copy, stage);
+    spin_lock(&stage->lock);
+    if (buf_size(&stage->effects) + op_size(op) > STAGE_SIZE) {
+        spin_unlock(&stage->lock);
+        empty_stage(disk, stage);
+        spin_lock(&stage->lock);
+    }
+    uint64_t position = 0;
+    if (stage->effects.capacity > 0 || buf_reserve(&stage->effects, STAGE_SIZE) == TORC_OK) {
+        op_encode(&stage->effects, op);
+        copy->disk_stage = atomic_load_explicit(&stage->ticket, memory_order_relaxed);
+        position = stage->taken + 1; /* the writer's next step takes the effect */
+        stage->was_used = true;
+    } else {
+        buf_reset(&stage->effects, 0);
+    }
+    spin_unlock(&stage->lock);
+    return position;
+}
+
+void disk_end_round(struct worker *worker)
+{
+    struct disk *disk = &worker->node->disk;
+    struct disk_stage *stage = &disk->stages[worker->index];
+    if (stage->was_used) { /* another thread may have emptied it, but has woken no writer */
+        stage->was_used = false;
+        empty_stage(disk, stage);
+    }
+}
+
+void disk_lock(struct disk *disk)
+{
+    spin_lock(&disk->lock);
+    for (unsigned i = 0; i < disk->node->config.threads; i++) {
+        lock_and_empty(disk, &disk->stages[i]);
+        spin_unlock(&disk->stages[i].lock);
+    }
+}
+
+/* All stages stay locked until they know the new `taken`. An effect that came in between would wait
+ * for a position that this step syncs. */
+void disk_lock_and_take(struct disk *disk)
+{
+    const unsigned count = disk->node->config.threads;
+    spin_lock(&disk->lock);
+    for (unsigned i = 0; i < count; i++) {
+        lock_and_empty(disk, &disk->stages[i]);
+    }
+    disk->taken = disk->log->position;
+    for (unsigned i = 0; i < count; i++) {
+        disk->stages[i].taken = disk->taken;
+        spin_unlock(&disk->stages[i].lock);
+    }
+}
+
 /* ---- operations ---- */
 
 /* Takes `large` over, which may be NULL. Sets *is_queued if the log has queued `large`. */
@@ -141,18 +284,14 @@ static uint64_t add(struct disk *disk, const struct op *op, enum disk_cause caus
                     struct disk_batch *large, bool *is_queued)
 {
     const bool has_batch = large != NULL;
+    keep_order(disk, &disk->node->slots[op->slot].copy, NULL);
     spin_lock(&disk->lock);
     if (has_batch && op_size(op) > disk->log->queued_max / 4) {
         disk->log->queued_max += 2 * op_size(op); /* see disk_limit_queue */
     }
     disk_log_add(disk->log, op, cause, &large);
     const uint64_t position = disk->log->position;
-    const bool is_due = position - disk->taken >= DISK_KICK_BYTES ||
-                        (cause == DISK_CHANGE && disk_is_awaited(disk));
-    disk_unlock(disk);
-    if (is_due) {
-        atomic_store_explicit(&disk->wants_kick, true, memory_order_release);
-    }
+    unlock_after_adding(disk, cause);
     *is_queued = has_batch && large == NULL;
     if (large != NULL) {
         disk_batch_destroy(large);
@@ -195,7 +334,15 @@ uint64_t disk_add_or_lend(struct disk *disk, struct worker *thread, const struct
                           enum disk_cause cause)
 {
     struct node *node = disk->node;
-    if (TORC_LIKELY(thread == NULL || !thread->is_helper) || op_size(op) < LARGE_OP_SIZE ||
+    if (thread != NULL && !thread->is_helper && op->kind == OP_EFFECT &&
+        (op->flags & OP_FLAG_MISSED) == 0 && op_size(op) <= STAGED_OP_SIZE_MAX &&
+        atomic_load_explicit(&disk->listens, memory_order_relaxed)) {
+        const uint64_t position = add_to_stage(disk, &disk->stages[thread->index], op);
+        if (TORC_LIKELY(position != 0)) {
+            return position;
+        }
+    }
+    if (thread == NULL || !thread->is_helper || op_size(op) < LARGE_OP_SIZE ||
         !spin_is_held_long(&node->slots[op->slot].lock) || !atomic_load(&disk->listens)) {
         return disk_add(disk, op, cause);
     }
@@ -224,9 +371,9 @@ bool disk_await(struct disk *disk, uint64_t position)
 
 uint64_t disk_position(struct disk *disk)
 {
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     const uint64_t position = disk->log->position;
-    spin_unlock(&disk->lock);
+    disk_unlock(disk);
     return position;
 }
 

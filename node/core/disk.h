@@ -3,8 +3,13 @@
  * (replication/disk/disk_log.h), and the position that replies wait for with --persist always. All
  * else is in node/persistence/. Zeroed = persistence is off.
  *
- *      slots ─► disk_add ─► queue ─► the writer ─► files
- *                                        └─ a sync acknowledges `stream`, as a replica would
+ *      slots ─► a worker's stage ─► queue ─► the writer ─► files
+ *        └─────── disk_add ──────────┘           └─ a sync acknowledges `stream`, as a replica
+ * would
+ *
+ * A worker collects small effects in its *stage*, and moves them into the queue once in a round of
+ * its loop. Any thread may move them sooner. It does so before it adds to a slot that has an effect
+ * there, which keeps each slot's order. And disk_lock moves them, so that a claim follows them.
  *
  * The queue's memory is in ACCOUNT_LOG, so it costs no key. Its *bound* is half of what the ledger
  * allows. The other half is for operations that cannot wait, such as expiries.
@@ -16,7 +21,7 @@
  *            └──────────── the log breaks ◄────────────┘ the other half is full too, or, except
  *                                                        with `always`, DISK_PATIENCE_MS is over
  *
- * Lock order: slot, then `lock` or `mutex`. Nothing is taken under these two.
+ * Lock order: slot, then `lock` or `mutex`, then the stages' locks, by the workers' order.
  */
 #ifndef TORC_NODE_CORE_DISK_H
 #define TORC_NODE_CORE_DISK_H
@@ -40,6 +45,7 @@
 
 struct answer;
 struct checkpoint;
+struct disk_stage;
 struct node;
 struct task;
 struct worker;
@@ -63,15 +69,16 @@ struct disk {
         *snapshots;        /* as `stream`; its positions are counts: see disk_want_snapshot */
     struct writer *writer; /* see persistence/files/writer.h */
     struct checkpoint *checkpoints; /* one for each worker: see persistence/files/checkpoint.h */
+    struct disk_stage *stages;      /* one for each worker */
     struct ev_loop *control_loop;
     ev_async wake; /* only through disk_wake_control */
 
     /* lock */
     struct spinlock lock;
+    bool was_open;   /* the log, at the last disk_unlock */
+    bool holds_acks; /* the files lack earlier writes, so a sync acknowledges nothing */
     struct disk_log *log;
     uint64_t taken;         /* position up to which the writer has taken the queue */
-    bool was_open;          /* the log, at the last disk_unlock */
-    bool holds_acks;        /* the files lack earlier writes, so a sync acknowledges nothing */
     uint64_t counted;       /* bytes in ACCOUNT_LOG */
     uint64_t check_at;      /* the position at which the queue is next compared with its bound */
     uint64_t alarm_at;      /* the position at which the control thread is woken; 0 = none */
@@ -106,14 +113,20 @@ struct disk {
     bool is_kicked;
 };
 
-/* Prepares the locks. writer.c creates all else. */
-void disk_init(struct disk *disk, struct node *node);
+/* Prepares the locks and the stages. writer.c creates all else. 0 or TORC_ENOMEM; call disk_deinit
+ * in either case. */
+int disk_init(struct disk *disk, struct node *node) TORC_MUST_USE;
+void disk_deinit(struct disk *disk);
 /* Slot lock held. Offers an operation to the log, and returns its position. */
 uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
-/* As disk_add. But a helper that holds the slot for long lends an operation that does not fit into
- * the bound, and waits until it is written or the log breaks. `thread` is the caller, or NULL. */
+/* As disk_add. But a worker stages a small effect, and returns a position that no sync passes
+ * without that effect. A helper that holds the slot for long lends an operation that does not fit
+ * into the bound, and waits until it is written or the log breaks. `thread`: the caller, or NULL.
+ */
 uint64_t disk_add_or_lend(struct disk *disk, struct worker *thread, const struct op *op,
                           enum disk_cause cause);
+/* At the end of a worker's round: moves its stage into the queue. */
+void disk_end_round(struct worker *worker);
 /* The most memory that the queue may take before writes wait. */
 uint64_t disk_bound(const struct disk *disk);
 /* Applies the bound and the patience although the queue has not changed. No lock held. */
@@ -131,6 +144,10 @@ uint64_t disk_effect_bytes(struct disk *disk);
 /* `lock` held. Sets the limit of the queue anew, unless a large operation has raised the limit and
  * may still be queued. */
 void disk_limit_queue(struct disk *disk);
+/* Takes `lock`, and moves all stages into the queue. Call disk_unlock afterwards. */
+void disk_lock(struct disk *disk);
+/* As disk_lock, for the writer. It also sets `taken` to the log's position. */
+void disk_lock_and_take(struct disk *disk);
 /* Releases `lock` after a call that may have changed the log, and wakes those who wait for that. */
 void disk_unlock(struct disk *disk);
 /* For FLUSHALL, in the mode `snapshot`: asks for a snapshot with all that this node has seen, and

@@ -243,10 +243,10 @@ static enum cut_state judge(struct persistence_driver *driver)
     if (!log_driver_is_established(driver) || cuts->unsynced.cut != 0 || driver->health.hangs) {
         return not_ready(driver);
     }
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     const bool can_claim = disk_log_can_claim(disk->log, &driver->owned, cuts->part.asked.cut);
     const bool has_changed = disk->log->highest_count >= cuts->synced.cut;
-    spin_unlock(&disk->lock);
+    disk_unlock(disk);
     if (!can_claim) {
         return CUT_PREPARING;
     }
@@ -287,7 +287,7 @@ static void write_claim(struct persistence_driver *driver)
                                      .wall_ms = asked->wall_ms,
                                      .slots = driver->owned,
                                      .left_out = driver->left_out};
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     if (disk_log_can_claim(disk->log, &claim.slots, claim.cut)) {
         const uint32_t needs = disk_log_needs(disk->log, claim.cut);
         disk_log_claim(disk->log, &claim);
@@ -322,7 +322,7 @@ void cuts_driver_claim_return(struct persistence_driver *driver)
         driver->cuts.returned.opening == driver->log.opening &&
         driver->cuts.returned.recovery_epoch == recovery->epoch &&
         memcmp(&driver->cuts.returned.slots, &claim.slots, sizeof(claim.slots)) == 0;
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     if (!is_known && slot_set_count(&claim.slots) > 0 &&
         disk_log_can_claim(disk->log, &claim.slots, claim.cut)) {
         disk_log_claim(disk->log, &claim);

@@ -125,7 +125,7 @@ static void try_to_open(struct persistence_driver *driver)
 {
     struct log_driver *log = &driver->log;
     struct disk *disk = &driver->node->disk;
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     const bool opens = log->report.is_idle && disk->log->queued == 0 &&
                        log->report.manifest.on_epoch == log->orders.on_epoch;
     if (opens) {
@@ -148,7 +148,7 @@ static void try_to_open(struct persistence_driver *driver)
 static void close_log(struct persistence_driver *driver, void (*how)(struct disk_log *))
 {
     struct disk *disk = &driver->node->disk;
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     how(disk->log);
     disk_unlock(disk);
     enter(driver, log_driver_is_failing(&driver->log) ? LOG_FAILED : LOG_CLOSED);
@@ -511,7 +511,7 @@ static void set_awaited(struct persistence_driver *driver, bool is_awaited)
     if (is_awaited == disk_is_awaited(disk)) {
         return;
     }
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     disk->holds_acks = is_awaited && !driver->serves;
     atomic_store(&disk->is_awaited, is_awaited);
     atomic_store(&disk->stream->acked, is_awaited ? driver->log.report.synced : UINT64_MAX);

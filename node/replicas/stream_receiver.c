@@ -233,10 +233,10 @@ static void await_sync(struct bus_connection *bus)
         atomic_load(&bus->peer->long_effects) > 0) {
         return;
     }
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     const struct unsynced next = {bus->position, disk->log->position};
     const bool joins = count > 0 && bus->unsynced[count - 1].disk > disk->taken;
-    spin_unlock(&disk->lock);
+    disk_unlock(disk);
     bus->unsynced_count += !joins && count < sizeof(bus->unsynced) / sizeof(next);
     bus->unsynced[bus->unsynced_count - 1] = next;
     atomic_store(&disk->wants_kick, true);

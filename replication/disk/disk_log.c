@@ -223,29 +223,40 @@ static bool follow(struct disk_log *log, const struct op *op, enum disk_cause ca
     return true;
 }
 
-static void append(struct disk_log *log, const struct op *op, struct disk_batch **large)
+/* Counts an operation that is about to be queued. False: the queue is too long, and has broken. */
+static bool admit(struct disk_log *log, const struct op *op, size_t size)
 {
-    const size_t size = op_size(op);
-    const struct disk_batch *last = log->last;
     if (log->queued > log->queued_max) {
         disk_log_break(log);
-        return;
+        return false;
     }
     log->effect_bytes += op->kind == OP_EFFECT ? size : 0;
     log->highest_count = op->view_epoch > log->highest_count ? op->view_epoch : log->highest_count;
+    return true;
+}
+
+/* Sees to it that the last batch takes so many bytes of operations. False: the log is broken. */
+static bool make_room(struct disk_log *log, size_t size)
+{
+    const struct disk_batch *last = log->last;
+    const bool fits = last != NULL && last->kind == BATCH_OPS && last->segment == log->segment &&
+                      last->bytes.capacity == DISK_BATCH_SIZE && buf_room(&last->bytes) >= size;
+    return fits || add_batch(log, BATCH_OPS);
+}
+
+static void append(struct disk_log *log, const struct op *op, struct disk_batch **large)
+{
+    if (!admit(log, op, op_size(op))) {
+        return;
+    }
     if (large != NULL && *large != NULL) {
         enqueue(log, *large);
         *large = NULL;
-        return;
+    } else if (make_room(log, op_size(op))) {
+        const struct buf before = log->last->bytes;
+        op_encode(&log->last->bytes, op);
+        count_growth(log, &before);
     }
-    const bool fits = last != NULL && last->kind == BATCH_OPS && last->segment == log->segment &&
-                      last->bytes.capacity == DISK_BATCH_SIZE && buf_room(&last->bytes) >= size;
-    if (!fits && !add_batch(log, BATCH_OPS)) {
-        return;
-    }
-    const struct buf before = log->last->bytes;
-    op_encode(&log->last->bytes, op);
-    count_growth(log, &before);
 }
 
 void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
@@ -255,6 +266,38 @@ void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cau
     if (disk_log_is_open(log) && follow(log, op, cause)) {
         append(log, op, large);
     }
+}
+
+/* Queues operations that were admitted. */
+static void append_encoded(struct disk_log *log, struct bytes ops)
+{
+    log->position += ops.size;
+    if (ops.size > 0 && disk_log_is_open(log) && make_room(log, ops.size)) {
+        const struct buf before = log->last->bytes;
+        buf_append(&log->last->bytes, ops.data, ops.size);
+        count_growth(log, &before);
+    }
+}
+
+void disk_log_add_effects(struct disk_log *log, struct bytes effects)
+{
+    assert(BATCH_HEADER_SIZE + effects.size <= DISK_BATCH_SIZE);
+    struct bytes admitted = {effects.data, 0};
+    while (effects.size > 0) {
+        struct op op;
+        size_t size = 0;
+        const int result = op_decode_stored(effects, &op, &size);
+        assert(result == TORC_OK);
+        effects = (struct bytes){effects.data + size, effects.size - size};
+        if (disk_log_has_chain(log, op.slot) && admit(log, &op, size)) {
+            admitted.size += size;
+        } else {
+            append_encoded(log, admitted);
+            admitted = (struct bytes){effects.data, 0};
+            log->position += size;
+        }
+    }
+    append_encoded(log, admitted);
 }
 
 void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment)

@@ -117,6 +117,9 @@ enum disk_cause {
  * was given up. */
 void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
                   struct disk_batch **large);
+/* As disk_log_add for each of these encoded effects, but with one copy for all. None has
+ * OP_FLAG_MISSED, and together they fit into a batch. */
+void disk_log_add_effects(struct disk_log *log, struct bytes effects);
 /* Queues an OP_STORED_RESUME: the slot continues a chain of an earlier run, whose full copy begins
  * in `base_segment`. */
 void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment);

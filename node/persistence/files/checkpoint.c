@@ -183,7 +183,7 @@ static void go_on(struct worker *worker, struct checkpoint *part)
             break;
         }
         if (progress == SLOT_MORE) {
-            written = (int64_t)(disk_position(disk) - log.position);
+            written = (int64_t)(look_at_log(disk).position - log.position);
         } else {
             part->has_skipped = part->has_skipped || progress == SLOT_LATER;
             part->slot += worker->node->worker_count;
@@ -201,6 +201,7 @@ void disk_step(struct worker *worker)
     struct disk *disk = &worker->node->disk;
     struct checkpoint *part = &disk->checkpoints[worker->index];
     part->again = false;
+    disk_end_round(worker);
     if (checkpoint_is_wanted(worker)) {
         go_on(worker, part);
     }

@@ -42,7 +42,8 @@ static inline bool checkpoint_has_work(const struct worker *worker)
 /* How much a checkpoint may add to a queue of `queued` bytes. It leaves room for the writes. */
 uint64_t checkpoint_room(const struct disk *disk, uint64_t queued);
 
-/* For each round of a worker's loop: goes on with the checkpoint, and wakes the writer. */
+/* For each round of a worker's loop: queues its effects, goes on with the checkpoint, and wakes
+ * the writer. */
 void disk_step(struct worker *worker);
 
 /* Control thread. Has the workers write every slot that has no chain, or needs a segment before

@@ -120,7 +120,7 @@ static void log_loaded(const struct job *job, uint16_t index)
     op.kind = OP_STORED_RESUME;
     op.epoch = target.place;
     op.sequence = target.limit;
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     disk_log_resume(disk->log, &op, base_segment);
     disk_unlock(disk);
 }
@@ -159,7 +159,7 @@ static void claim_result(struct loader *loader)
     if (slot_set_count(&claim.slots) > 0 && loader->recovery.cut == RECOVER_WHOLE) {
         loader->whole_cut = claim.cut;
     }
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     if (slot_set_count(&claim.slots) > 0 &&
         disk_log_can_claim(disk->log, &claim.slots, claim.cut)) {
         disk_log_claim(disk->log, &claim);
@@ -172,7 +172,7 @@ static void claim_result(struct loader *loader)
 static void end_chains_of_thinned(struct loader *loader)
 {
     struct disk *disk = &loader->node->disk;
-    spin_lock(&disk->lock);
+    disk_lock(disk);
     disk_log_end_chains(disk->log, &loader->thinned);
     disk_unlock(disk);
 }

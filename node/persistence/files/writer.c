@@ -476,11 +476,11 @@ static int write_batches(struct writer *writer, uint64_t end)
 static int write_queue(struct writer *writer, bool wants_sync)
 {
     struct disk *disk = &writer->node->disk;
-    spin_lock(&disk->lock);
+    disk_lock_and_take(disk);
     const uint64_t end = disk->log->first == NULL ? 0 : disk->log->end;
-    const uint64_t position = disk->taken = disk->log->position;
+    const uint64_t position = disk->taken;
     uint32_t opening = disk->log->state == DISK_LOG_BROKEN ? 0 : disk->log->opening;
-    spin_unlock(&disk->lock);
+    disk_unlock(disk);
     int result = end == 0 ? TORC_OK : write_batches(writer, end);
     if (result == TORC_ECLOSED) {
         result = TORC_OK;
@@ -714,7 +714,7 @@ void writer_stop(struct node *node)
 int disk_create(struct node *node)
 {
     struct disk *disk = &node->disk;
-    disk_init(disk, node);
+    const int result = disk_init(disk, node);
     disk->stream = replica_stream_create(PEER_NONE, 0, 0, NULL);
     disk->snapshots = replica_stream_create(PEER_NONE, 0, 0, NULL);
     disk->log = calloc(1, sizeof(*disk->log));
@@ -727,7 +727,7 @@ int disk_create(struct node *node)
         pthread_cond_init(&disk->writer->reported, NULL);
         folder_source_init(&disk->writer->read_back.files, node->config.data_dir);
     }
-    if (disk->stream == NULL || disk->snapshots == NULL || disk->log == NULL ||
+    if (result != TORC_OK || disk->stream == NULL || disk->snapshots == NULL || disk->log == NULL ||
         disk->checkpoints == NULL || disk->writer == NULL) {
         return TORC_ENOMEM;
     }
@@ -771,4 +771,5 @@ void disk_destroy(struct node *node)
     free(disk->log);
     free(disk->checkpoints);
     free(disk->writer);
+    disk_deinit(disk);
 }

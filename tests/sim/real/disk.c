@@ -389,17 +389,31 @@ void disk_remove_files(const struct host *host, bool all)
 
 /* A few writes are to overflow the queue while the disk stalls, and large ones at no other time.
  * With --memory the node's own bound is small enough. */
-void __real_disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
-                         struct disk_batch **large);
-REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk_cause cause,
-        struct disk_batch **large)
+static uint64_t shorten_queue(struct disk_log *log)
 {
     const uint64_t usual = log->queued_max;
     if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX &&
         ledger_watermark(host_self()->node, WATERMARK_LIMIT) == 0) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
     }
+    return usual;
+}
+
+void __real_disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
+                         struct disk_batch **large);
+REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk_cause cause,
+        struct disk_batch **large)
+{
+    const uint64_t usual = shorten_queue(log);
     __real_disk_log_add(log, op, cause, large);
+    log->queued_max = usual;
+}
+
+void __real_disk_log_add_effects(struct disk_log *log, struct bytes effects);
+REPLACE(void, disk_log_add_effects, struct disk_log *log, struct bytes effects)
+{
+    const uint64_t usual = shorten_queue(log);
+    __real_disk_log_add_effects(log, effects);
     log->queued_max = usual;
 }
 

@@ -61,6 +61,40 @@ START_TEST(effects_are_taken_only_after_a_whole_copy)
 }
 END_TEST
 
+START_TEST(of_encoded_effects_only_those_with_a_chain_are_taken)
+{
+    static const uint16_t slots[] = {1, 0, 0, 1, 0, 1};
+    struct buf all = {0};
+    struct buf chained = {0};
+    size_t size = 0;
+    add_whole(1, DISK_CHECKPOINT);
+    (void)drain(&size);
+    for (uint64_t i = 0; i < sizeof(slots) / sizeof(*slots); i++) {
+        const struct op op = {
+            .kind = OP_EFFECT, .slot = slots[i], .view_epoch = 10 + i, .payload = {"abcdef", i}};
+        op_encode(&all, &op);
+        if (op.slot == 0) {
+            op_encode(&chained, &op);
+        }
+    }
+    const uint64_t position = disk->position;
+    disk_log_add_effects(disk, buf_bytes(&all));
+    ck_assert_uint_eq(disk->position, position + buf_size(&all));
+    ck_assert_uint_eq(disk->end, disk->position - (OP_HEADER_SIZE + 5));
+    ck_assert_uint_eq(disk->effect_bytes, buf_size(&chained));
+    ck_assert_uint_eq(disk->highest_count, 14);
+    ck_assert_uint_eq(disk->queued, BATCH_HEADER_SIZE + buf_size(&chained));
+    ck_assert_mem_eq(buf_head(&disk->first->bytes) + BATCH_HEADER_SIZE, buf_head(&chained),
+                     buf_size(&chained));
+    disk->queued_max = 0;
+    disk_log_add_effects(disk, buf_bytes(&all));
+    ck_assert_int_eq(disk->state, DISK_LOG_BROKEN);
+    ck_assert_uint_eq(disk->position, position + 2 * buf_size(&all));
+    buf_deinit(&all);
+    buf_deinit(&chained);
+}
+END_TEST
+
 START_TEST(packed_keys_never_go_into_a_plain_segment)
 {
     ck_assert(add(OP_REFILL_BEGIN, 1, DISK_CHANGE));
@@ -206,6 +240,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, effects_are_taken_only_after_a_whole_copy);
+    tcase_add_test(tests, of_encoded_effects_only_those_with_a_chain_are_taken);
     tcase_add_test(tests, packed_keys_never_go_into_a_plain_segment);
     tcase_add_test(tests, chains_end_when_the_log_closes);
     tcase_add_test(tests, a_checkpoint_keeps_earlier_cuts_and_a_refill_does_not);
