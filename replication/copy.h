@@ -85,11 +85,6 @@ struct copy_member {
     uint64_t position;             /* in the stream: end of the last operation sent */
     /* Keys with unacknowledged writes; valid from MEMBER_FOLLOWING on. */
     struct unfinished unfinished;
-    /* In the stream: end of the operation that attached it, or of the question in `asks`. */
-    uint64_t attached_at;
-    /* Refill: where the scan continues. Catch-up: the next sequence to send, 0 = unknown. */
-    uint64_t cursor;
-    struct pieces *pieces; /* the large keys of its refill; owned; NULL = none */
     uint16_t peer;
     uint8_t stage; /* enum member_stage */
     /* The slot is not served without this member: it is an owner in the view, or it was attached
@@ -105,7 +100,16 @@ struct copy_member {
     bool declined;    /* it has answered that it cannot catch up */
     uint8_t offers;   /* catch-ups offered since it last followed */
     bool was_allowed; /* was told that it may serve reads, since the last effect and view */
+
+    /* A write touches only the fields above, which share no cache line with another slot's. */
+    /* In the stream: end of the operation that attached it, or of the question in `asks`. */
+    uint64_t attached_at;
+    /* Refill: where the scan continues. Catch-up: the next sequence to send, 0 = unknown. */
+    uint64_t cursor;
+    struct pieces *pieces; /* the large keys of its refill; owned; NULL = none */
+    char padding[48];
 };
+_Static_assert(sizeof(struct copy_member) % 64 == 0, "the allocator aligns such sizes to lines");
 
 /* On a primary, who may serve reads: see copy_reads.h. */
 enum reads_stage {
