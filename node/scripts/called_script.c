@@ -88,12 +88,19 @@ const struct command *called_script_command(const struct called_script *called,
     return command;
 }
 
-void called_script_note_selection(struct called_script *called, const struct invocation *request,
-                                  const struct reply_writer *reply)
+void called_script_run(struct called_script *called, struct call_tally *tally,
+                       const struct invocation *request, struct reply_writer *reply, bool may_defer)
 {
+    struct call *call = called->call;
+    const uint16_t outer_database = call->database;
+    call->database = called->database;
+    inner_command_run_tallied(call, tally, request->command, request->argv, request->argc, reply,
+                              may_defer);
+    call->database = outer_database;
     uint64_t database;
-    if (strcmp(request->command->name, "select") == 0 && buf_size(reply->out) > 0 &&
-        *buf_head(reply->out) == '+' && parse_uint64(request->argv[1], &database)) {
+    if (request->command->first_key == 0 && strcmp(request->command->name, "select") == 0 &&
+        buf_size(reply->out) > 0 && *buf_head(reply->out) == '+' &&
+        parse_uint64(request->argv[1], &database)) {
         called->database = (uint16_t)database;
     }
 }

@@ -73,10 +73,11 @@ struct script_run *called_script_show(const struct called_script *called, uint16
 const struct command *called_script_command(const struct called_script *called,
                                             const struct bytes *argv, size_t argc,
                                             struct reply_writer *reply) TORC_MUST_USE;
-/* Tracks the database that the script selects. Call it after each command without keys, with that
- * command's reply. */
-void called_script_note_selection(struct called_script *called, const struct invocation *request,
-                                  const struct reply_writer *reply);
+/* Executes a command here, in the database that the script has selected, and tracks that
+ * selection. See inner_command_run_tallied. */
+void called_script_run(struct called_script *called, struct call_tally *tally,
+                       const struct invocation *request, struct reply_writer *reply,
+                       bool may_defer);
 /* Replies with the ACL error for a command that the script's user may not call. For `reports`, see
  * script_access_refuse. */
 void called_script_deny(const struct called_script *called, const struct invocation *request,

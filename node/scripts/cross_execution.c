@@ -7,7 +7,6 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
-#include "node/requests/execute/inner_command.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/script_worker.h"
 
@@ -183,11 +182,9 @@ static void call_here(struct cross_execution *self, const struct invocation *req
     }
     struct buf *messages = &thread_of(self)->messages;
     const size_t before = buf_size(messages);
-    inner_command_run_tallied(self->called.call, &script->tally, request->command, request->argv,
-                              request->argc, reply, false);
+    called_script_run(&self->called, &script->tally, request, reply, false);
     messages_move(messages, before, &script->messages);
     check_footprint(self);
-    called_script_note_selection(&self->called, request, reply);
 }
 
 static void call_command(void *context, const struct bytes *argv, size_t argc,

@@ -175,11 +175,8 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     }
     called_script_show_command(&execution->called, &request);
     call->meter.steps_left -= (int64_t)(arguments_size(argv, argc) / METER_STEP_BYTES);
-    inner_command_run_tallied(call, execution->called.tally, command, argv, argc, reply,
-                              call->may_defer);
-    if (command->first_key == 0) {
-        called_script_note_selection(&execution->called, &request, reply);
-    }
+    called_script_run(&execution->called, execution->called.tally, &request, reply,
+                      call->may_defer);
     execution->was_quick =
         (command->flags & COMMAND_FAST) != 0 && execution->quick_commands++ < QUICK_COMMANDS_MAX;
 }
