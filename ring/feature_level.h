@@ -114,6 +114,7 @@ enum feature {
     FEATURE_KEEP_OLDER_ONCE, /* the proposal of TORC.RECOVER KEEP-OLDER */
     FEATURE_READS_COME_BACK, /* key_terms say how long a read may wait at the peer */
     FEATURE_WIDTH,           /* a trunk asks for more workers, and carries the streams of several */
+    FEATURE_QUERY_RULES,     /* PART_CURRENT_RULES: searches are read by the rules of 0.4.0 */
 
     FEATURE_COUNT
 };
@@ -211,6 +212,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_KEEP_OLDER_ONCE] = 4,
     [FEATURE_READS_COME_BACK] = 4,
     [FEATURE_WIDTH] = 4,
+    [FEATURE_QUERY_RULES] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -377,6 +377,7 @@
     X(ft_aliasupdate)                                                                              \
     X(ft_alter)                                                                                    \
     X(ft_create)                                                                                   \
+    X(ft_drop)                                                                                     \
     X(ft_dropindex)                                                                                \
     X(ft_info)                                                                                     \
     X(ft_list)                                                                                     \

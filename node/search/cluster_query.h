@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "base/meter.h"
+#include "node/index/query/query_options.h"
 #include "node/resp/reply.h"
 
 #include <stdbool.h>
@@ -26,7 +27,6 @@
 struct analyzer;
 struct call;
 struct query;
-struct query_options;
 struct query_part;
 struct query_work;
 struct schema;
@@ -42,6 +42,7 @@ struct query_command {
     const struct bytes *argv;  /* argv[1] names the index */
     size_t argc;
     struct meter *meter; /* borrowed until return */
+    enum query_rules rules;
 };
 
 /* What the parser has found out. Zeroed at first. The pointers lead into the state. */

@@ -14,12 +14,16 @@
 
 #include <stdlib.h>
 
+#define INDEX_EXISTS_ERROR "Index already exists"
+#define ALIAS_EXISTS_ERROR "Alias already exists"
+
 struct plan {
     const struct node *node;
     enum definition_change kind;
     unsigned database;
     const struct bytes *argv;
     size_t argc;
+    bool is_direct;    /* the command came to the direct port */
     struct call *call; /* NULL when the change is planned again */
     const struct index_request *request;
     struct reply_writer *reply;
@@ -27,11 +31,19 @@ struct plan {
     struct buf *edits;
 };
 
-/* ---- each function appends the edits, or returns false after an error ---- */
+/* ---- each function appends the edits, or returns false after a reply ---- */
 
 static bool refuse(const struct plan *plan, const char *error)
 {
     reply_error(plan->reply, "%s", error);
+    return false;
+}
+
+/* For a command that asks for what is so already. Cluster clients such as Jedis repeat a command at
+ * each node, and want the same reply from all. */
+static bool refuse_unless_direct(const struct plan *plan, const char *error)
+{
+    plan->is_direct ? reply_ok(plan->reply) : reply_error(plan->reply, "%s", error);
     return false;
 }
 
@@ -93,10 +105,24 @@ static bool lacks_memory(const struct plan *plan)
             node_led_memory(node) >= atomic_load(&node->ledger.crowded_max));
 }
 
+static bool is_created(const struct plan *plan, const struct setting *index)
+{
+    struct schema *schema = NULL;
+    struct schema_error error;
+    const bool is_same =
+        schema_parse(plan->argv, plan->argc, plan->database, &schema, &error) == TORC_OK &&
+        bytes_equal(schema->encoded, index->value);
+    schema_release(schema);
+    return is_same;
+}
+
 static bool plan_create(const struct plan *plan)
 {
-    if (definitions_resolve(plan->settings, plan->database, plan->argv[1]) != NULL) {
-        return refuse(plan, "Index already exists");
+    const struct setting *index =
+        definitions_resolve(plan->settings, plan->database, plan->argv[1]);
+    if (index != NULL) {
+        return is_created(plan, index) ? refuse_unless_direct(plan, INDEX_EXISTS_ERROR)
+                                       : refuse(plan, INDEX_EXISTS_ERROR);
     }
     if (count_indexes(plan->settings) >= INDEXES_MAX) {
         reply_error(plan->reply, "ERR the cluster has %u indexes, which is the limit", INDEXES_MAX);
@@ -124,9 +150,12 @@ static bool plan_alter(const struct plan *plan)
     int result = schema_decode(index->value, &before);
     if (result == TORC_OK) {
         result = schema_alter(before, plan->argv, plan->argc, &after, &error);
-        schema_release(before);
     }
-    return put_schema(plan, result, after, &error);
+    const bool is_altered =
+        result == TORC_EINVAL && schema_is_altered_by(before, plan->argv, plan->argc);
+    schema_release(before);
+    return is_altered ? refuse_unless_direct(plan, error.text)
+                      : put_schema(plan, result, after, &error);
 }
 
 /* The index's aliases go with it. */
@@ -135,7 +164,7 @@ static bool plan_drop(const struct plan *plan)
     const struct setting *index =
         definitions_resolve(plan->settings, plan->database, plan->argv[1]);
     if (index == NULL) {
-        return refuse(plan, UNKNOWN_INDEX_TO_DROP_ERROR);
+        return refuse_unless_direct(plan, UNKNOWN_INDEX_TO_DROP_ERROR);
     }
     const struct setting_range aliases =
         definitions_of(plan->settings, DEFINITION_ALIAS, plan->database);
@@ -168,9 +197,12 @@ static bool plan_alias(const struct plan *plan)
     if (definitions_find(plan->settings, DEFINITION_INDEX, plan->database, alias) != NULL) {
         return refuse(plan, "Alias conflicts with an existing index name");
     }
-    if (plan->kind == CHANGE_ALIAS_ADD &&
-        definitions_find(plan->settings, DEFINITION_ALIAS, plan->database, alias) != NULL) {
-        return refuse(plan, "Alias already exists");
+    const struct setting *known =
+        definitions_find(plan->settings, DEFINITION_ALIAS, plan->database, alias);
+    if (plan->kind == CHANGE_ALIAS_ADD && known != NULL) {
+        return bytes_equal(known->value, plan->argv[2])
+                   ? refuse_unless_direct(plan, ALIAS_EXISTS_ERROR)
+                   : refuse(plan, ALIAS_EXISTS_ERROR);
     }
     return put(plan, DEFINITION_ALIAS, alias, plan->argv[2]);
 }
@@ -180,7 +212,7 @@ static bool plan_alias_delete(const struct plan *plan)
     const struct setting *alias =
         definitions_find(plan->settings, DEFINITION_ALIAS, plan->database, plan->argv[1]);
     if (alias == NULL) {
-        return refuse(plan, "Alias does not exist");
+        return refuse_unless_direct(plan, "Alias does not exist");
     }
     setting_edits_encode(&(struct setting_edit){.name = alias->name, .remove = true}, 1,
                          plan->edits);
@@ -224,10 +256,10 @@ static bool plan_edits(const struct plan *plan)
 
 /* ---- the change ---- */
 
-/* Its context has kind u8, database u16, the user's name bytes32 (empty if no checks are needed), a
- * count u32, and arguments bytes32. */
+/* Its context has kind u8, is_direct u8, database u16, the user's name bytes32 (empty if no checks
+ * are needed), a count u32, and arguments bytes32. */
 
-/* Bases the change on the node's present settings. False after an error. */
+/* Bases the change on the node's present settings. False after a reply. */
 static bool make(struct node *node, struct plan plan, struct shared_change *change)
 {
     buf_reset(&change->edits, 0);
@@ -266,6 +298,7 @@ static void plan_again(struct node *node, struct shared_change *change)
     struct reader context;
     reader_init(&context, buf_bytes(&change->context));
     plan.kind = (enum definition_change)read_u8(&context);
+    plan.is_direct = read_u8(&context) != 0;
     plan.database = read_u16(&context);
     const struct bytes user_name = read_bytes32(&context, SIZE_MAX);
     plan.argc = read_u32(&context);
@@ -291,6 +324,7 @@ static void plan_again(struct node *node, struct shared_change *change)
 static bool await_agreement(const struct plan *plan, struct shared_change *change)
 {
     write_u8(&change->context, (uint8_t)plan->kind);
+    write_u8(&change->context, plan->is_direct);
     write_u16(&change->context, (uint16_t)plan->database);
     const struct user *user = plan->request->user;
     write_bytes32(&change->context, bytes_of(user == NULL ? "" : user->name));
@@ -314,6 +348,7 @@ struct shared_change *definition_change_begin(struct call *call, enum definition
                               .database = call->database,
                               .argv = call->argv,
                               .argc = call->argc,
+                              .is_direct = call->session->access == ACCESS_DIRECT,
                               .call = call,
                               .request = &request,
                               .reply = call->reply};

@@ -1,4 +1,4 @@
-/* FT.CREATE, FT.ALTER, FT.DROPINDEX, FT._LIST and the commands on aliases. */
+/* FT.CREATE, FT.ALTER, FT.DROPINDEX, FT.DROP, FT._LIST and the commands on aliases. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
@@ -30,15 +30,27 @@ void ft_alter_command(struct call *call)
     }
 }
 
-void ft_dropindex_command(struct call *call)
+/* `option` asks for the opposite of `deletes`. */
+static void drop(struct call *call, bool deletes, const char *option)
 {
-    const bool deletes = call->argc == 3 && call_argument_is(call, 2, "dd");
-    /* Some releases of redis-py send an empty argument in the place of DD. */
-    if (call->argc > 3 || (call->argc == 3 && !deletes && call->argv[2].size > 0)) {
+    const bool has_option = call->argc == 3 && call_argument_is(call, 2, option);
+    /* Some releases of redis-py send an empty argument in the place of the option. */
+    if (call->argc > 3 || (call->argc == 3 && !has_option && call->argv[2].size > 0)) {
         call_reply_syntax_error(call);
     } else if (catalog_is_ready(call)) {
-        deletes ? delete_documents_and_drop(call) : change_definitions(call, CHANGE_DROP);
+        deletes != has_option ? delete_documents_and_drop(call)
+                              : change_definitions(call, CHANGE_DROP);
     }
+}
+
+void ft_dropindex_command(struct call *call)
+{
+    drop(call, false, "dd");
+}
+
+void ft_drop_command(struct call *call)
+{
+    drop(call, true, "keepdocs");
 }
 
 void ft_aliasadd_command(struct call *call)

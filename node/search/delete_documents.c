@@ -251,7 +251,9 @@ void delete_documents_and_drop(struct call *call)
     struct search_index *index;
     const int result =
         catalog_find_index(call->worker->node, call->database, call->argv[1], &index);
-    if (result != TORC_OK) {
+    if (result == TORC_ENOTFOUND && call->session->access == ACCESS_DIRECT) {
+        reply_ok(call->reply); /* a cluster client repeats the command at each node */
+    } else if (result != TORC_OK) {
         reply_error(call->reply, "%s",
                     result == TORC_ENOTFOUND ? UNKNOWN_INDEX_TO_DROP_ERROR : NO_MEMORY_ERROR);
     } else if (search_permits_deletion(call, index->schema)) {

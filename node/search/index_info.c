@@ -4,11 +4,15 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/core/worker.h"
 #include "node/index/schema/schema_reply.h"
+#include "node/search/catalog.h"
 #include "node/search/catch_up.h"
 #include "node/search/definition_change.h"
+#include "node/search/definitions.h"
 #include "node/search/marks.h"
 #include "node/search/query_part.h"
+#include "node/store/keys/databases.h"
 
 /* Clients take num_docs for exact, so FT.INFO waits for an index that is behind. But they also poll
  * FT.INFO to learn when a large index is ready. */
@@ -131,6 +135,27 @@ static void reply_failures(struct reply_writer *reply, const struct totals *tota
     reply_bulk(reply, has_failed ? totals->failed_key : BYTES_LITERAL("N/A"));
 }
 
+/* Torc has neither. But clients such as go-redis read these pairs by their positions. */
+static void reply_collector_and_cursors(struct reply_writer *reply)
+{
+    static const char *const collector[] = {"bytes_collected",  "total_ms_run",
+                                            "total_cycles",     "average_cycle_time_ms",
+                                            "last_run_time_ms", "gc_numeric_trees_missed",
+                                            "gc_blocks_denied"};
+    static const char *const cursors[] = {"global_idle", "global_total", "index_capacity",
+                                          "index_total"};
+    reply_bulk_text(reply, "gc_stats");
+    reply_map(reply, sizeof(collector) / sizeof(collector[0]));
+    for (size_t i = 0; i < sizeof(collector) / sizeof(collector[0]); i++) {
+        reply_ratio(reply, collector[i], 0, 0);
+    }
+    reply_bulk_text(reply, "cursor_stats");
+    reply_map(reply, sizeof(cursors) / sizeof(cursors[0]));
+    for (size_t i = 0; i < sizeof(cursors) / sizeof(cursors[0]); i++) {
+        reply_named_count(reply, cursors[i], 0);
+    }
+}
+
 /* node-redis reads the reply by position. So the pairs have the order of Redis, and those about
  * structures that Torc does not have are there too, with 0. */
 static void reply_totals(struct reply_writer *reply, const struct schema *schema,
@@ -160,10 +185,7 @@ static void reply_totals(struct reply_writer *reply, const struct schema *schema
     reply_named_count(reply, "indexing", is_behind);
     reply_ratio(reply, "percent_indexed", unbuilt < SLOT_COUNT ? SLOT_COUNT - unbuilt : 0,
                 SLOT_COUNT);
-    reply_bulk_text(reply, "gc_stats");
-    reply_map(reply, 0);
-    reply_bulk_text(reply, "cursor_stats");
-    reply_map(reply, 0);
+    reply_collector_and_cursors(reply);
     if (schema->has_own_stop_words) {
         schema_reply_stop_words(schema, reply);
     }
@@ -194,7 +216,27 @@ const struct cluster_query_type index_info_query = {.name = "ft.info",
                                                     .write_part = write_part,
                                                     .merge = merge};
 
+/* Redisson asks in a script whether an index exists. A script cannot wait for the figures of other
+ * nodes. And its user, who is not known here, may have no right to see the definition. */
+static void reply_name_only(struct call *call)
+{
+    if (!catalog_is_ready(call)) {
+        return;
+    }
+    const struct settings *settings = node_settings(call->worker->node);
+    const unsigned database = call->keys != NULL ? keyspace_number(call->keys) : call->database;
+    const struct setting *index = definitions_resolve(settings, database, call->argv[1]);
+    if (index == NULL) {
+        reply_error(call->reply, UNKNOWN_INDEX_ERROR);
+    } else {
+        reply_map(call->reply, 1);
+        reply_bulk_text(call->reply, "index_name");
+        reply_bulk(call->reply, definition_name(index->name));
+    }
+    settings_release(settings);
+}
+
 void ft_info_command(struct call *call)
 {
-    cluster_query_begin(call, &index_info_query);
+    call->inner ? reply_name_only(call) : cluster_query_begin(call, &index_info_query);
 }

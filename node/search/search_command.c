@@ -22,8 +22,9 @@ struct search_state {
     struct search_options options;
     struct hit_field *fields; /* one for each of options.returns, also for a distance */
     size_t field_count;
-    bool shows_fields; /* the reply has hits, and each has a list of fields */
-    bool reads_keys;   /* not all of those fields are distances */
+    bool shows_fields;          /* the reply has hits, and each has a list of fields */
+    bool reads_keys;            /* not all of those fields are distances */
+    struct hit_field sorted_by; /* `declared` is NULL unless the reply adds it to all fields */
 
     /* while a part is written */
     const struct query_part *part;
@@ -32,6 +33,20 @@ struct search_state {
     struct buf value;
 };
 
+/* As in Redis, a reply with all fields also has the field of SORTBY, by its name in the schema. */
+static int find_sorted_by(struct search_state *state, const struct schema *schema)
+{
+    if (state->options.order.kind != SEARCH_BY_FIELD) {
+        return TORC_OK;
+    }
+    const struct schema_field *field = &schema->fields[state->options.order.index];
+    struct schema_error unused;
+    return bytes_equal(field->name, field->identifier) &&
+                   (schema->source == OBJECT_HASH || bytes_equal(field->name, BYTES_LITERAL("$")))
+               ? TORC_OK
+               : hit_field_init(&state->sorted_by, schema, field->name, &unused);
+}
+
 static int resolve_fields(struct search_state *state, const struct schema *schema,
                           struct buf *error)
 {
@@ -39,7 +54,7 @@ static int resolve_fields(struct search_state *state, const struct schema *schem
     state->shows_fields = !options->no_content && options->limit > 0;
     state->reads_keys = state->shows_fields && options->return_count == 0;
     state->fields = calloc(options->return_count + 1, sizeof(*state->fields));
-    int result = state->fields == NULL ? TORC_ENOMEM : TORC_OK;
+    int result = state->fields == NULL ? TORC_ENOMEM : find_sorted_by(state, schema);
     for (size_t i = 0; i < options->return_count && result == TORC_OK; i++) {
         const bool is_distance = options->returns[i].distance != QUERY_NO_DISTANCE;
         struct schema_error reason;
@@ -60,8 +75,9 @@ static int parse_search(void *context, const struct query_command *command,
 {
     struct search_state *state = context;
     struct search_options *options = &state->options;
-    const int result = search_options_parse(options, command->schema, command->analyzer,
-                                            command->argv, command->argc, command->meter, error);
+    const int result =
+        search_options_parse(options, command->schema, command->analyzer, command->argv,
+                             command->argc, command->rules, command->meter, error);
     if (result != TORC_OK) {
         return result;
     }
@@ -78,6 +94,7 @@ static void deinit_search(void *context)
     for (size_t i = 0; i < state->field_count; i++) {
         hit_field_deinit(&state->fields[i]);
     }
+    hit_field_deinit(&state->sorted_by);
     free(state->fields);
     buf_deinit(&state->value);
     search_options_deinit(&state->options);
@@ -96,10 +113,33 @@ static void add_distance(struct search_state *state, struct bytes name, double d
 static void add_stored_field(void *context, struct bytes name, struct bytes value)
 {
     struct search_state *state = context;
-    /* In RESP3 the fields are a map, so a distance hides a field of the same name. */
-    if (query_find_distance(&state->options.query, name) == QUERY_NO_DISTANCE) {
+    const struct schema_field *sorted_by = state->sorted_by.declared;
+    /* In RESP3 the fields are a map, so what the query adds hides a field of the same name. */
+    if (query_find_distance(&state->options.query, name) == QUERY_NO_DISTANCE &&
+        (sorted_by == NULL || !bytes_equal(name, sorted_by->name))) {
         search_row_add_field(&state->row, name, value);
     }
+}
+
+static int add_value(struct search_state *state, struct bytes name, struct bytes value,
+                     struct meter *meter)
+{
+    if (!meter_reserve(meter, name.size + value.size)) {
+        return TORC_ETOOBIG;
+    }
+    search_row_add_field(&state->row, name, value);
+    return TORC_OK;
+}
+
+/* Adds nothing if the key lacks the field. */
+static int add_field(struct search_state *state, struct bytes name, const struct hit_field *field,
+                     const struct hit_source *source)
+{
+    buf_reset(&state->value, SIZE_MAX);
+    const int result = hit_field_read(field, source, &state->value);
+    return result == TORC_OK ? add_value(state, name, buf_bytes(&state->value), source->meter)
+           : result == TORC_ENOTFOUND ? TORC_OK
+                                      : result;
 }
 
 static int add_all_fields(struct search_state *state, const struct hit *hit,
@@ -109,7 +149,10 @@ static int add_all_fields(struct search_state *state, const struct hit *hit,
     for (size_t i = 0; i < query->distance_count; i++) {
         add_distance(state, query->distance_names[i], hit->distances[i]);
     }
-    return hit_fields_visit(source, add_stored_field, state);
+    const struct schema_field *sorted_by = state->sorted_by.declared;
+    const int result =
+        sorted_by == NULL ? TORC_OK : add_field(state, sorted_by->name, &state->sorted_by, source);
+    return result != TORC_OK ? result : hit_fields_visit(source, add_stored_field, state);
 }
 
 static int add_named_fields(struct search_state *state, const struct hit *hit,
@@ -117,29 +160,23 @@ static int add_named_fields(struct search_state *state, const struct hit *hit,
 {
     for (size_t i = 0; i < state->options.return_count; i++) {
         const struct search_return *wanted = &state->options.returns[i];
+        const struct hit_field *field = &state->fields[i];
+        int result = TORC_OK;
         if (wanted->distance != QUERY_NO_DISTANCE) {
             if (!meter_spend(source->meter,
                              DISTANCE_STEPS + wanted->name.size / METER_STEP_BYTES)) {
                 return TORC_ETOOBIG;
             }
             add_distance(state, wanted->name, hit->distances[wanted->distance]);
-            continue;
-        }
-        buf_reset(&state->value, SIZE_MAX);
-        const int result = hit_field_read(&state->fields[i], source, &state->value);
-        if (result == TORC_OK &&
-            !meter_reserve(source->meter, wanted->name.size + buf_size(&state->value))) {
-            return TORC_ETOOBIG;
-        }
-        if (result == TORC_OK) {
-            search_row_add_field(&state->row, wanted->name, buf_bytes(&state->value));
-        } else if (result != TORC_ENOTFOUND) {
-            return result;
+        } else if (field->declared == NULL &&
+                   bytes_equal(wanted->identifier, BYTES_LITERAL("__key"))) {
+            result = add_value(state, wanted->name, hit->key, source->meter);
+        } else {
+            result = add_field(state, wanted->name, field, source);
         }
         /* RETURN can name one large field a thousand times. */
-        const size_t size = buf_size(state->out) - state->row.fields_at;
-        if (size > HIT_FIELD_SIZE_MAX) {
-            return TORC_ETOOBIG;
+        if (result != TORC_OK || buf_size(state->out) - state->row.fields_at > HIT_FIELD_SIZE_MAX) {
+            return result != TORC_OK ? result : TORC_ETOOBIG;
         }
     }
     return TORC_OK;

@@ -82,14 +82,14 @@ static int merge(const struct aggregate_plan *plan, const struct buf *parts, siz
     return status;
 }
 
-/* Sums of numbers that differ enough in size depend on their order. */
+/* Deviations, and sums of numbers that differ enough in size, depend on their order. */
 static bool has_sum(const struct aggregate_plan *plan)
 {
     bool found = false;
     for (const struct step *step = plan->steps; step < plan->steps + plan->step_count; step++) {
         for (uint32_t i = 0; i < step->grouping.reducer_count; i++) {
             const enum reducer_kind kind = step->grouping.reducers[i].kind;
-            found = found || kind == REDUCE_SUM || kind == REDUCE_AVG;
+            found = found || kind == REDUCE_SUM || kind == REDUCE_AVG || kind == REDUCE_STDDEV;
         }
     }
     return found;
@@ -137,7 +137,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct analyzer *analyzer = analyzer_create();
     struct aggregate_plan plan;
     struct buf error = {0};
-    const int status = aggregate_plan_init(&plan, schema, analyzer, argv, argc, NULL, &error);
+    const int status =
+        aggregate_plan_init(&plan, schema, analyzer, argv, argc, QUERY_RULES_CURRENT, NULL, &error);
     assert(status == 0 || status == TORC_EINVAL);
     assert((status == 0) == (buf_size(&error) == 0));
     if (status == 0) {

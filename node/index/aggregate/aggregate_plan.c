@@ -16,9 +16,20 @@
 
 static const char too_many_properties[] = "Too many properties";
 
-static const char *const reducer_names[] = {
-    [REDUCE_COUNT] = "count", [REDUCE_SUM] = "sum", [REDUCE_MIN] = "min",
-    [REDUCE_MAX] = "max",     [REDUCE_AVG] = "avg", [REDUCE_TOLIST] = "tolist",
+static const struct {
+    const char *name;
+    uint32_t arguments_min, arguments_max;
+} reducer_shapes[] = {
+    [REDUCE_COUNT] = {"count", 0, 0},
+    [REDUCE_SUM] = {"sum", 1, 1},
+    [REDUCE_MIN] = {"min", 1, 1},
+    [REDUCE_MAX] = {"max", 1, 1},
+    [REDUCE_AVG] = {"avg", 1, 1},
+    [REDUCE_TOLIST] = {"tolist", 1, 1},
+    [REDUCE_COUNT_DISTINCT] = {"count_distinct", 1, 1},
+    [REDUCE_STDDEV] = {"stddev", 1, 1},
+    [REDUCE_QUANTILE] = {"quantile", 2, 2},
+    [REDUCE_FIRST_VALUE] = {"first_value", 1, 4},
 };
 
 /* Functions that return a bool give false after a failure, which `status` and `error` describe. */
@@ -30,8 +41,9 @@ struct planner {
     struct schema_error bad_path;
     size_t expressions_size;
 
-    struct grouping *grouping; /* that has made the present rows; NULL: the rows are hits */
-    bool is_ordered;           /* a SORT has seen the present rows */
+    struct grouping *grouping;  /* that has made the present rows; NULL: the rows are hits */
+    bool is_ordered;            /* a SORT has seen the present rows */
+    struct row_order sorted_by; /* the keys that this SORT was given */
 };
 
 static bool refuse(struct planner *planner, size_t position, const char *what)
@@ -287,43 +299,104 @@ static bool plan_apply(struct planner *planner, const struct clause *clause)
 
 /* ---- GROUPBY ---- */
 
+/* The given keys, and then the first columns, which tell rows apart. */
+static bool complete_order(struct planner *planner, struct row_order given, struct row_order *out)
+{
+    const uint32_t ties = planner->grouping != NULL ? planner->grouping->key_count : COLUMN_KEY + 1;
+    struct sort_key *keys = allocate(planner, given.count + ties, sizeof(*keys));
+    for (uint32_t i = 0; keys != NULL && i < given.count + ties; i++) {
+        keys[i] = i < given.count ? given.keys[i] : (struct sort_key){.column = i - given.count};
+    }
+    *out = (struct row_order){keys, given.count + ties};
+    return keys != NULL;
+}
+
+/* FIRST_VALUE property [BY property [ASC | DESC]]. Of rows that tie, the first is the one that a
+ * reply would have first. */
+static bool plan_first_value(struct planner *planner, const struct clause *clause,
+                             struct reducer *reducer)
+{
+    const struct bytes *words = planner->argv + clause->first;
+    const size_t word_count = clause->end - clause->first;
+    struct sort_key keys[1 + AGGREGATE_COLUMNS_MAX];
+    uint32_t count = 0;
+    if (word_count > 1) {
+        keys[count++].descending = word_count == 4 && bytes_equal_nocase(words[3], "desc");
+        if (word_count == 2 || !bytes_equal_nocase(words[1], "by") ||
+            (word_count == 4 && !keys[0].descending && !bytes_equal_nocase(words[3], "asc"))) {
+            return refuse(planner, clause->first + 1, "Expected BY, a property, and ASC or DESC");
+        }
+        if (!find_argument(planner, clause->first + 2, &keys[0].column)) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < planner->sorted_by.count; i++) {
+        keys[count++] = planner->sorted_by.keys[i];
+    }
+    return complete_order(planner, (struct row_order){keys, count}, &reducer->order);
+}
+
 static bool plan_reducer(struct planner *planner, const struct clause *clause,
                          struct reducer *reducer)
 {
     const size_t function = clause->keyword + 1;
     size_t kind = 0;
-    while (!bytes_equal_nocase(planner->argv[function], reducer_names[kind])) {
-        if (++kind == sizeof(reducer_names) / sizeof(reducer_names[0])) {
+    while (!bytes_equal_nocase(planner->argv[function], reducer_shapes[kind].name)) {
+        if (++kind == sizeof(reducer_shapes) / sizeof(reducer_shapes[0])) {
             return refuse(planner, function, "Unknown or unsupported reducer");
         }
     }
     reducer->kind = (enum reducer_kind)kind;
-    if (clause->end - clause->first != (kind == REDUCE_COUNT ? 0 : 1)) {
+    if (kind > REDUCE_TOLIST && planner->plan->options.rules == QUERY_RULES_0_3) {
+        return refuse(planner, function, "The reducer " QUERY_NEEDS_UPGRADE);
+    }
+    const size_t count = clause->end - clause->first;
+    if (count < reducer_shapes[kind].arguments_min || count > reducer_shapes[kind].arguments_max) {
         return refuse(planner, function, "Wrong number of arguments for the reducer");
     }
-    return kind == REDUCE_COUNT || find_argument(planner, clause->first, &reducer->column);
+    if (kind == REDUCE_QUANTILE &&
+        !(parse_double(planner->argv[clause->first + 1], &reducer->quantile) &&
+          reducer->quantile >= 0 && reducer->quantile <= 1)) {
+        return refuse(planner, clause->first + 1, "Expected a quantile from 0 to 1");
+    }
+    return (count == 0 || find_argument(planner, clause->first, &reducer->column)) &&
+           (kind != REDUCE_FIRST_VALUE || plan_first_value(planner, clause, reducer));
 }
 
-/* Without AS, clients expect Redis's name: "__generated_aliassumprice" for SUM 1 @Price. */
-static bool name_reducer(struct planner *planner, const struct clause *clause,
-                         enum reducer_kind kind, struct bytes *name)
+static void append_lower_case(char *text, size_t *size, struct bytes piece)
 {
+    for (size_t i = 0; i < piece.size; i++) {
+        const char c = piece.data[i];
+        text[(*size)++] = c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
+    }
+}
+
+/* Without AS, clients expect Redis's name: "__generated_aliasquantileprice,0.5" for QUANTILE 2
+ * @Price 0.5. */
+static bool name_reducer(struct planner *planner, const struct clause *clause, struct bytes *name)
+{
+    const struct bytes *argv = planner->argv;
     if (clause->alias != 0) {
-        *name = planner->argv[clause->alias];
+        *name = argv[clause->alias];
         return true;
     }
-    const struct bytes pieces[] = {
-        BYTES_LITERAL("__generated_alias"), bytes_of(reducer_names[kind]),
-        kind == REDUCE_COUNT ? (struct bytes){0} : without_at_sign(planner->argv[clause->first])};
-    char *text = allocate(planner, pieces[0].size + pieces[1].size + pieces[2].size, 1);
-    *name = (struct bytes){text, 0};
-    for (size_t piece = 0; piece < 3 && text != NULL; piece++) {
-        for (size_t i = 0; i < pieces[piece].size; i++) {
-            const char c = pieces[piece].data[i];
-            text[name->size++] = c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-        }
+    const struct bytes prefix = BYTES_LITERAL("__generated_alias");
+    size_t size = prefix.size;
+    for (size_t at = clause->keyword; at < clause->end; at++) {
+        size += argv[at].size + 1;
     }
-    return text != NULL;
+    char *text = allocate(planner, size, 1);
+    if (text == NULL) {
+        return false;
+    }
+    *name = (struct bytes){text, 0};
+    append_lower_case(text, &name->size, prefix);
+    append_lower_case(text, &name->size, argv[clause->keyword + 1]);
+    for (size_t at = clause->first; at < clause->end; at++) {
+        append_lower_case(text, &name->size, bytes_of(at == clause->first ? "" : ","));
+        append_lower_case(text, &name->size, without_at_sign(argv[at]));
+    }
+    return true;
 }
 
 static bool define_in_group(struct planner *planner, size_t position, struct bytes name)
@@ -342,6 +415,7 @@ static bool begin_groups(struct planner *planner, const struct clause *clause,
 {
     planner->grouping = grouping;
     planner->is_ordered = false;
+    planner->sorted_by = (struct row_order){0};
     planner->plan->property_count = 0;
     planner->plan->all_fields = COLUMN_NONE;
     planner->plan->counted = NULL;
@@ -352,7 +426,7 @@ static bool begin_groups(struct planner *planner, const struct clause *clause,
     for (uint32_t i = 0; i < grouping->reducer_count && fine; i++) {
         const struct clause *reduce = &clause[1 + i];
         struct bytes name;
-        fine = name_reducer(planner, reduce, grouping->reducers[i].kind, &name) &&
+        fine = name_reducer(planner, reduce, &name) &&
                define_in_group(planner, reduce->alias != 0 ? reduce->alias : reduce->keyword, name);
     }
     return fine;
@@ -385,22 +459,14 @@ static bool plan_groupby(struct planner *planner, const struct clause *clause,
 
 /* ---- SORTBY and LIMIT ---- */
 
-/* Sorts by the given keys, and then by the first columns, which tell rows apart. */
 static bool add_sort(struct planner *planner, const struct sort_key *given, uint32_t given_count)
 {
-    const uint32_t ties = planner->grouping != NULL ? planner->grouping->key_count : COLUMN_KEY + 1;
-    struct sort_key *keys = allocate(planner, given_count + ties, sizeof(*keys));
-    if (keys == NULL) {
-        return false;
-    }
-    for (uint32_t i = 0; i < given_count + ties; i++) {
-        keys[i] = i < given_count ? given[i] : (struct sort_key){.column = i - given_count};
-    }
     struct step *step = add_step(planner, STEP_SORT);
-    step->order = (struct row_order){keys, given_count + ties};
     step->keep = UINT64_MAX;
+    const bool fine = complete_order(planner, (struct row_order){given, given_count}, &step->order);
     planner->is_ordered = true;
-    return true;
+    planner->sorted_by = (struct row_order){step->order.keys, given_count};
+    return fine;
 }
 
 static bool plan_sortby(struct planner *planner, const struct clause *clause)
@@ -446,25 +512,16 @@ static const struct step *add_limit(struct planner *planner, uint64_t offset, ui
     return step;
 }
 
-static bool read_count(struct planner *planner, size_t position, uint64_t *count)
+static bool plan_cut(struct planner *planner, const struct clause *clause)
 {
-    return (parse_uint64(planner->argv[position], count) && *count <= INT64_MAX) ||
-           refuse(planner, position, "Expected a whole number that is not negative");
-}
-
-/* For LIMIT, and for MAX, which has no offset. As in Redis, MAX 0 is no limit. */
-static bool plan_limit(struct planner *planner, const struct clause *clause)
-{
-    uint64_t offset = 0;
-    uint64_t count = 0;
-    if ((clause->kind == CLAUSE_LIMIT && !read_count(planner, clause->first, &offset)) ||
-        !read_count(planner, clause->end - 1, &count) || !ensure_order(planner)) {
+    if (!clause->cuts) {
+        return true;
+    }
+    if (!ensure_order(planner)) {
         return false;
     }
-    if (clause->kind == CLAUSE_LIMIT || count > 0) {
-        const struct step *step = add_limit(planner, offset, count);
-        planner->plan->counted = planner->plan->counted != NULL ? planner->plan->counted : step;
-    }
+    const struct step *step = add_limit(planner, clause->offset, clause->count);
+    planner->plan->counted = planner->plan->counted != NULL ? planner->plan->counted : step;
     return true;
 }
 
@@ -503,9 +560,9 @@ static bool plan_clause(struct planner *planner, const struct clause *clause,
     case CLAUSE_APPLY: return plan_apply(planner, clause);
     case CLAUSE_FILTER:
         return compile(planner, clause->first, &add_step(planner, STEP_FILTER)->expression);
-    case CLAUSE_SORTBY: return plan_sortby(planner, clause);
+    case CLAUSE_SORTBY: return plan_sortby(planner, clause) && plan_cut(planner, clause);
     case CLAUSE_MAX:
-    case CLAUSE_LIMIT: return plan_limit(planner, clause);
+    case CLAUSE_LIMIT: return plan_cut(planner, clause);
     default: return true; /* a REDUCE is planned with its GROUPBY */
     }
 }
@@ -513,7 +570,7 @@ static bool plan_clause(struct planner *planner, const struct clause *clause,
 static int plan_clauses(struct planner *planner, const struct clauses *clauses)
 {
     struct aggregate_plan *plan = planner->plan;
-    /* A LIMIT may add a SORT. KNN adds two steps, and the reply one. */
+    /* A clause may add a SORT and a LIMIT. KNN adds two steps, and the reply one. */
     plan->steps = allocate(planner, 2 * clauses->count + 3, sizeof(*plan->steps));
     plan->loads = allocate(planner, AGGREGATE_COLUMNS_MAX, sizeof(*plan->loads));
     plan->properties = allocate(planner, PROPERTIES_MAX, sizeof(*plan->properties));
@@ -529,12 +586,12 @@ static int plan_clauses(struct planner *planner, const struct clauses *clauses)
 
 int aggregate_plan_init(struct aggregate_plan *plan, const struct schema *schema,
                         struct analyzer *analyzer, const struct bytes *argv, size_t argc,
-                        struct meter *meter, struct buf *error)
+                        enum query_rules rules, struct meter *meter, struct buf *error)
 {
     assert(argc >= 3);
     *plan = (struct aggregate_plan){.schema = schema, .all_fields = COLUMN_NONE};
     struct clauses clauses;
-    int status = clauses_parse(&clauses, argv, argc, error);
+    int status = clauses_parse(&clauses, argv, argc, rules, error);
     if (status != 0) {
         return status;
     }

@@ -16,7 +16,10 @@ void aggregation_init(struct aggregation *aggregation, const struct aggregate_pl
         .plan = plan,
         .bytes_max = bytes_max,
         .allowance = {.meter = meter, .bytes_left = bytes_max},
-        .groups = {.grouping = &plan->collector->grouping, .allowance = &aggregation->allowance},
+        .groups = {.grouping = &plan->collector->grouping,
+                   .reduction.allowance = &aggregation->allowance},
+        .width = plan->hit_width,
+        .computed.allowance = &aggregation->allowance,
     };
 }
 
@@ -29,21 +32,22 @@ void aggregation_deinit(struct aggregation *aggregation)
 {
     group_table_deinit(&aggregation->groups);
     rows_deinit(&aggregation->rows, &aggregation->allowance);
+    computed_clear(&aggregation->computed);
     assert(held_bytes(aggregation) == 0);
 }
 
-/* For APPLY and FILTER. False if the work is refused. */
-static bool evaluate(const struct step *step, struct cell *cells, struct meter *meter, bool *passes)
+/* For APPLY and FILTER. */
+static int evaluate(struct aggregation *aggregation, const struct step *step, struct cell *cells,
+                    bool *passes)
 {
-    struct cell result;
-    if (!expression_evaluate(&step->expression, cells, meter, &result)) {
-        return false;
-    }
+    struct cell result = {0};
+    const int status =
+        expression_evaluate(&step->expression, cells, &aggregation->computed, &result);
     if (step->kind == STEP_APPLY) {
         cells[step->column] = result;
     }
     *passes = step->kind == STEP_APPLY || cell_is_true(&result);
-    return true;
+    return status;
 }
 
 /* ---- at each node ---- */
@@ -59,17 +63,18 @@ static int collect_row(struct aggregation *aggregation, const struct cell *cells
 int aggregation_add(struct aggregation *aggregation, struct cell *cells)
 {
     const struct aggregate_plan *plan = aggregation->plan;
-    for (const struct step *step = plan->steps; step < plan->collector; step++) {
-        bool passes;
-        if (!evaluate(step, cells, aggregation->allowance.meter, &passes)) {
-            return TORC_ETOOBIG;
-        }
-        if (!passes) {
-            return 0;
-        }
+    int status = 0;
+    bool passes = true;
+    for (const struct step *step = plan->steps; step < plan->collector && passes && status == 0;
+         step++) {
+        status = evaluate(aggregation, step, cells, &passes);
     }
-    return plan->collector->kind == STEP_GROUP ? group_table_add(&aggregation->groups, cells)
-                                               : collect_row(aggregation, cells);
+    if (passes && status == 0) {
+        status = plan->collector->kind == STEP_GROUP ? group_table_add(&aggregation->groups, cells)
+                                                     : collect_row(aggregation, cells);
+    }
+    computed_clear(&aggregation->computed);
+    return status;
 }
 
 void aggregation_count_hits(struct aggregation *aggregation, uint64_t total)
@@ -127,17 +132,32 @@ int aggregation_merge(struct aggregation *aggregation, struct bytes part)
     return status != 0 ? status : reader_finish(&reader);
 }
 
+/* A row that has got a computed text is made anew, with a copy of that text. */
+static int evaluate_in_place(struct aggregation *aggregation, const struct step *step,
+                             struct row **row, bool *passes)
+{
+    struct row *before = *row;
+    int status = evaluate(aggregation, step, before->cells, passes);
+    if (status == 0 && step->kind == STEP_APPLY && aggregation->computed.blocks != NULL) {
+        status = row_create(before->cells, aggregation->width, &aggregation->allowance, row);
+        row_destroy(status == 0 ? before : NULL, &aggregation->allowance);
+    }
+    computed_clear(&aggregation->computed);
+    return status;
+}
+
 /* Keeps the order of the rows that pass. */
 static int evaluate_all(struct aggregation *aggregation, const struct step *step)
 {
     struct rows *rows = &aggregation->rows;
     size_t passed = 0;
     for (size_t i = 0; i < rows->count; i++) {
-        struct row *row = rows->at[i];
         bool passes;
-        if (!evaluate(step, row->cells, aggregation->allowance.meter, &passes)) {
-            return TORC_ETOOBIG;
+        const int status = evaluate_in_place(aggregation, step, &rows->at[i], &passes);
+        if (status != 0) {
+            return status;
         }
+        struct row *row = rows->at[i];
         if (passes) {
             rows->at[i] = rows->at[passed];
             rows->at[passed++] = row;
@@ -160,6 +180,7 @@ static int group_all(struct aggregation *aggregation, const struct step *step)
         status = group_table_add(groups, rows->at[i]->cells);
     }
     rows_deinit(rows, &aggregation->allowance);
+    aggregation->width = step->grouping.width;
     return status != 0 ? status : group_table_finish(groups, rows);
 }
 

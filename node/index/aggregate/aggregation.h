@@ -29,6 +29,8 @@ struct aggregation {
     struct allowance allowance;
     struct group_table groups; /* if the plan's collector is a GROUP */
     struct rows rows;
+    uint32_t width;           /* of those rows */
+    struct computed computed; /* for one row at a time */
     uint64_t dropped; /* rows that a SORT has not kept, but that count for the reply's total */
 };
 

@@ -3,7 +3,9 @@
 #include "node/resp/number.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <math.h>
+#include <stdio.h>
 
 struct cell cell_of_number(double number)
 {
@@ -78,6 +80,17 @@ void cell_write(struct buf *out, const struct cell *cell)
     }
 }
 
+size_t cell_put_text(char *out, struct bytes text)
+{
+    const uint32_t size = htole32((uint32_t)text.size);
+    if (out != NULL) {
+        out[0] = CELL_TEXT;
+        memcpy(out + 1, &size, sizeof(size));
+        memcpy(out + 1 + sizeof(size), text.data, text.size);
+    }
+    return 1 + sizeof(size) + text.size;
+}
+
 static struct cell read_element(struct reader *reader, uint8_t kind)
 {
     if (kind == CELL_NUMBER) {
@@ -125,6 +138,14 @@ bool cell_take_element(struct bytes *rest, struct cell *element)
     return true;
 }
 
+struct bytes cell_format_number(double number, char out[CELL_NUMBER_SIZE])
+{
+    const bool is_whole = fabs(number) < 0x1p63 && number == trunc(number);
+    const int size = is_whole ? snprintf(out, CELL_NUMBER_SIZE, "%" PRId64, (int64_t)number)
+                              : snprintf(out, CELL_NUMBER_SIZE, "%.12g", number);
+    return (struct bytes){out, (size_t)size};
+}
+
 static void reply_list(struct reply_writer *writer, struct bytes list)
 {
     struct cell element;
@@ -146,9 +167,8 @@ void cell_reply(struct reply_writer *writer, const struct cell *cell)
         reply_bulk(writer, cell->bytes);
     } else if (cell->kind == CELL_LIST) {
         reply_list(writer, cell->bytes);
-    } else if (fabs(cell->number) < 0x1p63 && cell->number == trunc(cell->number)) {
-        reply_bulk_integer(writer, (int64_t)cell->number);
     } else {
-        reply_bulk_format(writer, "%.12g", cell->number);
+        char text[CELL_NUMBER_SIZE];
+        reply_bulk(writer, cell_format_number(cell->number, text));
     }
 }

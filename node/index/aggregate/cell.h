@@ -54,12 +54,18 @@ bool cell_is_true(const struct cell *cell);
 int cell_compare(const struct cell *a, const struct cell *b);
 
 void cell_write(struct buf *out, const struct cell *cell);
+/* As cell_write for a text that is not empty, but to memory, unless `out` is NULL. Returns the
+ * size. */
+size_t cell_put_text(char *out, struct bytes text);
 /* Borrows from the reader's input. For malformed input the reader fails, and the cell is null. */
 struct cell cell_read(struct reader *reader);
 /* Takes the first element from the bytes of a list. False if no element is left. */
 bool cell_take_element(struct bytes *rest, struct cell *element) TORC_MUST_USE;
 
-/* As in Redis, a number is a bulk string: a whole number in full, any other with 12 digits. */
+#define CELL_NUMBER_SIZE 32
+/* As in Redis: a whole number in full, and any other with 12 digits. The result is in `out`. */
+struct bytes cell_format_number(double number, char out[CELL_NUMBER_SIZE]);
+/* A number is a bulk string. */
 void cell_reply(struct reply_writer *writer, const struct cell *cell);
 
 #endif

@@ -4,6 +4,8 @@
 #include "node/index/query/arguments.h"
 #include "node/resp/number.h"
 
+#define SORTED_ROWS_DEFAULT 10 /* as in Redis */
+
 static const struct shape {
     const char *keyword;
     enum clause_kind kind;
@@ -30,6 +32,27 @@ static const char *misplacement(const struct clauses *clauses, enum clause_kind 
     return clauses->count == AGGREGATE_CLAUSES_MAX ? "Too many clauses" : NULL;
 }
 
+static int read_count(const struct arguments *arguments, size_t position, uint64_t *count)
+{
+    const struct bytes word = arguments->argv[position];
+    return parse_uint64(word, count) && *count <= INT64_MAX
+               ? 0
+               : arguments_fail(arguments->error, "Expected a whole number that is not negative",
+                                position, word);
+}
+
+/* For LIMIT, and for MAX, which has no offset. As in Redis, MAX 0 is the same as no MAX. */
+static int read_cut(struct clause *clause, const struct arguments *arguments)
+{
+    if ((clause->kind == CLAUSE_LIMIT &&
+         read_count(arguments, clause->first, &clause->offset) != 0) ||
+        read_count(arguments, clause->end - 1, &clause->count) != 0) {
+        return TORC_EINVAL;
+    }
+    clause->cuts = clause->kind == CLAUSE_LIMIT || clause->count > 0;
+    return 0;
+}
+
 /* After the keyword. */
 static int take_clause(struct clauses *clauses, const struct shape *shape,
                        struct arguments *arguments)
@@ -51,6 +74,9 @@ static int take_clause(struct clauses *clauses, const struct shape *shape,
         clause->first = arguments->next - count;
     }
     clause->end = arguments->next;
+    if (status == 0 && (shape->kind == CLAUSE_MAX || shape->kind == CLAUSE_LIMIT)) {
+        return read_cut(clause, arguments);
+    }
     if (status == 0 && shape->may_be_named && arguments_accept(arguments, "as")) {
         clause->alias = arguments->next;
         status = arguments_take(arguments, 1, &words);
@@ -99,14 +125,53 @@ static int take_next(struct clauses *clauses, struct arguments *arguments)
                                     : status;
 }
 
-int clauses_parse(struct clauses *clauses, const struct bytes *argv, size_t argc, struct buf *error)
+/* The cut of `to` is overruled, except that MAX leaves the offset. */
+static void move_cut(struct clause *from, struct clause *to)
 {
-    *clauses = (struct clauses){0};
+    to->cuts = true;
+    to->offset = from->kind == CLAUSE_LIMIT ? from->offset : to->offset;
+    to->count = from->count;
+    from->cuts = false;
+}
+
+/*
+ * Between two GROUPBY, Redis makes one step of SORTBY, MAX and LIMIT, in whatever order they come.
+ * It sorts, and then cuts by the last LIMIT or MAX. Here the SORTBY gets that cut, or else the
+ * first LIMIT. A second SORTBY, which Redis refuses, begins another such step.
+ */
+static void gather_cuts(struct clauses *clauses)
+{
+    struct clause *cutter = NULL;
+    for (struct clause *clause = clauses->at; clause < clauses->at + clauses->count; clause++) {
+        if (clause->kind == CLAUSE_GROUPBY) {
+            cutter = NULL;
+        } else if (clause->kind == CLAUSE_SORTBY) {
+            clause->cuts = true;
+            clause->count = SORTED_ROWS_DEFAULT;
+            if (cutter != NULL && cutter->kind == CLAUSE_LIMIT) {
+                move_cut(cutter, clause);
+            }
+            cutter = clause;
+        } else if (clause->cuts && cutter != NULL) {
+            move_cut(clause, cutter);
+        } else if (clause->cuts) {
+            cutter = clause;
+        }
+    }
+}
+
+int clauses_parse(struct clauses *clauses, const struct bytes *argv, size_t argc,
+                  enum query_rules rules, struct buf *error)
+{
+    *clauses = (struct clauses){.options.rules = rules};
     struct arguments arguments = {.argv = argv, .argc = argc, .next = 3, .error = error};
     int status = 0;
     while (arguments.next < argc && status == 0) {
         arguments.option = arguments.next;
         status = take_next(clauses, &arguments);
+    }
+    if (rules != QUERY_RULES_0_3) {
+        gather_cuts(clauses);
     }
     /* redis-py names the scorer TFIDF in every aggregation. Without ADDSCORES it has no effect. */
     return status == 0 && clauses->adds_scores

@@ -43,6 +43,9 @@ struct clause {
     size_t keyword;
     size_t first, end; /* the counted arguments; for a clause without a count, all before AS */
     size_t alias;      /* 0: none */
+    /* For SORTBY, MAX and LIMIT: whether rows are cut after this clause, and which ones stay. */
+    bool cuts;
+    uint64_t offset, count;
 };
 
 struct clauses {
@@ -55,6 +58,6 @@ struct clauses {
 
 /* `argv` is the whole command. 0, or TORC_EINVAL, and appends an error reply's text to *error. */
 int clauses_parse(struct clauses *clauses, const struct bytes *argv, size_t argc,
-                  struct buf *error) TORC_MUST_USE;
+                  enum query_rules rules, struct buf *error) TORC_MUST_USE;
 
 #endif

@@ -13,8 +13,9 @@ enum opcode {
     OP_COLUMN,
     /* These replace the top of the stack. */
     OP_NOT,
-    OP_EXISTS,
-    OP_FUNCTION,
+    OP_NEGATE,
+    /* This replaces the arguments by the result. */
+    OP_CALL,
     /* The rest replace two cells by one. */
     OP_OR,
     OP_AND,
@@ -37,7 +38,10 @@ struct instruction {
     union {
         struct cell constant;
         uint32_t column;
-        double (*function)(double);
+        struct {
+            const struct function *function;
+            uint32_t argument_count;
+        };
     };
 };
 
@@ -63,20 +67,6 @@ static const struct infix {
     {"/", BINDS_PRODUCT, OP_DIVIDE},
     {"%", BINDS_PRODUCT, OP_MODULO},
     {"^", BINDS_POWER, OP_POWER},
-};
-
-static const struct {
-    const char *name;
-    struct instruction instruction;
-} functions[] = {
-    {"exists", {.opcode = OP_EXISTS}},
-    {"abs", {.opcode = OP_FUNCTION, .function = fabs}},
-    {"ceil", {.opcode = OP_FUNCTION, .function = ceil}},
-    {"floor", {.opcode = OP_FUNCTION, .function = floor}},
-    {"sqrt", {.opcode = OP_FUNCTION, .function = sqrt}},
-    {"exp", {.opcode = OP_FUNCTION, .function = exp}},
-    {"log", {.opcode = OP_FUNCTION, .function = log}},
-    {"log2", {.opcode = OP_FUNCTION, .function = log2}},
 };
 
 /* ---- compiling: each function returns false after it has called fail() ---- */
@@ -211,6 +201,34 @@ static bool compile_brackets(struct compiler *compiler)
            (take_sign(compiler, ')') || fail(compiler, compiler->at, "Syntax error: expected `)`"));
 }
 
+/* After the opening bracket. Each argument stays on the stack while the next ones are evaluated. */
+static bool compile_call(struct compiler *compiler, struct bytes name, size_t start)
+{
+    const struct function *function = function_find(name);
+    if (function == NULL) {
+        return fail(compiler, start, "Unknown or unsupported function");
+    }
+    if (!function->is_in_0_3 && compiler->names->options->rules == QUERY_RULES_0_3) {
+        return fail(compiler, start, "The function " QUERY_NEEDS_UPGRADE);
+    }
+    uint32_t count = 0;
+    do {
+        if (!compile_infixes(compiler, BINDS_OR)) {
+            return false;
+        }
+        count++;
+        compiler->depth++;
+    } while (take_sign(compiler, ','));
+    compiler->depth -= count;
+    if (!take_sign(compiler, ')')) {
+        return fail(compiler, compiler->at, "Syntax error: expected `)`");
+    }
+    return count >= function->arguments_min && count <= function->arguments_max
+               ? emit(compiler,
+                      (struct instruction){OP_CALL, .function = function, .argument_count = count})
+               : fail(compiler, start, "Wrong number of arguments for the function");
+}
+
 static bool compile_word(struct compiler *compiler)
 {
     const size_t start = compiler->at;
@@ -224,17 +242,7 @@ static bool compile_word(struct compiler *compiler)
     if (!take_sign(compiler, '(')) {
         return fail(compiler, start, "Syntax error: a property begins with `@`");
     }
-    for (size_t i = 0; i < sizeof(functions) / sizeof(functions[0]); i++) {
-        if (bytes_equal_nocase(word, functions[i].name)) {
-            return compile_brackets(compiler) && emit(compiler, functions[i].instruction);
-        }
-    }
-    return fail(compiler, start, "Unknown or unsupported function");
-}
-
-static double negate(double number)
-{
-    return -number;
+    return compile_call(compiler, word, start);
 }
 
 static bool compile_operand(struct compiler *compiler)
@@ -259,7 +267,7 @@ static bool compile_operand(struct compiler *compiler)
     case '+': return compile_infixes(compiler, BINDS_POWER);
     case '-':
         return compile_infixes(compiler, BINDS_POWER) &&
-               emit(compiler, (struct instruction){.opcode = OP_FUNCTION, .function = negate});
+               emit(compiler, (struct instruction){.opcode = OP_NEGATE});
     case '!':
         return compile_infixes(compiler, BINDS_POWER) &&
                emit(compiler, (struct instruction){.opcode = OP_NOT});
@@ -387,21 +395,16 @@ static struct cell apply_infix(enum opcode opcode, const struct cell *a, const s
                : (struct cell){0};
 }
 
-static struct cell apply_prefix(const struct instruction *instruction, const struct cell *cell)
+static struct cell apply_prefix(enum opcode opcode, const struct cell *cell)
 {
-    if (instruction->opcode == OP_NOT) {
-        return cell_of_number(!cell_is_true(cell));
-    }
-    if (instruction->opcode == OP_EXISTS) {
-        return cell_of_number(cell->kind != CELL_NULL);
-    }
     double number;
-    return cell_to_number(cell, &number) ? cell_of_number(instruction->function(number))
-                                         : (struct cell){0};
+    return opcode == OP_NOT                ? cell_of_number(!cell_is_true(cell))
+           : cell_to_number(cell, &number) ? cell_of_number(-number)
+                                           : (struct cell){0};
 }
 
-bool expression_evaluate(const struct expression *expression, const struct cell *row,
-                         struct meter *meter, struct cell *result)
+int expression_evaluate(const struct expression *expression, const struct cell *row,
+                        struct computed *computed, struct cell *result)
 {
     struct cell stack[EXPRESSION_DEPTH_MAX];
     size_t height = 0;
@@ -412,19 +415,27 @@ bool expression_evaluate(const struct expression *expression, const struct cell 
         if (next->opcode <= OP_COLUMN) {
             assert(height < EXPRESSION_DEPTH_MAX);
             stack[height++] = next->opcode == OP_CONSTANT ? next->constant : row[next->column];
-        } else if (next->opcode <= OP_FUNCTION) {
+        } else if (next->opcode < OP_CALL) {
             assert(height >= 1);
-            stack[height - 1] = apply_prefix(next, &stack[height - 1]);
+            stack[height - 1] = apply_prefix(next->opcode, &stack[height - 1]);
+        } else if (next->opcode == OP_CALL) {
+            assert(height >= next->argument_count);
+            height -= next->argument_count - 1;
+            const int status =
+                function_call(next->function, &stack[height - 1], next->argument_count, computed);
+            if (status != 0) {
+                return status;
+            }
         } else {
             assert(height >= 2);
             height--;
             stack[height - 1] = apply_infix(next->opcode, &stack[height - 1], &stack[height]);
         }
-        if (!meter_spend(meter, cell_steps(&stack[height - 1]))) {
-            return false;
+        if (!meter_spend(computed->allowance->meter, cell_steps(&stack[height - 1]))) {
+            return TORC_ETOOBIG;
         }
     }
     assert(height == 1);
     *result = stack[0];
-    return true;
+    return 0;
 }

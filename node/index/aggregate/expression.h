@@ -4,7 +4,7 @@
  *
  * From the weakest operator to the strongest:   ||   &&   == != < <= > >=   + -   * / %   ! -   ^
  *
- * Evaluation cannot fail. Arithmetic on anything but numbers gives null, and null equals only null.
+ * No value is an error. Arithmetic on anything but numbers gives null, and null equals only null.
  * A text counts as a number if it reads as a number, except where two texts are compared.
  */
 #ifndef TORC_NODE_INDEX_AGGREGATE_EXPRESSION_H
@@ -13,13 +13,13 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "base/meter.h"
 #include "node/index/aggregate/cell.h"
+#include "node/index/aggregate/functions.h"
 #include "node/index/query/query_options.h"
 
 #include <stdint.h>
 
-/* Brackets and operators that wait for their right side. The parser recurses for each. */
+/* Brackets, operators and arguments that wait for what follows. The parser recurses for each. */
 #define EXPRESSION_DEPTH_MAX 128u
 
 /* Zeroed = none. */
@@ -47,8 +47,9 @@ int expression_compile(struct expression *expression, struct bytes text,
                        struct expression_error *error) TORC_MUST_USE;
 void expression_deinit(struct expression *expression);
 
-/* The result borrows from the row, the expression or a parameter. False if `meter` refuses. */
-bool expression_evaluate(const struct expression *expression, const struct cell *row,
-                         struct meter *meter, struct cell *result) TORC_MUST_USE;
+/* The result borrows from the row, the expression, a parameter or `computed`. Fails as the
+ * functions of rows.h do. */
+int expression_evaluate(const struct expression *expression, const struct cell *row,
+                        struct computed *computed, struct cell *result) TORC_MUST_USE;
 
 #endif

@@ -12,16 +12,10 @@
 #include "base/chains.h"
 #include "base/codec.h"
 #include "node/index/aggregate/cell.h"
+#include "node/index/aggregate/reducers.h"
 #include "node/index/aggregate/rows.h"
 
 #include <stdint.h>
-
-enum reducer_kind { REDUCE_COUNT, REDUCE_SUM, REDUCE_MIN, REDUCE_MAX, REDUCE_AVG, REDUCE_TOLIST };
-
-struct reducer {
-    enum reducer_kind kind;
-    uint32_t column; /* of the rows that are grouped; COUNT has none */
-};
 
 /* A group becomes a row of `width` cells: its keys, its reducers' results, then room for APPLY. */
 struct grouping {
@@ -32,14 +26,13 @@ struct grouping {
     uint32_t width;
 };
 
-/* Set `grouping` and `allowance`, and leave the rest zero. Both are borrowed until the end. */
+/* Set `grouping` and `reduction.allowance`, and leave the rest zero. Both are borrowed until the
+ * end. */
 struct group_table {
     const struct grouping *grouping;
-    struct allowance *allowance;
+    struct reduction reduction;
     struct row_group *groups; /* a list */
     struct chains by_keys;
-    struct chains elements; /* of all TOLIST, by list and value */
-    struct buf scratch;
 };
 
 void group_table_deinit(struct group_table *table);

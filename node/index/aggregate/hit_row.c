@@ -35,7 +35,7 @@ static int read_value(struct hit_row *row, const struct load *load, const struct
         if (!meter_spend(source->meter, text.size / 4)) {
             return TORC_ETOOBIG;
         }
-        analyzer_fold_for_sorting(text, &row->texts);
+        analyzer_fold(text, &row->texts);
     } else if (meter_reserve(source->meter, text.size)) {
         buf_append(&row->texts, text.data, text.size);
     } else {

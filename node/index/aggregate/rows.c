@@ -30,10 +30,17 @@ void allowance_free(struct allowance *allowance, void *memory, size_t size)
     free(memory);
 }
 
+void row_destroy(struct row *row, struct allowance *allowance)
+{
+    if (row != NULL) {
+        allowance_free(allowance, row, row->size);
+    }
+}
+
 static void free_rows(struct rows *rows, size_t from, size_t to, struct allowance *allowance)
 {
     for (size_t i = from; i < to; i++) {
-        allowance_free(allowance, rows->at[i], rows->at[i]->size);
+        row_destroy(rows->at[i], allowance);
     }
 }
 
@@ -44,8 +51,8 @@ void rows_deinit(struct rows *rows, struct allowance *allowance)
     *rows = (struct rows){0};
 }
 
-static int copy_row(const struct cell *cells, uint32_t width, struct allowance *allowance,
-                    struct row **out)
+int row_create(const struct cell *cells, uint32_t width, struct allowance *allowance,
+               struct row **out)
 {
     size_t size = sizeof(struct row) + width * sizeof(*cells);
     for (uint32_t i = 0; i < width; i++) {
@@ -85,7 +92,7 @@ int rows_append(struct rows *rows, const struct cell *cells, uint32_t width,
         rows->at = grown;
         rows->capacity = capacity;
     }
-    const int status = copy_row(cells, width, allowance, &rows->at[rows->count]);
+    const int status = row_create(cells, width, allowance, &rows->at[rows->count]);
     rows->count += status == 0;
     return status;
 }
@@ -100,6 +107,12 @@ struct heap {
     bool stopped; /* the work was refused */
 };
 
+int sort_key_compare(struct sort_key key, const struct cell *a, const struct cell *b)
+{
+    const bool has_null = a->kind == CELL_NULL || b->kind == CELL_NULL;
+    return has_null || key.descending ? cell_compare(b, a) : cell_compare(a, b);
+}
+
 static bool precedes(struct heap *heap, const struct cell *a, const struct cell *b)
 {
     for (uint32_t i = 0; i < heap->order.count; i++) {
@@ -107,10 +120,9 @@ static bool precedes(struct heap *heap, const struct cell *a, const struct cell 
         const struct cell *left = &a[key.column];
         const struct cell *right = &b[key.column];
         heap->stopped |= !meter_spend(heap->meter, cell_steps(left));
-        const int order = cell_compare(left, right);
+        const int order = sort_key_compare(key, left, right);
         if (order != 0) {
-            const bool has_null = left->kind == CELL_NULL || right->kind == CELL_NULL;
-            return has_null ? right->kind == CELL_NULL : (order < 0) != key.descending;
+            return order < 0;
         }
     }
     return false;
@@ -154,7 +166,7 @@ int rows_offer(struct rows *rows, const struct cell *cells, uint32_t width, stru
         make_heap(&heap);
     } else if (precedes(&heap, cells, rows->at[0]->cells)) {
         struct row *row = NULL;
-        status = copy_row(cells, width, allowance, &row);
+        status = row_create(cells, width, allowance, &row);
         if (status == 0) {
             free_rows(rows, 0, 1, allowance);
             rows->at[0] = row;

@@ -57,6 +57,13 @@ struct rows {
 
 void rows_deinit(struct rows *rows, struct allowance *allowance);
 
+/* A row with a copy of the cells and their bytes. */
+int row_create(const struct cell *cells, uint32_t width, struct allowance *allowance,
+               struct row **out) TORC_MUST_USE;
+void row_destroy(struct row *row, struct allowance *allowance); /* NULL is allowed */
+/* As memcmp, for two cells of the key's column. */
+int sort_key_compare(struct sort_key key, const struct cell *a, const struct cell *b);
+
 /* Appends a copy of the cells and their bytes. */
 int rows_append(struct rows *rows, const struct cell *cells, uint32_t width,
                 struct allowance *allowance) TORC_MUST_USE;

@@ -103,8 +103,26 @@ struct bytes parser_text_since(const struct parser *parser, uint32_t start)
 bool parser_is_at_word(const struct parser *parser, uint32_t position)
 {
     const int c = parser_peek_at(parser, position);
-    return c == '\\' ? position + 1 < parser->text.size
-                     : c != PARSER_END && analyzer_is_word_byte((char)c);
+    return c != PARSER_END &&
+           ((parser->is_0_3 && c >= 0x80) || analyzer_begins_word(parser->text, position));
+}
+
+struct bytes parser_take_word(struct parser *parser)
+{
+    const uint32_t start = parser->position;
+    if (!parser->is_0_3 && parser_is_at_word(parser, start)) {
+        parser->position += (uint32_t)analyzer_word_size(parser->text, start);
+    }
+    while (parser->is_0_3 && parser_is_at_word(parser, parser->position)) {
+        parser->position += parser_peek(parser) == '\\' ? 2 : 1;
+    }
+    return parser_text_since(parser, start);
+}
+
+void parser_skip_character(struct parser *parser)
+{
+    assert(parser_peek(parser) != PARSER_END);
+    parser->position += (uint32_t)analyzer_character_size(parser->text, parser->position);
 }
 
 void parser_skip_spaces(struct parser *parser)
@@ -149,7 +167,7 @@ struct bytes parser_take_until(struct parser *parser, const char *ends)
     return parser_text_since(parser, start);
 }
 
-struct bytes parser_unescape(struct parser *parser, struct bytes text)
+static struct bytes unescape(struct parser *parser, struct bytes text, bool only_punctuation)
 {
     if (text.size == 0 || memchr(text.data, '\\', text.size) == NULL) {
         return text;
@@ -161,19 +179,31 @@ struct bytes parser_unescape(struct parser *parser, struct bytes text)
         return text;
     }
     for (size_t i = 0; i < text.size; i++) {
-        i += text.data[i] == '\\' && i + 1 < text.size;
+        i += text.data[i] == '\\' && i + 1 < text.size &&
+             !(only_punctuation && text.data[i + 1] != '_' &&
+               analyzer_is_word_byte(text.data[i + 1]));
         *buf_tail(out) = text.data[i];
         buf_commit(out, 1);
     }
     return buf_bytes(out);
 }
 
+struct bytes parser_unescape(struct parser *parser, struct bytes text)
+{
+    return unescape(parser, text, false);
+}
+
+struct bytes parser_unescape_punctuation(struct parser *parser, struct bytes text)
+{
+    return unescape(parser, text, !parser->is_0_3);
+}
+
 struct bytes parser_take_parameter(struct parser *parser)
 {
     assert(parser_peek(parser) == '$');
     const uint32_t offset = parser->position++;
-    while (parser_peek(parser) != PARSER_END && analyzer_is_word_byte((char)parser_peek(parser))) {
-        parser->position++;
+    while (parser_peek(parser) != '\\' && parser_is_at_word(parser, parser->position)) {
+        parser_skip_character(parser);
     }
     const struct bytes name = parser_text_since(parser, offset + 1);
     struct bytes value = BYTES_LITERAL("");

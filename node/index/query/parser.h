@@ -20,6 +20,7 @@ struct parser {
     struct analyzer *analyzer;
     const struct query_options *options;
     bool is_dialect_1;
+    bool is_0_3; /* see enum query_rules */
 
     struct bytes text;
     uint32_t position;
@@ -83,6 +84,10 @@ static inline int parser_peek(const struct parser *parser)
 /* The text from `start` to the current position. */
 struct bytes parser_text_since(const struct parser *parser, uint32_t start);
 bool parser_is_at_word(const struct parser *parser, uint32_t position);
+/* Takes the word that begins here, with its backslashes. Words end where those of a stored text do.
+ */
+struct bytes parser_take_word(struct parser *parser);
+void parser_skip_character(struct parser *parser);
 void parser_skip_spaces(struct parser *parser);
 /* Skips spaces. Then takes `token`, in any case, if that comes next. */
 bool parser_accept(struct parser *parser, const char *token);
@@ -92,6 +97,8 @@ bool parser_expect(struct parser *parser, const char *token);
 struct bytes parser_take_until(struct parser *parser, const char *ends);
 /* Without the backslashes. Borrowed until the next call. */
 struct bytes parser_unescape(struct parser *parser, struct bytes text);
+/* The same, but a backslash stays unless punctuation or a space follows. */
+struct bytes parser_unescape_punctuation(struct parser *parser, struct bytes text);
 /* Takes `$name`, and returns the parameter's value. */
 struct bytes parser_take_parameter(struct parser *parser);
 /* Skips spaces, and takes a parameter or a literal that is not empty. */

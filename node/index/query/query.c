@@ -36,7 +36,7 @@ static bool is_at_arrow(const struct parser *parser)
 /* Punctuation that is no operator separates words, as in a stored text. Returns the next byte. */
 static int skip_separators(struct parser *parser)
 {
-    for (;; parser->position++) {
+    for (;; parser_skip_character(parser)) {
         const int c = parser_peek(parser);
         if (c == PARSER_END || parser_is_at_word(parser, parser->position) ||
             memchr(OPERATORS, c, sizeof OPERATORS - 1) != NULL || is_at_arrow(parser) ||
@@ -176,16 +176,30 @@ static struct query_node *parse_with_fields(struct parser *parser, const struct 
     return node;
 }
 
+static bool is_ascii(struct bytes text)
+{
+    size_t at = 0;
+    while (at < text.size && (unsigned char)text.data[at] < 0x80) {
+        at++;
+    }
+    return at == text.size;
+}
+
 static struct query_node *parse_unit(struct parser *parser, const struct scope *scope)
 {
+    const uint32_t start = parser->position;
     const int c = skip_separators(parser);
+    /* Redis takes a dash or the like for a word, so programs send `a | — | b`. It vanishes. */
+    if ((c == PARSER_END || c == ')' || c == '|') && !is_ascii(parser_text_since(parser, start))) {
+        return NULL;
+    }
     if (parser->depth > QUERY_DEPTH_MAX) {
         parser_fail_limit(parser, parser->position, QUERY_DEPTH_MAX, "levels of nesting");
         return NULL;
     }
     parser->depth++;
     struct query_node *node;
-    if (c == '-' || c == '~') {
+    if ((c == '-' && !text_terms_at_negative_number(parser)) || c == '~') {
         node = parse_signed(parser, scope, c == '-' ? QUERY_NOT : QUERY_OPTIONAL);
     } else if (c == '@') {
         node = parse_with_fields(parser, scope);
@@ -346,8 +360,10 @@ static struct query_node *parse_text(struct parser *parser)
         parser_fail_limit(parser, 0, QUERY_TEXT_SIZE_MAX, "bytes");
     }
     const struct scope scope = {.in_field = searched_fields(parser)};
-    struct query_node *root =
-        skip_separators(parser) == PARSER_END ? NULL : parse_expression(parser, &scope);
+    const uint32_t start = parser->position;
+    const bool is_empty = skip_separators(parser) == PARSER_END;
+    parser->position = is_empty ? parser->position : start;
+    struct query_node *root = is_empty ? NULL : parse_expression(parser, &scope);
     if (parser_accept(parser, "=>")) {
         parser_skip_spaces(parser);
         range_terms_parse_knn(parser);
@@ -363,8 +379,8 @@ static struct query_node *parse_text(struct parser *parser)
     return root;
 }
 
-int query_parse(struct query *query, const struct schema *schema, struct analyzer *analyzer,
-                struct bytes text, const struct query_options *options, struct buf *error)
+static int parse(struct query *query, const struct schema *schema, struct analyzer *analyzer,
+                 struct bytes text, const struct query_options *options, struct buf *error)
 {
     *query = (struct query){0};
     struct parser parser = {
@@ -373,6 +389,7 @@ int query_parse(struct query *query, const struct schema *schema, struct analyze
         .analyzer = analyzer,
         .options = options,
         .is_dialect_1 = options->dialect <= 1,
+        .is_0_3 = options->rules == QUERY_RULES_0_3,
         .text = text.size == 0 ? BYTES_LITERAL("") : text,
         .error = error,
     };
@@ -394,6 +411,21 @@ int query_parse(struct query *query, const struct schema *schema, struct analyze
     assert(query->root != NULL);
     query->ranks_by_text &= query->root->kind != QUERY_NONE;
     return 0;
+}
+
+int query_parse(struct query *query, const struct schema *schema, struct analyzer *analyzer,
+                struct bytes text, const struct query_options *options, struct buf *error)
+{
+    const size_t error_size = buf_size(error);
+    const int status = parse(query, schema, analyzer, text, options, error);
+    if (status != TORC_EINVAL || options->dialect != 0 || options->parameter_count == 0 ||
+        options->rules == QUERY_RULES_0_3) {
+        return status;
+    }
+    struct query_options in_dialect_2 = *options;
+    in_dialect_2.dialect = 2;
+    error->end = error->start + error_size;
+    return parse(query, schema, analyzer, text, &in_dialect_2, error);
 }
 
 void query_deinit(struct query *query)

@@ -147,6 +147,9 @@ struct query {
  * Parses `text` into *query, which the caller ends with query_deinit. Everything else is borrowed
  * until return. Returns 0; TORC_ENOMEM; TORC_ETOOBIG if options->meter stops it; or TORC_EINVAL,
  * and appends the whole text of an error reply to *error. After a failure *query is zeroed.
+ *
+ * Without DIALECT, the text is in dialect 1, as in Redis. If it is not valid there and the command
+ * has PARAMS, it is in dialect 2, which Valkey's clients take for granted.
  */
 int query_parse(struct query *query, const struct schema *schema, struct analyzer *analyzer,
                 struct bytes text, const struct query_options *options,

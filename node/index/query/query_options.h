@@ -27,9 +27,18 @@ struct query_filter {
     const struct bytes *words; /* field min max; or field longitude latitude radius unit */
 };
 
+/*
+ * Each node reads the client's command by itself. All must find the same number of words, and the
+ * same steps of an aggregation, or their parts do not fit together. So until every node runs 0.4.0,
+ * commands are read as in 0.3.0.
+ */
+enum query_rules { QUERY_RULES_CURRENT, QUERY_RULES_0_3 };
+#define QUERY_NEEDS_UPGRADE "can be used once all nodes of the cluster run this release"
+
 /* A zeroed struct has the defaults. */
 struct query_options {
-    uint32_t dialect; /* 1 to 4, and 4 is read as 3; 0 means 1 */
+    enum query_rules rules;
+    uint32_t dialect; /* 1 to 4, and 4 is read as 3; 0: see query_parse */
     bool verbatim;
     bool keeps_stop_words;
     const struct language *language; /* NULL: the index's */

@@ -122,6 +122,21 @@ static struct bytes copy_stem(struct parser *parser, struct bytes word)
     return bytes_equal(stem, word) ? word : parser_copy(parser, stem);
 }
 
+static bool is_stop_word(struct parser *parser, struct bytes word, struct bytes folded)
+{
+    if (!parser->is_0_3) {
+        return schema_is_stop_word(parser->schema, folded);
+    }
+    struct buf folded_0_3 = {0};
+    analyzer_fold_as_0_3(word, &folded_0_3);
+    if (folded_0_3.failed) {
+        parser_stop(parser, TORC_ENOMEM);
+    }
+    const bool is_one = schema_is_stop_word_in_0_3(parser->schema, buf_bytes(&folded_0_3));
+    buf_deinit(&folded_0_3);
+    return is_one;
+}
+
 static struct query_node *add_word(struct parser *parser, const struct scope *scope,
                                    const struct term *term)
 {
@@ -138,7 +153,7 @@ static struct query_node *add_word(struct parser *parser, const struct scope *sc
     }
     /* A parameter stays: its value must not be able to take a condition out of the query. */
     if (is_exact && !term->is_parameter && !parser->options->keeps_stop_words &&
-        schema_is_stop_word(parser->schema, pattern.text)) {
+        is_stop_word(parser, term->pattern.text, pattern.text)) {
         return NULL;
     }
     pattern.text = parser_copy(parser, pattern.text);
@@ -153,21 +168,45 @@ static struct query_node *add_word(struct parser *parser, const struct scope *sc
     return node;
 }
 
-/* Words end where those of a stored text do: see analyzer_next_word. */
 static struct bytes take_word(struct parser *parser)
 {
-    const uint32_t start = parser->position;
-    while (parser_is_at_word(parser, parser->position)) {
-        parser->position += parser_peek(parser) == '\\' ? 2 : 1;
+    return parser_unescape(parser, parser_take_word(parser));
+}
+
+bool text_terms_at_negative_number(const struct parser *parser)
+{
+    if (parser->is_0_3 || parser_peek(parser) != '-') {
+        return false;
     }
-    return parser_unescape(parser, parser_text_since(parser, start));
+    uint32_t end = parser->position + 1;
+    while (parser_peek_at(parser, end) >= '0' && parser_peek_at(parser, end) <= '9') {
+        end++;
+    }
+    return end > parser->position + 1 && !parser_is_at_word(parser, end);
 }
 
 bool text_terms_at_word(const struct parser *parser)
 {
     const uint32_t start = parser->position + (parser_peek(parser) == '*');
     return parser_peek(parser) == '%' || parser_peek_at(parser, start) == '$' ||
-           parser_is_at_word(parser, start);
+           parser_is_at_word(parser, start) || text_terms_at_negative_number(parser);
+}
+
+/* A stored `-20` is the word "20", and a stored `\-20` is the word "-20". The query `-20` finds
+ * both. In `covid-19` the minus is only a hyphen. */
+static struct query_node *parse_negative_number(struct parser *parser, const struct scope *scope)
+{
+    const uint32_t minus = parser->position++;
+    struct term term = {.offset = minus, .pattern.text = parser_take_word(parser)};
+    const struct bytes with_sign = parser_text_since(parser, minus);
+    term.pattern.kind = kind_of_stars(false, take_byte(parser, '*'));
+    struct node_list forms = {0};
+    node_list_append(&forms, add_word(parser, scope, &term));
+    if (minus == 0 || !analyzer_is_word_byte(parser->text.data[minus - 1])) {
+        term.pattern.text = with_sign;
+        node_list_append(&forms, add_word(parser, scope, &term));
+    }
+    return parser_join(parser, QUERY_OR, forms);
 }
 
 struct query_node *text_terms_parse_word(struct parser *parser, const struct scope *scope)
@@ -175,6 +214,9 @@ struct query_node *text_terms_parse_word(struct parser *parser, const struct sco
     if (is_at_wildcard(parser, parser->position)) {
         const struct term term = take_wildcard(parser);
         return add_word(parser, scope, &term);
+    }
+    if (text_terms_at_negative_number(parser)) {
+        return parse_negative_number(parser, scope);
     }
     struct term term = {.offset = parser->position};
     struct pattern *pattern = &term.pattern;
@@ -224,7 +266,7 @@ struct query_node *text_terms_parse_phrase(struct parser *parser, const struct s
     }
     while (parser->position < closing) {
         if (!parser_is_at_word(parser, parser->position)) {
-            parser->position++;
+            parser_skip_character(parser);
             continue;
         }
         struct term term = {.offset = parser->position, .is_quoted = true};
@@ -274,7 +316,7 @@ static struct term take_tag(struct parser *parser)
     if (parser_peek(parser) == '$') {
         term.pattern.text = parser_take_parameter(parser);
     } else if (text_terms_at_phrase(parser)) {
-        term.pattern.text = parser_unescape(parser, take_quoted(parser));
+        term.pattern.text = parser_unescape_punctuation(parser, take_quoted(parser));
     } else {
         term.pattern.text = take_bare_tag(parser);
     }

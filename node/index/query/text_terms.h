@@ -8,6 +8,8 @@
 
 /* True if a word begins at the position, also as `*word`, `%word%` or `$parameter`. */
 bool text_terms_at_word(const struct parser *parser);
+/* As in Redis, such a minus belongs to the word, and does not negate it. */
+bool text_terms_at_negative_number(const struct parser *parser);
 /* True if a quotation mark at the position opens a phrase, and is not just an apostrophe. */
 bool text_terms_at_phrase(const struct parser *parser);
 

@@ -14,9 +14,10 @@
 #include <stdint.h>
 
 enum part_flag {
-    PART_COUNTS_WORDS = 1 << 0, /* reply with word statistics, and do not search */
-    PART_IS_REPEATED = 1 << 1,  /* an earlier round has failed, so rather wait than fail again */
-    PART_NO_TOUCH = 1 << 2,     /* CLIENT NO-TOUCH */
+    PART_COUNTS_WORDS = 1 << 0,  /* reply with word statistics, and do not search */
+    PART_IS_REPEATED = 1 << 1,   /* an earlier round has failed, so rather wait than fail again */
+    PART_NO_TOUCH = 1 << 2,      /* CLIENT NO-TOUCH */
+    PART_CURRENT_RULES = 1 << 3, /* otherwise read the command as 0.3.0 does: enum query_rules */
 };
 
 /* Precedes the client's command. */

@@ -11,6 +11,16 @@
 #define UTF8_SIZE_MAX 4
 #define FOLDED_POINTS_MAX 32 /* code points that one code point becomes; Unicode needs 18 */
 
+enum {
+    SOFT_HYPHEN = 0xAD,
+    FINAL_SIGMA = 0x3C2,
+    CAPITAL_SIGMA = 0x3A3,
+    NON_JOINER = 0x200C,
+    JOINER = 0x200D,
+    TEXT_SELECTOR = 0xFE0E,
+    EMOJI_SELECTOR = 0xFE0F,
+};
+
 /* ---- case ---- */
 
 static bool is_plain_byte(char c)
@@ -36,9 +46,27 @@ static size_t read_character(struct bytes text, size_t at, int32_t *point)
     return size > 0 ? (size_t)size : 0;
 }
 
-/* Appends the folded form of the character at text.data[at]. Returns the character's size. */
-static size_t fold_character(struct bytes text, size_t at, utf8proc_option_t options,
-                             struct buf *out)
+size_t analyzer_character_size(struct bytes text, size_t at)
+{
+    int32_t point = 0;
+    const size_t size = (uint8_t)text.data[at] < 0x80 ? 1 : read_character(text, at, &point);
+    return size > 0 ? size : 1;
+}
+
+static void write_character(struct buf *out, int32_t point)
+{
+    uint8_t encoded[UTF8_SIZE_MAX];
+    buf_append(out, encoded, (size_t)utf8proc_encode_char(point, encoded));
+}
+
+/* Greek letters have two bytes, of which the first is 0xCE or 0xCF. */
+static bool is_greek(struct bytes text, size_t at)
+{
+    return at < text.size && ((uint8_t)text.data[at] | 1) == 0xCF;
+}
+
+/* Appends the character at text.data[at] in lower case. Returns the character's size. */
+static size_t fold_character(struct bytes text, size_t at, struct buf *out)
 {
     const uint8_t byte = (uint8_t)text.data[at];
     int32_t point = 0;
@@ -47,36 +75,58 @@ static size_t fold_character(struct bytes text, size_t at, utf8proc_option_t opt
         write_u8(out, byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte);
         return 1;
     }
-    int32_t folded[FOLDED_POINTS_MAX];
-    const utf8proc_ssize_t count =
-        utf8proc_decompose_char(point, folded, FOLDED_POINTS_MAX, options, NULL);
-    assert(count >= 0);
-    assert(count <= FOLDED_POINTS_MAX);
-    for (utf8proc_ssize_t i = 0; i < count; i++) {
-        uint8_t encoded[UTF8_SIZE_MAX];
-        buf_append(out, encoded, (size_t)utf8proc_encode_char(folded[i], encoded));
-    }
+    const bool is_final_sigma =
+        point == CAPITAL_SIGMA && at >= 2 && is_greek(text, at - 2) && !is_greek(text, at + size);
+    write_character(out, is_final_sigma ? FINAL_SIGMA : utf8proc_tolower(point));
     return size;
-}
-
-static void fold(struct bytes text, utf8proc_option_t options, struct buf *out)
-{
-    for (size_t at = 0; at < text.size;) {
-        at += fold_character(text, at, options, out);
-    }
 }
 
 void analyzer_fold(struct bytes text, struct buf *out)
 {
-    fold(text, UTF8PROC_CASEFOLD, out);
+    for (size_t at = 0; at < text.size;) {
+        at += fold_character(text, at, out);
+    }
 }
 
-void analyzer_fold_for_sorting(struct bytes text, struct buf *out)
+void analyzer_fold_as_0_3(struct bytes text, struct buf *out)
 {
-    fold(text, UTF8PROC_CASEFOLD | UTF8PROC_DECOMPOSE | UTF8PROC_STRIPMARK, out);
+    for (size_t at = 0; at < text.size; at += analyzer_character_size(text, at)) {
+        int32_t point = 0;
+        if (read_character(text, at, &point) == 0) {
+            write_u8(out, (uint8_t)text.data[at]);
+            continue;
+        }
+        int32_t folded[FOLDED_POINTS_MAX];
+        const utf8proc_ssize_t count =
+            utf8proc_decompose_char(point, folded, FOLDED_POINTS_MAX, UTF8PROC_CASEFOLD, NULL);
+        assert(count >= 0);
+        assert(count <= FOLDED_POINTS_MAX);
+        for (utf8proc_ssize_t i = 0; i < count; i++) {
+            write_character(out, folded[i]);
+        }
+    }
 }
 
 /* ---- words ---- */
+
+enum role { ROLE_SEPARATOR, ROLE_LETTER, ROLE_PICTURE };
+
+static enum role role_beyond_ascii(int32_t point)
+{
+    const utf8proc_category_t category = utf8proc_category(point);
+    if (point == TEXT_SELECTOR || point == EMOJI_SELECTOR) { /* marks that follow a picture */
+        return ROLE_SEPARATOR;
+    }
+    if (point == SOFT_HYPHEN || point == NON_JOINER || point == JOINER) {
+        return ROLE_LETTER;
+    }
+    if (category == UTF8PROC_CATEGORY_SO) {
+        return ROLE_PICTURE;
+    }
+    /* From dashes to format characters: all punctuation, symbols, spaces and controls. */
+    return category >= UTF8PROC_CATEGORY_PD && category <= UTF8PROC_CATEGORY_CF ? ROLE_SEPARATOR
+                                                                                : ROLE_LETTER;
+}
 
 /* A backslash at the very end escapes nothing, and counts as punctuation. */
 static bool is_escape(struct bytes text, size_t at)
@@ -84,9 +134,34 @@ static bool is_escape(struct bytes text, size_t at)
     return text.data[at] == '\\' && at + 1 < text.size;
 }
 
-static bool is_in_word(struct bytes text, size_t at)
+static enum role role_at(struct bytes text, size_t at)
 {
-    return at < text.size && (analyzer_is_word_byte(text.data[at]) || is_escape(text, at));
+    if ((uint8_t)text.data[at] < 0x80) {
+        return analyzer_is_word_byte(text.data[at]) || is_escape(text, at) ? ROLE_LETTER
+                                                                           : ROLE_SEPARATOR;
+    }
+    int32_t point = 0;
+    return read_character(text, at, &point) == 0 ? ROLE_LETTER : role_beyond_ascii(point);
+}
+
+bool analyzer_begins_word(struct bytes text, size_t at)
+{
+    return role_at(text, at) != ROLE_SEPARATOR;
+}
+
+static size_t end_of_run(struct bytes text, size_t at, enum role role)
+{
+    while (at < text.size && role_at(text, at) == role) {
+        at += is_escape(text, at) ? 1 : 0;
+        at += analyzer_character_size(text, at);
+    }
+    return at;
+}
+
+size_t analyzer_word_size(struct bytes text, size_t at)
+{
+    assert(analyzer_begins_word(text, at));
+    return end_of_run(text, at, role_at(text, at)) - at;
 }
 
 bool analyzer_next_word(struct bytes *rest, struct buf *scratch, struct bytes *word)
@@ -94,8 +169,8 @@ bool analyzer_next_word(struct bytes *rest, struct buf *scratch, struct bytes *w
     const struct bytes text = *rest;
     buf_consume(scratch, buf_size(scratch));
     size_t start = 0;
-    while (start < text.size && !is_in_word(text, start)) {
-        start++;
+    while (start < text.size && !analyzer_begins_word(text, start)) {
+        start += analyzer_character_size(text, start);
     }
     if (start == text.size) {
         rest->size = 0;
@@ -107,16 +182,18 @@ bool analyzer_next_word(struct bytes *rest, struct buf *scratch, struct bytes *w
     while (at < text.size && analyzer_is_word_byte(text.data[at]) && is_plain_byte(text.data[at])) {
         at++;
     }
-    *word = (struct bytes){text.data + start, at - start};
-    if (is_in_word(text, at)) {
-        buf_append(scratch, word->data, word->size);
-        while (is_in_word(text, at)) {
-            at += is_escape(text, at) ? 1 : 0;
-            at += fold_character(text, at, UTF8PROC_CASEFOLD, scratch);
+    const size_t end =
+        at == start ? at + analyzer_word_size(text, at) : end_of_run(text, at, ROLE_LETTER);
+    *word = (struct bytes){text.data + start, end - start};
+    if (at < end) {
+        buf_append(scratch, word->data, at - start);
+        for (at -= start; at < word->size;) {
+            at += is_escape(*word, at) ? 1 : 0;
+            at += fold_character(*word, at, scratch);
         }
         *word = buf_bytes(scratch);
     }
-    *rest = (struct bytes){text.data + at, text.size - at};
+    *rest = (struct bytes){text.data + end, text.size - end};
     return !scratch->failed;
 }
 

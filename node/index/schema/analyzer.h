@@ -19,7 +19,7 @@
 
 /* ---- words and case; any thread ---- */
 
-/* False for white space, control characters and ASCII punctuation except the underscore. */
+/* False for ASCII's white space, control characters and punctuation, except the underscore. */
 static inline bool analyzer_is_word_byte(char c)
 {
     const unsigned byte = (unsigned char)c;
@@ -27,16 +27,25 @@ static inline bool analyzer_is_word_byte(char c)
 }
 
 /*
- * Takes the next word from the front of *rest, and folds its case. A backslash is dropped, and
- * makes the next byte a part of the word. *word is borrowed from the text or from `scratch`, which
- * is emptied first. False at the end of the text, or without memory: see scratch->failed.
+ * A word is a run of letters, marks, digits and underscores, of any script. A backslash makes the
+ * next character a part of the word. A run of pictures, such as emoji, is a word too.
+ * These three look at the character at text.data[at], which must exist.
+ */
+bool analyzer_begins_word(struct bytes text, size_t at);
+size_t analyzer_word_size(struct bytes text, size_t at); /* with its backslashes */
+size_t analyzer_character_size(struct bytes text, size_t at);
+
+/*
+ * Takes the next word from the front of *rest, drops its backslashes, and folds its case. *word is
+ * borrowed from the text or from `scratch`, which is emptied first. False at the end of the text,
+ * or without memory: see scratch->failed.
  */
 bool analyzer_next_word(struct bytes *rest, struct buf *scratch, struct bytes *word) TORC_MUST_USE;
 
-/* Appends the text with Unicode's full case folding: "Straße" becomes "strasse". */
+/* Appends the text in lower case. Nothing else changes, so "Maße" and "Masse" stay two words. */
 void analyzer_fold(struct bytes text, struct buf *out);
-/* As analyzer_fold, and also removes accents: "Émile" becomes "emile". */
-void analyzer_fold_for_sorting(struct bytes text, struct buf *out);
+/* Unicode's full case folding, which release 0.3.0 uses: "Maße" becomes "masse". */
+void analyzer_fold_as_0_3(struct bytes text, struct buf *out);
 /* True if the text is ASCII without capitals. No folding changes such a text. */
 bool analyzer_is_plain(struct bytes text);
 

@@ -38,14 +38,13 @@ static inline int add_item(struct analysis *analysis, const void *item, size_t s
 }
 
 /* Makes *text point to its folded form. */
-static int keep_folded(struct document *document, void (*fold)(struct bytes, struct buf *),
-                       struct bytes *text)
+static int keep_folded(struct document *document, struct bytes *text)
 {
     if (analyzer_is_plain(*text)) {
         return 0;
     }
     buf_consume(&document->scratch, buf_size(&document->scratch));
-    fold(*text, &document->scratch);
+    analyzer_fold(*text, &document->scratch);
     *text = buf_bytes(&document->scratch);
     return document->scratch.failed ? TORC_ENOMEM : document_keep(document, text);
 }
@@ -57,9 +56,8 @@ static int add_tag(struct analysis *analysis, struct bytes tag)
     if (tag.size == 0 && !analysis->field->indexes_empty) {
         return 0;
     }
-    const int status = analysis->field->is_case_sensitive
-                           ? 0
-                           : keep_folded(analysis->document, analyzer_fold, &tag);
+    const int status =
+        analysis->field->is_case_sensitive ? 0 : keep_folded(analysis->document, &tag);
     return status != 0 ? status : add_item(analysis, &tag, sizeof(tag));
 }
 
@@ -239,9 +237,8 @@ static int analyze_field(struct analysis *analysis)
         return 0;
     }
     out->sort_text = values[0];
-    return field->is_sortable && !field->is_unnormalized
-               ? keep_folded(document, analyzer_fold_for_sorting, &out->sort_text)
-               : 0;
+    return field->is_sortable && !field->is_unnormalized ? keep_folded(document, &out->sort_text)
+                                                         : 0;
 }
 
 /* Call this when the buffer of the items has stopped moving. */

@@ -23,7 +23,7 @@ int hit_field_init(struct hit_field *field, const struct schema *schema, struct 
         return 0;
     }
     struct json_error why;
-    const int status = json_path_parse(name, &field->path, &why);
+    const int status = matches_parse_path(name, &field->path, &why);
     if (status == TORC_EINVAL) {
         snprintf(error->text, sizeof(error->text), "ERR invalid JSON path '%.*s': %s at offset %zu",
                  reply_shown_size(name), name.data, why.what, why.at);
@@ -123,6 +123,9 @@ static int append_matches(const struct hit_source *source, const struct matches 
     if (source->dialect < DIALECT_WITH_ARRAYS && json_kind(first) == JSON_STRING) {
         return append_text(source, json_string_bytes(first), out);
     }
+    if (source->dialect < DIALECT_WITH_ARRAYS && json_kind(first) == JSON_BOOLEAN) {
+        return append_text(source, bytes_of(json_boolean(first) ? "1" : "0"), out);
+    }
     return append_json(source, matches->values, matches->count, out);
 }
 
@@ -164,7 +167,8 @@ static int read_json(const struct hit_field *field, const struct hit_source *sou
     struct json_value first;
     if (status == 0 && is_number != NULL) {
         choose_first_value(&matches, &first);
-        *is_number = matches.count > 0 && json_is_number(first);
+        *is_number =
+            matches.count > 0 && (json_is_number(first) || json_kind(first) == JSON_BOOLEAN);
         status = meter_spend(source->meter, 1) ? 0 : TORC_ETOOBIG;
     }
     status = status != 0 ? status : append_matches(source, &matches, out);

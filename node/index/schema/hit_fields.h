@@ -2,8 +2,9 @@
  * Reads the fields of a key that a search has found, as text for the reply: RETURN of FT.SEARCH and
  * LOAD of FT.AGGREGATE. The caller holds the slot's lock. The object may be compressed. Pure.
  *
- * Up to dialect 2, a JSON path gives its first match: a string without quotes, another value as
- * JSON text, and nothing for null. From dialect 3 on, it gives all matches as one JSON array.
+ * Up to dialect 2, a JSON path gives its first match: a string without quotes, 1 or 0 for a
+ * boolean, nothing for null, and another value as JSON text. From dialect 3 on, it gives all
+ * matches as one JSON array.
  */
 #ifndef TORC_NODE_INDEX_SCHEMA_HIT_FIELDS_H
 #define TORC_NODE_INDEX_SCHEMA_HIT_FIELDS_H
@@ -52,8 +53,8 @@ int hit_field_read(const struct hit_field *field, const struct hit_source *sourc
                    struct buf *out) TORC_MUST_USE;
 
 /* The same for the value by which the field sorts, in any dialect: of JSON, the first match or
- * element of a match that is not null. *is_number: the value is a JSON number, or in a NUMERIC
- * field of a hash. */
+ * element of a match that is not null. *is_number: the value is a JSON number or boolean, or in a
+ * NUMERIC field of a hash. */
 int hit_field_read_first(const struct hit_field *field, const struct hit_source *source,
                          struct buf *out, bool *is_number) TORC_MUST_USE;
 

@@ -3,6 +3,27 @@
 #include "base/codec.h"
 #include "base/error.h"
 
+int matches_parse_path(struct bytes text, struct json_path *out, struct json_error *error)
+{
+    const int status = json_path_parse(text, out, error);
+    if (status != 0 || !out->is_legacy || text.data[0] != '$') {
+        return status;
+    }
+    /* Whether a path is valid does not depend on this, so all releases read the same definitions.
+     */
+    struct json_path below_root;
+    const int again =
+        json_path_parse((struct bytes){text.data + 1, text.size - 1}, &below_root, error);
+    if (again == TORC_EINVAL) {
+        return 0;
+    }
+    json_path_deinit(out);
+    if (again == 0) {
+        *out = below_root;
+    }
+    return again;
+}
+
 static bool collect(void *context, struct json_value match)
 {
     struct matches *matches = context;

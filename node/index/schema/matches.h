@@ -22,4 +22,8 @@ struct matches {
 /* 0; TORC_EINVAL: steps_left does not suffice; TORC_ETOOBIG: `meter` has refused; TORC_ENOMEM. */
 int matches_find(struct matches *matches, const struct json_path *path) TORC_MUST_USE;
 
+/* As json_path_parse. But in search, unlike in the JSON commands, `$city` means `$.city`. */
+int matches_parse_path(struct bytes text, struct json_path *out,
+                       struct json_error *error) TORC_MUST_USE;
+
 #endif

@@ -45,6 +45,7 @@ static struct schema *create(unsigned database, struct bytes encoded)
         .language = language_default(),
         .score = 1,
         .stop_words = default_stop_words,
+        .stop_words_0_3 = default_stop_words,
         .stop_word_count = sizeof(default_stop_words) / sizeof(default_stop_words[0]),
         .encoded = {memcpy(schema + 1, encoded.data, encoded.size), encoded.size},
         .references = 1,
@@ -80,7 +81,7 @@ size_t schema_memory(const struct schema *schema)
 {
     size_t size = sizeof(*schema) + schema->encoded.size + schema->folded_stop_words.capacity +
                   schema->field_count * sizeof(struct schema_field) +
-                  (schema->prefix_count + schema->stop_word_count) * sizeof(struct bytes);
+                  (schema->prefix_count + 2 * schema->stop_word_count) * sizeof(struct bytes);
     for (uint32_t i = 0; schema->source == OBJECT_JSON && i < schema->field_count; i++) {
         size += schema->fields[i].identifier.size / 2 * sizeof(struct path_term); /* at most */
     }
@@ -228,6 +229,40 @@ int schema_alter(const struct schema *before, const struct bytes *argv, size_t a
 
 /* ---- questions ---- */
 
+/* True if the encoded groups have just these arguments. */
+static bool groups_are(struct reader groups, const struct bytes *argv, size_t argc)
+{
+    size_t matched = 0;
+    while (reader_left(&groups) > 0) {
+        for (uint32_t count = read_u32(&groups); count > 0; count--) {
+            if (matched == argc ||
+                !bytes_equal(read_bytes16(&groups, UINT16_MAX), argv[matched++])) {
+                return false;
+            }
+        }
+    }
+    return matched == argc;
+}
+
+bool schema_is_altered_by(const struct schema *schema, const struct bytes *argv, size_t argc)
+{
+    const size_t first = 4; /* FT.ALTER index SCHEMA ADD */
+    if (argc <= first || !bytes_equal_nocase(argv[2], "schema") ||
+        !bytes_equal_nocase(argv[3], "add")) {
+        return false;
+    }
+    struct reader reader;
+    reader_init(&reader, schema->encoded);
+    (void)read_u8(&reader);
+    (void)read_u16(&reader);
+    do {
+        for (uint32_t count = read_u32(&reader); count > 0; count--) {
+            (void)read_bytes16(&reader, UINT16_MAX);
+        }
+    } while (reader_left(&reader) > 0 && !groups_are(reader, argv + first, argc - first));
+    return reader_left(&reader) > 0;
+}
+
 const struct schema_field *schema_find_field(const struct schema *schema, struct bytes name)
 {
     for (uint32_t i = 0; i < schema->field_count; i++) {
@@ -238,13 +273,13 @@ const struct schema_field *schema_find_field(const struct schema *schema, struct
     return NULL;
 }
 
-bool schema_is_stop_word(const struct schema *schema, struct bytes word)
+static bool is_among(const struct bytes *sorted, size_t count, struct bytes word)
 {
     size_t low = 0;
-    size_t high = schema->stop_word_count;
+    size_t high = count;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
-        const int order = bytes_compare(word, schema->stop_words[middle]);
+        const int order = bytes_compare(word, sorted[middle]);
         if (order == 0) {
             return true;
         }
@@ -252,6 +287,16 @@ bool schema_is_stop_word(const struct schema *schema, struct bytes word)
         high = order > 0 ? high : middle;
     }
     return false;
+}
+
+bool schema_is_stop_word(const struct schema *schema, struct bytes word)
+{
+    return is_among(schema->stop_words, schema->stop_word_count, word);
+}
+
+bool schema_is_stop_word_in_0_3(const struct schema *schema, struct bytes word)
+{
+    return is_among(schema->stop_words_0_3, schema->stop_word_count, word);
 }
 
 const char *field_type_name(enum field_type type)

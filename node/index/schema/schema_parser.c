@@ -1,6 +1,7 @@
 #include "node/index/schema/schema_parser.h"
 
 #include "base/error.h"
+#include "node/index/schema/matches.h"
 #include "node/resp/number.h"
 #include "node/resp/reply.h"
 
@@ -192,22 +193,27 @@ static bool read_stop_words(struct schema_parser *parser)
                    &schema->stop_word_count)) {
         return false;
     }
-    struct bytes *words = schema->own_stop_words;
+    const size_t count = schema->stop_word_count;
+    struct bytes *words = realloc(schema->own_stop_words, (2 * count + 1) * sizeof(*words));
+    schema->own_stop_words = words != NULL ? words : schema->own_stop_words;
     struct buf *folded = &schema->folded_stop_words;
-    if (buf_reserve(folded, 1) != 0) {
+    if (words == NULL || buf_reserve(folded, 1) != 0) {
         return out_of_memory(parser);
     }
-    for (size_t i = 0; i < schema->stop_word_count; i++) {
+    memcpy(words + count, words, count * sizeof(*words));
+    for (size_t i = 0; i < 2 * count; i++) {
         const size_t before = buf_size(folded);
-        analyzer_fold(words[i], folded);
+        (i < count ? analyzer_fold : analyzer_fold_as_0_3)(words[i], folded);
         words[i].size = buf_size(folded) - before;
     }
     /* Only now has the buffer stopped moving. */
-    for (size_t i = 0, offset = 0; i < schema->stop_word_count; offset += words[i++].size) {
+    for (size_t i = 0, offset = 0; i < 2 * count; offset += words[i++].size) {
         words[i].data = buf_head(folded) + offset;
     }
-    qsort(words, schema->stop_word_count, sizeof(words[0]), compare_words);
+    qsort(words, count, sizeof(words[0]), compare_words);
+    qsort(words + count, count, sizeof(words[0]), compare_words);
     schema->stop_words = words;
+    schema->stop_words_0_3 = words + count;
     schema->has_own_stop_words = true;
     return !folded->failed || out_of_memory(parser);
 }
@@ -442,7 +448,7 @@ static bool read_field_options(struct schema_parser *parser, struct schema_field
 static bool read_path(struct schema_parser *parser, struct schema_field *field)
 {
     struct json_error error;
-    const int status = json_path_parse(field->identifier, &field->path, &error);
+    const int status = matches_parse_path(field->identifier, &field->path, &error);
     if (status == TORC_EINVAL) {
         return schema_parser_refuse(parser, "invalid JSON path '%.*s': %s at offset %zu",
                                     reply_shown_size(field->identifier), field->identifier.data,

@@ -2,7 +2,7 @@
 
 from released import of_levels, released
 
-ARITY, CATEGORIES, SUBCOMMANDS = 1, 6, 9
+ARITY, FLAGS, CATEGORIES, SUBCOMMANDS = 1, 2, 6, 9
 # The categories that a command has gained since the release. CHANGELOG.md names each.
 STRICTER = {b"ft.dropindex": {b"dangerous"}}
 
@@ -23,6 +23,7 @@ def test_commands_are_described_as_in_the_release(cluster, new_cluster):
     for name, gained in STRICTER.items():
         expected[name][CATEGORIES] |= {b"@" + category for category in gained}
     expected[b"torc.recover"][ARITY] = -2  # KEEP-OLDER names a node
+    expected[b"ft.info"][FLAGS].remove(b"noscript")
     assert {name: found.get(name) for name in expected} == expected
 
     assert now.ask("ACL", "CAT") == before.ask("ACL", "CAT")

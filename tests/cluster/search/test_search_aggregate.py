@@ -2,11 +2,13 @@
 The hits come from search_model.py. TORC_ROUNDS=100 is a long run."""
 
 import contextlib
+import datetime
 import functools
 import itertools
 import math
 import operator
 import re
+import statistics
 from dataclasses import dataclass
 
 import pytest
@@ -57,6 +59,53 @@ def calculate(sign, a, b):
     return float({**ARITHMETIC, **COMPARISONS}[sign](a, b))
 
 
+def date_part(part):
+    """Of the date that DATE makes of a value."""
+    def function(value):
+        seconds = as_number(value)
+        if seconds is None or not math.isfinite(seconds):
+            return None
+        return part(datetime.datetime.fromtimestamp(int(abs(seconds) % 1e6 * 5000), datetime.timezone.utc))
+    return function
+
+
+def of_text(function):
+    return lambda value: function(value) if isinstance(value, bytes) else None
+
+
+def as_text(value):
+    return b"" if value is None or isinstance(value, tuple) else printed(value)
+
+
+DATE = "abs({}) % 1e6 * 5000"  # in the next 158 years
+FUNCTIONS = {
+    "lower({})": of_text(bytes.lower),
+    "upper({})": of_text(bytes.upper),
+    "strlen({})": of_text(lambda text: float(len(text))),
+    "startswith({}, 're')": of_text(lambda text: float(text.startswith(b"re"))),
+    "contains({}, 'e')": of_text(lambda text: float(text.count(b"e"))),
+    "substr({}, 1, 3)": of_text(lambda text: text[1:4]),
+    "substr({}, -4, -1)": of_text(lambda text: text[-4:-1] if len(text) >= 4 else b""),
+    "split({})": of_text(lambda text: tuple(filter(None, (piece.strip(b" ") for piece in text.split(b","))))),
+    "format('<%s>', {})": lambda value: b"<%s>" % (b"(null)" if value is None else as_text(value)),
+    "to_str({})": as_text,
+    "to_number({})": as_number,
+}
+DATE_FUNCTIONS = {
+    "timefmt({})": lambda date: date.strftime("%Y-%m-%dT%H:%M:%SZ").encode(),
+    "parsetime(timefmt({}, '%F'), '%F')": lambda date: date.timestamp() // 86400 * 86400,
+    "minute({})": lambda date: date.timestamp() // 60 * 60,
+    "hour({})": lambda date: date.timestamp() // 3600 * 3600,
+    "day({})": lambda date: date.timestamp() // 86400 * 86400,
+    "month({})": lambda date: date.replace(day=1).timestamp() // 86400 * 86400,
+    "dayofweek({})": lambda date: float(date.isoweekday() % 7),
+    "dayofmonth({})": lambda date: float(date.day),
+    "dayofyear({})": lambda date: float(date.timetuple().tm_yday - 1),
+    "monthofyear({})": lambda date: float(date.month - 1),
+    "year({})": lambda date: float(date.year),
+}
+
+
 def elements(value):
     return value if isinstance(value, tuple) else () if value is None else (value,)
 
@@ -65,9 +114,29 @@ def numbers_in(values):
     return [number for number in map(as_number, values) if number is not None]
 
 
-def reduce(function, values):
+def sort_rows(rows, keys):
+    """Stable, with None last."""
+    for name, way in reversed(keys):
+        rows = sorted(rows, key=lambda row: rank(row.values[name]), reverse=way == "DESC")
+        rows.sort(key=lambda row: row.values[name] is None)
+    return rows
+
+
+def reduce(function, names, options, rows):
+    values = [row.values[names[0]] for row in rows] if names else rows
     if function == "COUNT":
         return float(len(values))
+    if function == "COUNT_DISTINCT":
+        return float(len({rank(value) for value in values if value is not None}))
+    if function == "FIRST_VALUE":
+        return sort_rows(rows, list(zip(names[1:], options)))[0].values[names[0]]
+    if function in ("QUANTILE", "STDDEV"):
+        numbers = numbers_in(element for value in values for element in elements(value))
+        if function == "STDDEV":
+            return (0.0 if len(numbers) < 2 else statistics.stdev(numbers) if all(map(math.isfinite, numbers))
+                    else math.nan)
+        numbers = sorted(number for number in numbers if number == number)
+        return numbers[max(0, math.ceil(options[0] * len(numbers)) - 1)] if numbers else math.nan
     if function == "TOLIST":
         distinct = {rank(element): element for value in values for element in elements(value)}
         return tuple(distinct[place] for place in sorted(distinct))
@@ -111,8 +180,10 @@ class Pipeline(Chooser):
         self.names, self.total = [], None
         self.unloaded = {field.name: field for field in schema.of_type("TAG", "NUMERIC", "TEXT", "GEO")}
         self.begin()
+        self.cuts, self.is_cut = [], False  # the clauses that are still to be written; see arrange()
         for _ in range(rng.randint(0, 5)):
-            rng.choice([self.apply, self.filter, self.group, self.group, self.sort, self.sort, self.limit])()
+            rng.choice([self.apply, self.filter, self.group, self.group, self.arrange, self.arrange])()
+        self.words += self.cuts
         self.total = len(self.rows) if self.total is None else self.total
 
     def define(self, name, value_of, shown_of=None):
@@ -132,6 +203,8 @@ class Pipeline(Chooser):
             first = document.values[field.name][0]
             if field.type == "NUMERIC":
                 return float(first)
+            if document.key.type == "JSON" and isinstance(field.scalars(document.key)[0], bool):
+                return float(first == "true")
             return first.encode() if is_explicit else document.sort_value(field)
         self.define(field.name, value_of,
                     lambda row: self.search.read(row.hit, field) if is_explicit else printed(value_of(row)))
@@ -160,17 +233,23 @@ class Pipeline(Chooser):
 
     def expression(self, depth):
         """The text, and a function of a row."""
-        kind = self.rng.choice(["leaf", "infix", "infix", "infix", "!", "exists"]) if depth else "leaf"
+        kind = self.rng.choice(["leaf", *["infix", "call"] * 3, "date", "!", "exists"]) if depth else "leaf"
         if kind == "leaf" and self.chance(0.6):
             name, = self.some_names(1, 1)
             return self.use(name), lambda row: row.values[name]
         if kind == "leaf" and self.chance(0.3):
             text = self.rng.choice(TAGS)
-            return f"'{text}'", lambda _: text.encode()
+            return "'" + text.replace("\\", "\\\\") + "'", lambda _: text.encode()
         if kind == "leaf":
             number = self.rng.choice([0.0, 1.0, 2.0, -0.5, 7.0])
             return str(number), lambda _: number
         left_text, left = self.expression(depth - 1)
+        if kind == "call":
+            text, function = self.rng.choice(list(FUNCTIONS.items()))
+            return text.format(left_text), lambda row: function(left(row))
+        if kind == "date":
+            text, part = self.rng.choice(list(DATE_FUNCTIONS.items()))
+            return text.format(DATE.format(left_text)), lambda row: date_part(part)(left(row))
         if kind == "infix":
             sign = self.rng.choice([*ARITHMETIC, *ARITHMETIC, *COMPARISONS, "&&", "||"])
             right_text, right = self.expression(depth - 1)
@@ -190,51 +269,63 @@ class Pipeline(Chooser):
         self.rows = [row for row in self.rows if is_true(function(row))]
 
     def reducer(self):
-        function = self.rng.choice(["COUNT", "SUM", "SUM", "MIN", "MAX", "AVG", "TOLIST"])
-        name, = self.some_names(1, 1)
-        arguments = [] if function == "COUNT" else [self.use(name)]
-        sizes = [abs(number) for number in numbers_in(row.values.get(name) for row in self.rows)
-                 if number != 0 and math.isfinite(number)]
-        if function in ("SUM", "AVG") and sizes and max(sizes) > 1e11 * min(sizes):
+        """The function, its properties, its other arguments, and the words."""
+        function = self.rng.choice(["COUNT", "SUM", "SUM", "MIN", "MAX", "AVG", "TOLIST", "COUNT_DISTINCT",
+                                    "STDDEV", "QUANTILE", "FIRST_VALUE", "FIRST_VALUE"])
+        names = [] if function == "COUNT" else self.some_names(1, 2 if function == "FIRST_VALUE" else 1)
+        words = list(map(self.use, names))
+        sizes = [abs(number) for name in names for row in self.rows
+                 for number in numbers_in(elements(row.values[name])) if number and math.isfinite(number)]
+        if function in ("SUM", "AVG", "STDDEV") and sizes and max(sizes) > 1e11 * min(sizes):
             function = "MAX"  # the last digit of such a sum may depend on the order
-        return function, name, ["REDUCE", function, len(arguments), *arguments]
+        options = ([self.rng.choice([0, 0.25, 0.5, 0.9, 1])] if function == "QUANTILE"
+                   else [self.rng.choice(["ASC", "DESC"])] * (len(names) == 2))
+        words[1:1] = ["BY"] * (len(names) == 2)
+        return function, names, options, ["REDUCE", function, len(words + options), *words, *options]
 
     def group(self):
         keys = self.some_names(0, 2)
-        self.words += ["GROUPBY", len(keys), *map(self.use, keys)]
+        self.words += [*self.cuts, "GROUPBY", len(keys), *map(self.use, keys)]
         reducers = {f"r{len(self.words)}_{n}": self.reducer() for n in range(self.rng.randint(1, 3))}
-        self.words += [word for alias, (_, _, words) in reducers.items() for word in (*words, "AS", alias)]
+        self.words += [word for alias, (*_, words) in reducers.items() for word in (*words, "AS", alias)]
         groups = {}
         for row in self.rows:
             for tie in itertools.product(*(elements(row.values[key]) or [None] for key in keys)):
                 groups.setdefault(rank(tie), (tie, []))[1].append(row)
         self.rows = [Row(groups[place][0], {}, {}) for place in sorted(groups)]
-        self.names, self.unloaded, self.total = [], {}, None
+        self.names, self.unloaded, self.total, self.cuts, self.is_cut = [], {}, None, [], False
         for position, key in enumerate(keys):
             self.define(key, lambda row: row.tie[position])
-        for alias, (function, name, _) in reducers.items():
-            self.define(alias, lambda row: reduce(function, [member.values.get(name)
-                                                             for member in groups[rank(row.tie)][1]]))
+        for alias, (function, names, options, _) in reducers.items():
+            self.define(alias, lambda row: reduce(function, names, options, groups[rank(row.tie)][1]))
+            if function == "STDDEV":  # its last digits depend on the order, so no step may use it
+                self.names.remove(alias)
+                for row in self.rows:
+                    row.shown[alias] = row.values[alias] if math.isfinite(row.values[alias]) else b"nan"
+        if not self.names:
+            self.words += ["APPLY", 1, "AS", "a"]
+            self.define("a", lambda _: 1.0)
 
-    def sort(self):
-        keys = [(name, self.rng.choice(["ASC", "DESC"])) for name in self.some_names(1, 2)]
-        self.words += ["SORTBY", 2 * len(keys)]
-        self.words += [word for name, way in keys for word in (self.use(name), way)]
-        self.rows.sort(key=lambda row: rank(row.tie))
-        for name, way in reversed(keys):
-            self.rows.sort(key=lambda row: rank(row.values[name]), reverse=way == "DESC")
-            self.rows.sort(key=lambda row: row.values[name] is None)
-        if self.chance(0.4):
-            count = self.rng.choice([1, 4, 15])
-            self.cut(["MAX", count], 0, count)
-
-    def limit(self):
-        offset, count = self.rng.choice([(0, 0), (0, 3), (0, 12), (1, 6), (2, 100)])
-        self.cut(["LIMIT", offset, count], offset, count)
-
-    def cut(self, words, offset, count):
-        self.words += words
-        self.total = len(self.rows) if self.total is None else self.total
+    def arrange(self):
+        """SORTBY, MAX and LIMIT are one step, wherever they stand between two GROUPBY."""
+        if self.is_cut:
+            return
+        self.is_cut, offset, count = True, 0, 10
+        cuts = [["LIMIT", *self.rng.choice([(0, 0), (0, 3), (0, 12), (1, 6), (2, 100)])] for _ in range(2)]
+        if self.chance(0.7):
+            keys = [(name, self.rng.choice(["ASC", "DESC"])) for name in self.some_names(1, 2)]
+            words = [word for name, way in keys for word in (self.use(name), way)]
+            step = [["SORTBY", len(words), *words]]
+            step += [["MAX", self.rng.choice([1, 4, 15])]] * self.chance(0.4)
+            step = cuts[:1] * self.chance(0.3) + step
+            self.rows = sort_rows(sorted(self.rows, key=lambda row: rank(row.tie)), keys)
+        else:
+            step = cuts[:1]
+        self.words += itertools.chain(*step)
+        self.cuts = cuts[1] * self.chance(0.3)
+        for keyword, *numbers in filter(None, [*step, self.cuts]):
+            offset, count = {"LIMIT": numbers, "MAX": (offset, *numbers)}.get(keyword, (offset, count))
+        self.total = len(self.rows)
         self.rows = self.rows[offset:offset + count]
 
 
@@ -302,17 +393,17 @@ def sales(clusters):
 def test_a_long_aggregation_is_whole(sales):
     assert sales(*"GROUPBY 1 @shop REDUCE SUM 1 @amount AS sum".split()) == [
         3, *([b"shop", b"%d" % shop, b"sum", b"%d" % sum(range(shop, 6000, 3))] for shop in range(3))]
-    assert sales(*"SORTBY 2 @amount DESC".split()) == [
+    assert sales(*"SORTBY 2 @amount DESC MAX 6000".split()) == [
         6000, *([b"amount", b"%d" % amount] for amount in reversed(range(6000)))]
 
 
 def test_limits_and_the_timeout_give_errors(sales):
     with pytest.raises(redis.ResponseError, match="more than 1000000 rows or 128 MiB"):
-        sales("SORTBY", 1, "@amount", "APPLY", "$long", "AS", "text", "PARAMS", 2, "long", "x" * 25000)
+        sales(*"SORTBY 1 @amount MAX 6000 APPLY $long AS text PARAMS 2 long".split(), "x" * 25000)
     with pytest.raises(redis.ResponseError, match="Timeout limit was reached"):
         sales("FILTER", "@amount" + "+2^3" * 30000, "TIMEOUT", 20)  # 700 million steps
-    with pytest.raises(redis.ResponseError, match="unsupported reducer, at argument 6: `STDDEV`"):
-        sales(*"GROUPBY 0 REDUCE STDDEV 1 @amount".split())
+    with pytest.raises(redis.ResponseError, match="unsupported reducer, at argument 6: `COUNT_DISTINCTISH`"):
+        sales(*"GROUPBY 0 REDUCE COUNT_DISTINCTISH 1 @amount".split())
     assert sales("LIMIT", 0, 0) == [6000]
 
 
@@ -327,8 +418,12 @@ def test_groups_count_against_the_memory_limit():
             return client.execute_command("FT.AGGREGATE", "wide", "*", "PARAMS", 2, "long", "x" * 1000000,
                                           *steps.split())
         for steps in ("APPLY $long AS text GROUPBY 2 @shop @text GROUPBY 0",  # in a node's part
-                      "SORTBY 1 @shop APPLY $long AS text GROUPBY 2 @shop @text GROUPBY 0",  # in the merge
-                      "SORTBY 1 @shop APPLY $long AS text"):  # in the reply
+                      "SORTBY 1 @shop MAX 100 APPLY $long AS text GROUPBY 2 @shop @text GROUPBY 0",  # merge
+                      "SORTBY 1 @shop MAX 100 APPLY $long AS text",  # in the reply
+                      "APPLY $long AS text GROUPBY 1 @shop REDUCE FIRST_VALUE 1 @text GROUPBY 0",
+                      "APPLY format('%s%s',@shop,$long) AS text GROUPBY 0 REDUCE COUNT_DISTINCT 1 @text",
+                      "APPLY $long AS a" + " APPLY format('%s%s',@a,@a) AS a" * 6 + " GROUPBY 0"):
             with pytest.raises(redis.ResponseError, match="maxmemory"):
                 run(steps)
-        assert run("APPLY $long AS text GROUPBY 1 @text GROUPBY 0") == [1, []]
+        assert run("APPLY upper($long) AS text GROUPBY 1 @text GROUPBY 0") == [1, []]
+        assert client.dbsize() == 100

@@ -265,6 +265,9 @@ SEARCHES = [
          "DIALECT 2"),
     send("FT.SEARCH", WIDE_INDEX, "* RETURN 720", [["f AS", name] for name in NAMES[:240]], times=2),
     send("FT.AGGREGATE", WIDE_INDEX, "* LOAD 720", [["@f AS", name] for name in NAMES[:240]], times=2),
+    send("FT.AGGREGATE", WIDE_INDEX, "* LOAD 1 @f", [["APPLY format('%s%s',@f,@f) AS f"]] * 12, times=2),
+    send("FT.AGGREGATE", WIDE_INDEX, "* LOAD 1 @f GROUPBY 0",
+         [["REDUCE FIRST_VALUE 3 @f BY @f AS", name] for name in NAMES[:120]], times=2),
     send("FT.TAGVALS", WORDY_INDEX, "k"),
     send("FT.INFO", WORDY_INDEX),
     send("FT._LIST"),
@@ -275,6 +278,7 @@ SEARCHES = [
     *each("FT.ALIASADD,FT.ALIASUPDATE", "alias", WIDE_INDEX, times=2),
     send("FT.ALIASDEL alias", error="lias"),
     send("FT.DROPINDEX", WORDY_INDEX, "DD"),
+    send("FT.DROP absent", error="Unknown Index"),
 ]
 
 KEYS = [

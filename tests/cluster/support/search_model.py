@@ -17,7 +17,7 @@ STOP_WORDS = frozenset("a is the an and are as at be but by for if in into it no
                        "their then there these they this to was will with".split())
 # The English Snowball stems of the words that the tests use. Any other word of theirs is its own stem.
 STEMS = {"running": "run", "runs": "run", "caches": "cach", "cached": "cach", "cache": "cach",
-         "studies": "studi", "study": "studi", "strasse": "strass"}
+         "studies": "studi", "study": "studi", "strasse": "strass", "masse": "mass"}
 EARTH_RADIUS_M = 6372797.560856
 NUMBER_FORMATS = {"FLOAT16": "e", "BFLOAT16": None, "FLOAT32": "f", "FLOAT64": "d"}  # of struct
 POSITION_GAP = 100  # between the strings of a JSON array
@@ -70,8 +70,13 @@ class Field:
             return [value]
         return list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else []
 
+    def scalars(self, key):
+        """The matches, or their elements, that are not null."""
+        return [value for match in self.matches(key)
+                for value in (match if isinstance(match, list) else [match]) if value is not None]
+
     def fold(self, tag):
-        return tag if "CASESENSITIVE" in self.flags else tag.casefold()
+        return tag if "CASESENSITIVE" in self.flags else tag.lower()
 
 
 @dataclass
@@ -86,9 +91,15 @@ class Schema:
         return [field for field in self.fields if field.type in types]
 
     def words(self, text):
-        runs = re.findall(r"(?:\\.|[\w\x80-\U0010ffff])+", text)
-        words = [re.sub(r"\\(.)", r"\1", run).casefold() for run in runs]
-        return [word for word in words if word not in self.stop_words]
+        spaced = ""
+        for escaped, character in re.findall(r"(\\?)(.)", text, re.DOTALL):
+            category = unicodedata.category(character)
+            if escaped or category[0] in "LMN" or character == "_":
+                spaced += character
+            else:
+                spaced += f"\1{character}\1" if category == "So" else "\0"
+        spaced = spaced.replace("\1\1", "").replace("\1", "\0")  # pictures in a row are one word
+        return [word for word in spaced.lower().split("\0") if word and word not in self.stop_words]
 
 
 def is_number(value):
@@ -122,8 +133,7 @@ def json_values(field, key):
             require(isinstance(match, list) and len(match) == len(field.vectors[0]))
             require(all(map(is_number, match)))
         return [field.rounded(match) for match in matches]
-    values = [value for match in matches for value in (match if isinstance(match, list) else [match])
-              if value is not None]
+    values = field.scalars(key)
     if field.type == "TAG":
         values = [json.dumps(value) if isinstance(value, bool) else value for value in values]
     require(all(is_number(value) if field.type == "NUMERIC" else isinstance(value, str) for value in values))
@@ -177,8 +187,7 @@ class Document:
         if field.type == "NUMERIC":
             return first
         if self.key.type == "HASH" and field.flags & {"SORTABLE", "UNF", "CASESENSITIVE"} == {"SORTABLE"}:
-            first = "".join(letter for letter in unicodedata.normalize("NFD", first.casefold())
-                            if not unicodedata.combining(letter))
+            first = first.lower()
         return first.encode()
 
     def distance(self, field, vector):
@@ -379,10 +388,14 @@ class Search:
         else:
             content = {self.distance_name: hit.distance,
                        "$": Json([key.members] if self.dialect >= 3 else key.members)}
+        if self.returned is None and isinstance(self.sort_by, Field):
+            content[self.sort_by.name] = self.read(hit, self.sort_by)
         return {name.encode(): value for name, value in content.items() if value is not None}
 
     def read(self, hit, source):
         key = hit.document.key
+        if source == "__key":
+            return hit.document.name.encode()
         if not isinstance(source, Field):
             return hit.distance if source == self.distance_name else key.members.get(source)
         if key.type == "HASH":
@@ -392,4 +405,6 @@ class Search:
             return Json(matches) if matches else None
         if not matches or matches[0] is None:
             return None
+        if isinstance(matches[0], bool):
+            return b"%d" % matches[0]
         return matches[0].encode() if isinstance(matches[0], str) else Json(matches[0])

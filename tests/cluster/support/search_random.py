@@ -14,10 +14,11 @@ from search_model import Field, Key, Schema, Search
 PREFIXES = ["doc:", "doc:1", "item:", "{one}"]
 KEY_PREFIXES = ["doc:", "item:", "{one}", "other:é"]
 KEY_COUNT = 56
-TAGS = ["red", "Red", "reed", "green", "dark green", "a-b", "x.y@z", "Émile", "émile", "7", "true", "the"]
+TAGS = ["red", "Red", "reed", "green", "dark green", "a-b", "x.y@z", "Émile", "émile", "7", "true", "the",
+        "Maße", "Masse", "ガス", "カス", r"lab\42"]
 WORDS = ["run", "running", "Runs", "cache", "caches", "CACHED", "study", "studies", "red", "reed", "fox",
-         "Straße", "strasse", "Über", "r2_d2", "42", r"x\-b", "the", "and"]
-BETWEEN_WORDS = [" ", " ", " ", ", ", ".", "-", "\t", "! ("]
+         "Straße", "strasse", "Über", "r2_d2", "42", r"x\-b", "the", "and", "Maße", "masse", "काल", "😀"]
+BETWEEN_WORDS = [" ", " ", " ", ", ", ".", "-", "\t", "! (", "—", "\u00a0", "” “", " -"]
 NUMBERS = [0, 1, -1, 2, 3, 0.5, -2.25, 0.1, 1000, 1.7e18, -1e-7]
 POINTS = [(7.44, 46.95), (7.45, 46.95), (8.54, 47.37), (2.35, 48.86), (-74.0, 40.71), (179.9, -16.5),
           (-179.9, -16.5), (0.0, 0.0), (10.0, 84.9), (-170.0, 84.9)]
@@ -77,7 +78,8 @@ class Definition(Chooser):
         is_json = self.schema.source == "JSON"
         field = Field(member, "f" + member[1:] if is_json or self.chance(0.5) else member, type,
                       is_spread=is_json and self.chance(0.3))
-        path = self.rng.choice([f"$.{member}", f'$["{member}"]', f"$..{member}"]) + "[*]" * field.is_spread
+        path = self.rng.choice([f"$.{member}", f'$["{member}"]', f"$..{member}", f"${member}"])
+        path += "[*]" * field.is_spread
         words = [path if is_json else member, *(["AS", field.name] if field.name != member else []), type]
         if type == "TAG":
             field.separator = "" if is_json else ","
@@ -188,7 +190,8 @@ class Query(Chooser):
         if "INDEXEMPTY" in field.flags and self.search.dialect >= 2 and self.chance(0.2):
             return Part(f'@{field.name}:{{""}}', model.any_item(field, lambda own: own == ""))
         tags = self.some(TAGS, 1, 4)
-        text = self.rng.choice(["|", " | "]).join(self.literal(tag, escaped) for tag in tags)
+        spell = '"{}"'.format if self.search.dialect >= 2 and self.chance(0.3) else escaped
+        text = self.rng.choice(["|", " | "]).join(self.literal(tag, spell) for tag in tags)
         folded = set(map(field.fold, tags))
         return Part(f"@{field.name}:{{{text}}}", model.any_item(field, lambda own: own in folded))
 
@@ -247,12 +250,13 @@ class Query(Chooser):
             return Part(f'"{text}"', model.phrase(fields, words), True)
         if kind == "pattern":
             text, fits = self.pattern(usable)
-            return Part(text, model.word(fields, lambda _, own: fits(own, str.casefold)), True)
+            return Part(text, model.word(fields, lambda _, own: fits(own, str.lower)), True)
         if kind == "fuzzy" and chosen.isalpha():
             edits = self.rng.randint(1, 2)
             return Part("%" * edits + chosen + "%" * edits,
                         model.word(fields, lambda _, own: model.edit_distance(own, folded) <= edits), True)
         text = self.literal(chosen) if chosen.isalpha() else chosen
+        text = self.rng.choice(["-42", text] if text == "42" else [f"“{text}”", text, text, text])
         return Part(text, model.word(fields, forms(folded)), True)
 
     def near(self, field):
@@ -306,7 +310,7 @@ class Query(Chooser):
                         child.ranks_by_text, "=>")
         if kind == "~":
             return Part(f"~({child.text})", model.optional(child.clause), child.ranks_by_text, "-")
-        text = f"({child.text})" if child.text == "42" else self.operand(child, [""])  # -42 is a number
+        text = f"({child.text})" if child.text == "42" else self.operand(child, [""])  # -42 is a word
         return Part("-" + text, model.negated(child.clause), False, "-")
 
     def root(self):
@@ -338,7 +342,7 @@ class Query(Chooser):
 
     def return_option(self):
         search, words = self.search, []
-        sources = self.schema.fields + ["absent"] + ["extra"] * (self.schema.source == "HASH")
+        sources = self.schema.fields + ["absent", "__key"] + ["extra"] * (self.schema.source == "HASH")
         search.returned = {}
         for source in self.some(sources, 1, 3) + [search.distance_name] * bool(search.distance_name):
             name = getattr(source, "name", source)
@@ -376,7 +380,8 @@ class Query(Chooser):
             options.append(["WITHSCORES", *(["SCORER", "BM25STD"] if self.chance(0.3) else [])])
         if self.parameters:
             options.append(["PARAMS", 2 * len(self.parameters), *itertools.chain(*self.parameters.items())])
-        if search.dialect > 1 or self.chance(0.3):
+        is_implied = search.dialect == 2 and search.neighbours is not None and self.chance(0.3)
+        if not is_implied and (search.dialect > 1 or self.chance(0.3)):
             options.append(["DIALECT", search.dialect])
         self.rng.shuffle(options)
         search.words = [root.text, *itertools.chain(*options)]

@@ -41,6 +41,7 @@ static struct setting {
     struct prng *prng;  /* chooses the parts; NULL: one part */
     int key_count;      /* of made-up keys; 0: the keys above */
     size_t allocations; /* that succeed */
+    enum query_rules rules;
 } setting;
 
 static void set_up(void)
@@ -49,7 +50,8 @@ static void set_up(void)
                        "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2");
     analyzer = analyzer_create();
     store = store_create();
-    setting = (struct setting){2, AGGREGATE_BYTES_MAX, METER_UNLIMITED, NULL, 0, SIZE_MAX};
+    setting = (struct setting){2,        AGGREGATE_BYTES_MAX, METER_UNLIMITED, NULL, 0,
+                               SIZE_MAX, QUERY_RULES_CURRENT};
 }
 
 static void tear_down(void)
@@ -118,7 +120,8 @@ static int run(const char *arguments)
     struct aggregate_plan plan;
     buf_reset(&out, 0);
     allocations_left = setting.allocations;
-    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, NULL, &out);
+    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, setting.rules,
+                                     NULL, &out);
     status = status == 0 ? run_plan(&plan) : status;
     allocations_left = SIZE_MAX;
     aggregate_plan_deinit(&plan);
@@ -177,12 +180,18 @@ static const char *const replies[][2] = {
     {"* SORTBY 2 @n DESC", "[5 [n 4] [n 3] [n 1.5] [n -2] []]"},
     {"* LOAD 1 __key SORTBY 2 t DESC MAX 3",
      "[5 [__key k0 t red] [__key k2 t red] [__key k4 t green]]"},
-    {"* SORTBY 3 @t @n DESC MAX 4 WITHCOUNT LIMIT 2 9", "[5 [t red n 4] [t red n 3]]"},
-    {"* SORTBY 1 @s MAX 0", "[5 [s apple] [s apple] [s emile] [s pear] []]"},
+    {"* SORTBY 3 @t @n DESC MAX 4 WITHCOUNT LIMIT 2 9", "[5 [t red n 4] [t red n 3] [n -2]]"},
+    {"* SORTBY 1 @s MAX 0", "[5 [s apple] [s apple] [s pear] [s émile] []]"},
     {"* LOAD 1 s SORTBY 1 @s MAX 2", "[5 [s Apple] [s Pear]]"},
     {"* LOAD 1 x SORTBY 1 @x MAX 2", "[5 [x 10] [x 9]]"},
-    {"* LIMIT 0 2 SORTBY 1 @n", "[5 [n 1.5] [n 3]]"},
-    {"* SORTBY 1 @n FILTER @n>0 LIMIT 0 1", "[3 [n 1.5]]"},
+    /* SORTBY, MAX and LIMIT are one step, which sorts and then cuts. */
+    {"* LIMIT 0 2 SORTBY 1 @n", "[5 [n -2] [n 1.5]]"},
+    {"* LIMIT 1 9 APPLY -@n AS m SORTBY 1 @m MAX 1", "[5 [n 3 m -3]]"},
+    {"* SORTBY 1 @n FILTER @n>0 LIMIT 0 2", "[5 [n 1.5]]"},
+    {"* FILTER @n>0 SORTBY 1 @n LIMIT 0 1", "[3 [n 1.5]]"},
+    {"* LOAD 1 __key LIMIT 0 1 LIMIT 3 9", "[5 [__key k3] [__key k4]]"},
+    {"* SORTBY 1 n MAX 2 SORTBY 2 n DESC", "[5 [n 1.5] [n -2]]"},
+    {"* GROUPBY 1 t REDUCE COUNT 0 AS c LIMIT 0 1 SORTBY 2 c DESC", "[4 [t red c 2]]"},
     {"* APPLY -@n AS __key APPLY 0 AS n SORTBY 1 @n MAX 2", "[5 [n 0 __key -3] [n 0 __key -1.5]]"},
     {"* APPLY @n*2 LIMIT 4 1", "[5 [@n*2 nil]]"},
     {"* GROUPBY 1 @t REDUCE COUNT 0 REDUCE SUM 1 @n",
@@ -193,13 +202,29 @@ static const char *const replies[][2] = {
     {"* LOAD 1 x GROUPBY 0 REDUCE MIN 1 n AS a REDUCE MAX 1 x AS b REDUCE AVG 1 x AS c "
      "REDUCE AVG 1 t AS d REDUCE TOLIST 1 t AS e REDUCE TOLIST 1 n AS f",
      "[1 [a -2 b 10 c 9.5 d nil e [blue green red] f [-2 1.5 3 4]]]"},
+    {"* GROUPBY 0 REDUCE COUNT_DISTINCT 1 t AS a REDUCE STDDEV 1 n AS b REDUCE STDDEV 1 t AS c "
+     "REDUCE QUANTILE 2 n 0 AS d REDUCE QUANTILE 2 @n 0.5 REDUCE QUANTILE 2 n 0.51 AS e "
+     "REDUCE QUANTILE 2 n 1 AS f REDUCE QUANTILE 2 t 1 AS g",
+     "[1 [a 3 b 2.6259918761 c 0 d -2 __generated_aliasquantilen,0.5 1.5 e 3 f 4 g nan]]"},
+    {"* APPLY @n+1e9 AS m GROUPBY 0 REDUCE STDDEV 1 m AS d APPLY floor(@d*1e5) AS d",
+     "[1 [d 262599]]"},
+    {"* GROUPBY 0 REDUCE FIRST_VALUE 1 n AS a REDUCE FIRST_VALUE 3 t BY n AS b "
+     "REDUCE FIRST_VALUE 4 @n by @t desc REDUCE FIRST_VALUE 4 s BY n DESC AS c",
+     "[1 [a 3 b nil __generated_aliasfirst_valuen,by,t,desc 3 c apple]]"},
+    {"* SORTBY 2 n DESC GROUPBY 0 REDUCE FIRST_VALUE 1 n AS a REDUCE FIRST_VALUE 3 n BY s AS b",
+     "[1 [a 4 b 4]]"},
+    {"* GROUPBY 1 t REDUCE TOLIST 1 n AS l GROUPBY 0 REDUCE FIRST_VALUE 1 l AS a "
+     "REDUCE TOLIST 1 t AS b REDUCE COUNT_DISTINCT 1 l AS c REDUCE QUANTILE 2 l 1 AS d",
+     "[1 [a [1.5] b [blue green red] c 4 d 4]]"},
+    {"* APPLY split(@t,$p) AS l GROUPBY 1 l REDUCE COUNT 0 AS c APPLY upper(@l) AS l PARAMS 2 p e",
+     "[6 [l BLU c 1] [l D c 2] [l GR c 1] [l N c 1] [l R c 2] [l nil c 1]]"},
     {"* FILTER 0 GROUPBY 0 REDUCE COUNT 0", "[0]"},
     {"* GROUPBY 1 t REDUCE COUNT 0 AS c GROUPBY 1 c REDUCE TOLIST 1 t AS l",
      "[2 [c 1 l [blue green]] [c 2 l [red]]]"},
     {"* GROUPBY 1 t REDUCE TOLIST 1 s AS l GROUPBY 1 l REDUCE COUNT 0 AS c",
-     "[4 [l apple c 2] [l emile c 1] [l pear c 1] [l nil c 1]]"},
+     "[4 [l apple c 2] [l pear c 1] [l émile c 1] [l nil c 1]]"},
     {"* GROUPBY 1 t REDUCE TOLIST 1 s AS l GROUPBY 0 REDUCE TOLIST 1 l AS l",
-     "[1 [l [apple emile pear]]]"},
+     "[1 [l [apple pear émile]]]"},
     {"* LIMIT 0 3 GROUPBY 1 t REDUCE COUNT 0 AS c SORTBY 2 c DESC MAX 1", "[2 [t red c 2]]"},
     {"* ADDSCORES SCORER BM25STD APPLY @__score*2 AS z LIMIT 0 1", "[5 [__score 0.5 z 1]]"},
     {"* SCORER TFIDF LIMIT 0 1 WITHCURSOR COUNT 5 MAXIDLE 30.0", "[[5 []] 0]"},
@@ -221,6 +246,27 @@ START_TEST(replies_on_one_node_and_on_several)
         expect_reply(replies[_i][0], replies[_i][1]);
         setting.prng = &prng;
     }
+}
+END_TEST
+
+START_TEST(sorting_keeps_ten_rows_unless_told_otherwise)
+{
+    setting.key_count = 30;
+    expect_reply("* SORTBY 1 n GROUPBY 0 REDUCE COUNT 0 AS c", "[1 [c 10]]");
+    expect_reply("* SORTBY 1 n MAX 0 GROUPBY 0 REDUCE COUNT 0 AS c", "[1 [c 10]]");
+    expect_reply("* SORTBY 1 n MAX 99 GROUPBY 0 REDUCE COUNT 0 AS c", "[1 [c 30]]");
+}
+END_TEST
+
+START_TEST(an_upgrade_keeps_the_steps_of_the_older_nodes)
+{
+    setting.rules = QUERY_RULES_0_3;
+    expect_reply("* LIMIT 0 2 SORTBY 1 @n", "[5 [n 1.5] [n 3]]");
+    expect_reply("* SORTBY 1 @n FILTER abs(@n)!=2 LIMIT 0 1", "[4 [n 1.5]]");
+    expect_error("* GROUPBY 0 REDUCE COUNT_DISTINCT 1 n", "reducer can be used once all nodes");
+    expect_error("* FILTER lower(@t)", "function can be used once all nodes");
+    setting.key_count = 30;
+    expect_reply("* SORTBY 1 n GROUPBY 0 REDUCE COUNT 0 AS c", "[1 [c 30]]");
 }
 END_TEST
 
@@ -279,12 +325,40 @@ static const char *const expressions[][2] = {
     {"null==null && null!=0 && !(null<1) && !(null>=null)", "1"},
     {"0/0==0/0 || 0/0 || ''", "0"},
     {"exists(0)+exists(null)", "1"},
+    {"format('%s|%s', upper('az@`{é'), lower('AZ@[É'))", "AZ@`{é|az@[É"},
+    {"format('%s%%%s %s%s', 1/4, null, 2^40, split('a'), 'unused')", "0.25%(null) 1099511627776"},
+    {"exists(format('%s')) + exists(format('%d', 1)) + exists(format('%'))", "0"},
+    {"exists(lower(1)) + exists(strlen(null)) + exists(split('a', 1)) + exists(to_number('a'))",
+     "0"},
+    {"strlen('é') + strlen(to_str(1.5)) + strlen(to_str(null))", "5"},
+    {"to_number('10') < '9'", "0"},
+    {"startswith('abc', 'ab') + startswith('a', '') + startswith('a', 'ab')", "2"},
+    {"contains('aaaa', 'aa') * 100 + contains('abc', '') * 10 + contains('', 'a')", "340"},
+    {"format('%s|%s|%s', substr('hello', 1, 3), substr('hello', -2, 9), substr('hello', 1, -1))",
+     "ell|lo|ell"},
+    {"format('%s|%s|%s', substr('ab', inf, 1), substr('ab', 0/0, inf), substr('ab', -3, 9))",
+     "|ab|"},
+    {"split(' a , b,, ,c d,')", "[a b c d]"},
+    {"split('-a-;b:--', ';:', '-')", "[a b]"},
+    {"split('')", "[]"},
+    {"timefmt(1709251199.9)", "2024-02-29T23:59:59Z"},
+    {"timefmt(-1, '%Y %b')", "1969 Dec"},
+    {"parsetime('29.2.2024', '%d.%m.%Y') + parsetime('1970-01-01T00:00:07Z')", "1709164807"},
+    {"format('%s %s %s', minute(1709251199), hour(1709251199), day('1709251199'))",
+     "1709251140 1709247600 1709164800"},
+    {"timefmt(month(4200000000))", "2103-02-01T00:00:00Z"},
+    {"format('%s %s %s', dayofweek(1709251199), dayofmonth(1709251199), dayofyear(1709251199))",
+     "4 29 59"},
+    {"year(1709251199) * 100 + monthofyear(1709251199)", "202401"},
+    {"exists(day(-1)) + exists(year(inf)) + exists(hour(0/0)) + exists(timefmt(1e18))", "0"},
+    {"exists(timefmt(0, '%999999999Y')) + exists(timefmt(0, 1)) + exists(parsetime('x', '%Y'))",
+     "0"},
 };
 
 START_TEST(evaluates)
 {
     char arguments[256];
-    char expected[64];
+    char expected[96];
     snprintf(arguments, sizeof(arguments),
              "* GROUPBY 0 APPLY \"%s\" AS e PARAMS 4 p 10 q '1) || (1'", expressions[_i][0]);
     snprintf(expected, sizeof(expected), "[1 [e %s]]", expressions[_i][1]);
@@ -294,7 +368,13 @@ END_TEST
 
 static const char *const errors[][2] = {
     {"* WITHSCHEMA", "ERR Unknown or unsupported argument, at argument 3: `WITHSCHEMA`"},
-    {"* GROUPBY 0 REDUCE STDDEV 1 n", "unsupported reducer, at argument 6: `STDDEV`"},
+    {"* GROUPBY 0 REDUCE COLLECT 1 n", "unsupported reducer, at argument 6: `COLLECT`"},
+    {"* GROUPBY 0 REDUCE QUANTILE 2 n 1.5", "a quantile from 0 to 1, at argument 9"},
+    {"* GROUPBY 0 REDUCE FIRST_VALUE 2 n BY", "Expected BY"},
+    {"* GROUPBY 0 REDUCE FIRST_VALUE 3 n t t", "Expected BY"},
+    {"* GROUPBY 0 REDUCE FIRST_VALUE 4 n BY t UP", "Expected BY"},
+    {"* FILTER abs(1,2)", "Wrong number of arguments for the function"},
+    {"* FILTER substr(1,2)", "Wrong number of arguments for the function"},
     {"* GROUPBY 0 REDUCE SUM 0", "Wrong number of arguments for the reducer, at argument 6"},
     {"* GROUPBY 0 REDUCE COUNT 0 AS", "needs more arguments, at argument 5"},
     {"* REDUCE COUNT 0", "REDUCE must follow GROUPBY, at argument 3"},
@@ -311,7 +391,7 @@ static const char *const errors[][2] = {
     {"* WITHCURSOR COUNT x", "at argument 4: `COUNT`"},
     {"* ADDSCORES SCORER TFIDF", "`TFIDF` is not supported"},
     {"* FILTER @__score", "not loaded nor in schema, at offset 0, at argument 4"},
-    {"* FILTER '1 + upper(@t)'", "unsupported function, at offset 4, at argument 4: `upper(@t)`"},
+    {"* FILTER '1 + case(@t)'", "unsupported function, at offset 4, at argument 4: `case(@t)`"},
     {"* FILTER ''", "expected a value, at offset 0"},
     {"* FILTER '(1'", "expected `)`, at offset 2"},
     {"* FILTER '@n = 1'", "expected an operator, at offset 3"},
@@ -344,6 +424,8 @@ START_TEST(limits_the_command)
     ck_assert_int_eq(run(repeated("* FILTER ", "1^", EXPRESSION_DEPTH_MAX - 1, "1")), 0);
     expect_error(repeated("* FILTER ", "1^", EXPRESSION_DEPTH_MAX, "1"), "nested too deeply");
     expect_error(repeated("* FILTER ", "(", 100000, ""), "nested too deeply");
+    ck_assert_int_eq(run(repeated("* FILTER format(", "1,", EXPRESSION_DEPTH_MAX - 2, "1)")), 0);
+    expect_error(repeated("* FILTER format(", "1,", EXPRESSION_DEPTH_MAX - 1, "1)"), "too deeply");
     const size_t sums = AGGREGATE_EXPRESSIONS_SIZE_MAX / 2 - 1;
     ck_assert_int_eq(run(repeated("* FILTER 1 FILTER ", "1+", sums, "1")), 0);
     expect_error(repeated("* FILTER 10 FILTER ", "1+", sums, "1"), "too long");
@@ -366,6 +448,10 @@ static const char *const pipelines[] = {
     "* GROUPBY 1 n REDUCE COUNT 0 AS c REDUCE TOLIST 1 t AS l REDUCE MIN 1 t REDUCE MAX 1 t "
     "SORTBY 2 c DESC MAX 9",
     "* GROUPBY 1 n REDUCE TOLIST 1 t AS l SORTBY 1 l LIMIT 0 9 GROUPBY 1 l REDUCE TOLIST 1 n",
+    "* LOAD 1 x GROUPBY 1 x REDUCE COUNT_DISTINCT 1 t REDUCE QUANTILE 2 n 0.3 "
+    "REDUCE FIRST_VALUE 1 n REDUCE FIRST_VALUE 4 __key BY t DESC REDUCE STDDEV 1 n",
+    "* APPLY \"format('%s,%s', upper(@__key), timefmt(@n))\" AS a SORTBY 1 a MAX 15 "
+    "APPLY split(@a) AS b FILTER lower(@a) APPLY lower(@a) AS a",
     "'*=>[KNN 30 @v $p]' DIALECT 2 PARAMS 2 p AAAABBBB FILTER @n>0 GROUPBY 1 t REDUCE TOLIST 1 "
     "__key",
 };
@@ -429,7 +515,14 @@ START_TEST(memory_follows_the_result)
     setting.bytes_max = 4000;
     ck_assert_int_eq(run("* SORTBY 1 n APPLY 1 LIMIT 5 5"), 0);
     ck_assert_int_eq(run("* GROUPBY 1 t REDUCE AVG 1 n"), 0);
-    ck_assert_int_eq(run("* SORTBY 1 n"), TORC_EOVERLOAD);
+    ck_assert_int_eq(run("* SORTBY 1 n MAX 2000"), TORC_EOVERLOAD);
+    ck_assert_int_eq(run("* APPLY upper(@__key) AS k GROUPBY 0 REDUCE STDDEV 1 n "
+                         "REDUCE FIRST_VALUE 3 n BY k REDUCE COUNT_DISTINCT 1 t"),
+                     0);
+    ck_assert_int_eq(run("* GROUPBY 0 REDUCE QUANTILE 2 n 0.5"), TORC_EOVERLOAD);
+    ck_assert_int_eq(run("* GROUPBY 0 REDUCE COUNT_DISTINCT 1 __key"), TORC_EOVERLOAD);
+    ck_assert_int_eq(run(repeated("* ", "APPLY \"format('%s%s', @t, @t)\" AS t ", 60, "GROUPBY 0")),
+                     TORC_EOVERLOAD);
     ck_assert_int_eq(run("* GROUPBY 0 REDUCE TOLIST 1 __key"), TORC_EOVERLOAD);
     ck_assert_int_eq(run(repeated("* LIMIT 0 10 APPLY \"'", "x", 400, "'\" AS x")), TORC_EOVERLOAD);
 }
@@ -455,6 +548,8 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, replies_on_one_node_and_on_several, 0, COUNT(replies));
+    tcase_add_test(tcase, sorting_keeps_ten_rows_unless_told_otherwise);
+    tcase_add_test(tcase, an_upgrade_keeps_the_steps_of_the_older_nodes);
     tcase_add_test(tcase, replies_in_resp3);
     tcase_add_test(tcase, loads_json);
     tcase_add_loop_test(tcase, evaluates, 0, COUNT(expressions));

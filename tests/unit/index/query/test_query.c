@@ -147,7 +147,8 @@ static const char *parse(const char *text, const char *rest)
     const size_t argc = split(rest, argv, 3);
     buf_reset(&out, SIZE_MAX);
     search_options_deinit(&options);
-    const int status = search_options_parse(&options, schema, analyzer, argv, argc, NULL, &out);
+    const int status = search_options_parse(&options, schema, analyzer, argv, argc,
+                                            QUERY_RULES_CURRENT, NULL, &out);
     ck_assert_int_eq(status, buf_size(&out) > 0 ? TORC_EINVAL : 0);
     if (status == 0) {
         describe(options.query.root);
@@ -167,7 +168,15 @@ static const struct example trees[] = {
     /* words */
     {"*", "", "ALL"},
     {"", "", "NONE"},
-    {"Running STRAßE", D2, "AND(running+run strasse+strass)"},
+    {"Running STRAßE", D2, "AND(running+run straße)"},
+    {"“x”—y\u00a0\"z、z\"😀", D2, "AND(x y ORDER0(z. z.) 😀)"},
+    {"@t:-47 x-19 -4x -\\5 -(6) -7*", D2,
+     "AND(OR(t:47 t:-47) x 19 NOT(4x) NOT(5) NOT(6) OR(prefix:7 prefix:-7))"},
+    {"— | x | … | (“) @t:—", D2, "x"},
+    {"@t:x -47", "", "AND(t:x OR(t:47 t:-47))"},
+    {"@c:{\"lab\\42\"|'a\\-\\\\b'}", D2, "OR(c{lab\\42} c{a-\\b})"},
+    {"x | (y) $w", "PARAMS 2 w z", "OR(x AND(y z))"},
+    {"x | (y) z", "PARAMS 2 w z", "AND(OR(x y) z)"},
     {"dogs", "VERBATIM", "dogs."},
     {"Kindern", "LANGUAGE german", "kindern+kind"},
     {"x, y. z!", D2, "AND(x y z)"},
@@ -259,7 +268,7 @@ static const struct example errors[] = {
     {"@n:[$evil 2]", D2, "Syntax error at offset 4 near $evil: expected a number"},
     {"@p:[1 90 3 km]", D2, "Syntax error at offset 4 near 1: expected a longitude"},
     {"w'$w'", D2, "Syntax error at offset 0 near w: a parameter cannot"},
-    {"$w", "PARAMS 2 w x",
+    {"$w", "PARAMS 2 w x DIALECT 1",
      "Syntax error at offset 0 near $w: parameters and vectors need DIALECT 2"},
     {"x $y", D2, "No such parameter at offset 2 near $y"},
     {"x @other:{y}", D2, "Unknown field at offset 2 near other"},

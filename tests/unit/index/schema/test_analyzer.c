@@ -12,8 +12,10 @@ static const char *const texts[][2] = {
     {"hello\\-world hello-world", "hello-world|hello|world|"},
     {"\\-a\\ B\\\\ \\20 end\\", "-a b\\|20|end|"},
     {"\\", ""},
-    {"Straße ÉCOLE ΟΔΌΣ \\Ä", "strasse|école|οδόσ|ä|"},
-    {"a—b 中文", "a—b|中文|"},
+    {"Straße ÉCOLE ΟΔΌΣ \\Ä", "straße|école|οδός|ä|"},
+    {"“blue”—shoes\u00a0l’été… 5€\u200bx", "blue|shoes|l|été|5|x|"},
+    {"中文，日本語。काल 서울 می\u200cروم", "中文|日本語|काल|서울|می\u200cروم|"},
+    {"a\\—b Acme™x ❤\ufe0f😀😁ok", "a—b|acme|™|x|❤|😀😁|ok|"},
     {"A\xff\xc3 \xe2\x82Z \xed\xa0\x80 \xf0", "a\xff\xc3|\xe2\x82z|\xed\xa0\x80|\xf0|"},
 };
 
@@ -31,12 +33,12 @@ START_TEST(a_text_is_split_and_folded)
 }
 END_TEST
 
-START_TEST(sorting_also_drops_accents)
+START_TEST(folding_changes_only_the_case)
 {
     struct buf folded = {0};
-    analyzer_fold(bytes_of("Émile, Å\\ "), &folded);
-    analyzer_fold_for_sorting(bytes_of("Émile, Å\xff"), &folded);
-    assert_text(buf_bytes(&folded), "émile, å\\ emile, a\xff");
+    analyzer_fold(bytes_of("Émile Maße ﬁ ガス 서울 ΣΟΦΟΣ, Å\\\xff"), &folded);
+    analyzer_fold_as_0_3(bytes_of(" Émile Maße ς\xff"), &folded);
+    assert_text(buf_bytes(&folded), "émile maße ﬁ ガス 서울 σοφος, å\\\xff émile masse σ\xff");
     buf_deinit(&folded);
 }
 END_TEST
@@ -80,7 +82,7 @@ int main(void)
     TCase *tests = tcase_create("analyzer");
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_text_is_split_and_folded, 0, COUNT(texts));
-    tcase_add_test(tests, sorting_also_drops_accents);
+    tcase_add_test(tests, folding_changes_only_the_case);
     tcase_add_loop_test(tests, a_word_gets_the_stem_of_its_language, 0, COUNT(stems));
     tcase_add_test(tests, only_the_languages_of_redis_with_a_stemmer_are_known);
     suite_add_tcase(suite, tests);

@@ -102,7 +102,7 @@ static const char *const cases[][3] = {
     {"SCHEMA a TAG SEPARATOR | CASESENSITIVE SORTABLE", "a b,c|B", "{B}{b,c}<b,c|B"},
     {"SCHEMA a TAG b TAG INDEXEMPTY c TAG INDEXEMPTY", "a '' b '' c x,", "<; {}<; {}{x}<x,"},
     {"SCHEMA a AS t TEXT SORTABLE a AS u TAG SORTABLE UNF", "a Émile",
-     "0:émile/émile <emile; {émile}<Émile"},
+     "0:émile/émile <émile; {émile}<Émile"},
     {"SCHEMA a TEXT b TEXT NOSTEM", "a 'The Studies of shoes' b Shoes",
      "0:studies/studi 1:shoes/shoe <The Studies of shoes; 0:shoes/shoes <Shoes"},
     {"LANGUAGE german STOPWORDS 1 DIE SCHEMA a TEXT", "a 'Die Stücke a'",
