@@ -1,4 +1,8 @@
-"""Libraries that need FT.*, unchanged, against three nodes, with another node behind each connection."""
+"""Libraries that need FT.*, unchanged, against three nodes, with another node behind each connection.
+
+go_redis_search.go and JedisSearch.java need libraries that Debian lacks. Build them, and name them in the
+environment: TORC_SEARCH_CLIENTS='java JedisSearch;./go_redis_search'.
+"""
 
 import json
 import os
@@ -13,6 +17,7 @@ from seeds import generator
 from torc_cluster import PATIENCE, ROOT
 
 FOLDER = pathlib.Path(__file__).parent
+BY_HAND = [command for command in os.environ.get("TORC_SEARCH_CLIENTS", "").split(";") if command]
 
 
 def run(*command, limit=120, **environment):
@@ -32,6 +37,11 @@ def port(cluster):
 @pytest.mark.parametrize("program", ["langchain_vectors.mjs", "langgraph_store.mjs", "redis_om.mjs"])
 def test_program(program, port):
     run("node", FOLDER / "programs" / program, port)
+
+
+@pytest.mark.parametrize("command", ["node programs/glide_search.mjs", *BY_HAND])
+def test_a_plain_and_a_cluster_client_create_describe_and_search_an_index(command, cluster, port):
+    run(*command.split(), port, cluster[0].direct_port)
 
 
 def test_langgraphs_checkpoint_saver_conforms(port, tmp_path):
