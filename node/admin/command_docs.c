@@ -43,32 +43,6 @@ static size_t count_shown(const struct call *call)
     return count;
 }
 
-static const char *group_name(enum command_group group)
-{
-    switch (group) {
-    case GROUP_STRING: return "string";
-    case GROUP_LIST: return "list";
-    case GROUP_HASH: return "hash";
-    case GROUP_SET: return "set";
-    case GROUP_SORTED_SET: return "sorted-set";
-    case GROUP_STREAM: return "stream";
-    case GROUP_BITMAP: return "bitmap";
-    case GROUP_HYPERLOGLOG: return "hyperloglog";
-    case GROUP_GEO: return "geo";
-    case GROUP_JSON: return "json";
-    case GROUP_BLOOM: return "bf";
-    case GROUP_SEARCH: return "search";
-    case GROUP_GENERIC: return "generic";
-    case GROUP_CONNECTION: return "connection";
-    case GROUP_PUBSUB: return "pubsub";
-    case GROUP_TRANSACTIONS: return "transactions";
-    case GROUP_SCRIPTING: return "scripting";
-    case GROUP_SERVER: return "server";
-    case GROUP_CLUSTER: return "cluster";
-    }
-    return "generic";
-}
-
 static void reply_categories(struct reply_writer *reply, unsigned categories)
 {
     reply_set(reply, (size_t)__builtin_popcount(categories));
@@ -322,7 +296,7 @@ static void reply_docs(struct reply_writer *reply, const struct command *command
     reply_bulk_text(reply, "since");
     reply_bulk_text(reply, command->since);
     reply_bulk_text(reply, "group");
-    reply_bulk_text(reply, group_name(command->group));
+    reply_bulk_text(reply, command_groups[command->group].name);
     reply_bulk_text(reply, "complexity");
     reply_bulk_text(reply, command->complexity);
     if (command->syntax != NULL) {

@@ -1,6 +1,7 @@
 #include "node/commands/categories.h"
 
 #include "node/commands/command.h"
+#include "node/config/event_classes.h"
 
 #include <assert.h>
 
@@ -10,26 +11,29 @@ static const char *const names[CATEGORY_COUNT] = {
     "pubsub",     "admin",       "fast",      "slow",        "blocking",  "dangerous",
     "connection", "transaction", "scripting", "json",        "bloom",     "search"};
 
-static const unsigned of_group[] = {
-    [GROUP_STRING] = ACL_STRING,
-    [GROUP_LIST] = ACL_LIST,
-    [GROUP_HASH] = ACL_HASH,
-    [GROUP_SET] = ACL_SET,
-    [GROUP_SORTED_SET] = ACL_SORTED_SET,
-    [GROUP_STREAM] = ACL_STREAM,
-    [GROUP_BITMAP] = ACL_BITMAP,
-    [GROUP_HYPERLOGLOG] = ACL_HYPERLOGLOG,
-    [GROUP_GEO] = ACL_GEO,
-    [GROUP_JSON] = ACL_JSON,
-    [GROUP_BLOOM] = ACL_BLOOM,
-    [GROUP_SEARCH] = ACL_SEARCH,
-    [GROUP_GENERIC] = ACL_KEYSPACE,
-    [GROUP_CONNECTION] = ACL_CONNECTION,
-    [GROUP_PUBSUB] = ACL_PUBSUB,
-    [GROUP_TRANSACTIONS] = ACL_TRANSACTION,
-    [GROUP_SCRIPTING] = ACL_SCRIPTING,
-    [GROUP_SERVER] = 0,
-    [GROUP_CLUSTER] = 0,
+/* A row leaves out the traits and the module that it does not have. */
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+const struct command_group_row command_groups[] = {
+    [GROUP_STRING] = {"string", ACL_STRING, EVENT_STRING, HOLDS_DATA},
+    [GROUP_LIST] = {"list", ACL_LIST, EVENT_LIST, HOLDS_REFERENCES | IGNORES_TIME},
+    [GROUP_HASH] = {"hash", ACL_HASH, EVENT_HASH, HOLDS_DATA},
+    [GROUP_SET] = {"set", ACL_SET, EVENT_SET, HOLDS_REFERENCES | IGNORES_TIME},
+    [GROUP_SORTED_SET] = {"sorted-set", ACL_SORTED_SET, EVENT_SORTED_SET,
+                          HOLDS_REFERENCES | IGNORES_TIME},
+    [GROUP_STREAM] = {"stream", ACL_STREAM, EVENT_STREAM, HOLDS_REFERENCES},
+    [GROUP_BITMAP] = {"bitmap", ACL_BITMAP, EVENT_STRING, HOLDS_DATA | IGNORES_TIME},
+    [GROUP_HYPERLOGLOG] = {"hyperloglog", ACL_HYPERLOGLOG, EVENT_STRING, HOLDS_DATA | IGNORES_TIME},
+    [GROUP_GEO] = {"geo", ACL_GEO, EVENT_SORTED_SET, HOLDS_REFERENCES | IGNORES_TIME},
+    [GROUP_JSON] = {"json", ACL_JSON, EVENT_MODULE, HOLDS_DATA | IGNORES_TIME, "ReJSON"},
+    [GROUP_BLOOM] = {"bf", ACL_BLOOM, EVENT_MODULE, HOLDS_DATA | IGNORES_TIME, "bf"},
+    [GROUP_SEARCH] = {"search", ACL_SEARCH, EVENT_GENERIC, READS_ALL_KEYS, "search"},
+    [GROUP_GENERIC] = {"generic", ACL_KEYSPACE, EVENT_GENERIC},
+    [GROUP_CONNECTION] = {"connection", ACL_CONNECTION, EVENT_GENERIC},
+    [GROUP_PUBSUB] = {"pubsub", ACL_PUBSUB, EVENT_GENERIC},
+    [GROUP_TRANSACTIONS] = {"transactions", ACL_TRANSACTION, EVENT_GENERIC},
+    [GROUP_SCRIPTING] = {"scripting", ACL_SCRIPTING, EVENT_GENERIC},
+    [GROUP_SERVER] = {"server", 0, EVENT_GENERIC},
+    [GROUP_CLUSTER] = {"cluster", 0, EVENT_GENERIC},
 };
 
 const char *category_name(unsigned index)
@@ -66,7 +70,7 @@ unsigned categories_of(const struct command *row)
     if (categories == 0 && row->handler != NULL) {
         /* Key patterns cannot limit a command that names no keys. */
         const bool is_unlimited = (reads || writes) && !command_has_keys(row);
-        categories = of_group[row->group] | (is_unlimited ? ACL_DANGEROUS : 0);
+        categories = command_groups[row->group].category | (is_unlimited ? ACL_DANGEROUS : 0);
     }
     /* As in Redis, +@read permits neither scripts nor the commands of operators. */
     const bool is_plain =

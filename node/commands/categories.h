@@ -1,5 +1,5 @@
 /*
- * The ACL categories of a command, as in Redis 8. Constant; any thread.
+ * The groups of commands, and their ACL categories as in Redis 8. Constant; any thread.
  */
 #ifndef TORC_NODE_COMMANDS_CATEGORIES_H
 #define TORC_NODE_COMMANDS_CATEGORIES_H
@@ -37,6 +37,53 @@ enum category {
     ACL_BLOOM = 1 << 22,
     ACL_SEARCH = 1 << 23,
 };
+
+/* The groups of COMMAND DOCS. Most have an ACL category of the same name. */
+enum command_group {
+    GROUP_STRING,
+    GROUP_LIST,
+    GROUP_HASH,
+    GROUP_SET,
+    GROUP_SORTED_SET,
+    GROUP_STREAM,
+    GROUP_BITMAP,
+    GROUP_HYPERLOGLOG,
+    GROUP_GEO,
+    GROUP_JSON,
+    GROUP_BLOOM,
+    GROUP_SEARCH,
+    GROUP_GENERIC,
+    GROUP_CONNECTION,
+    GROUP_PUBSUB,
+    GROUP_TRANSACTIONS,
+    GROUP_SCRIPTING,
+    GROUP_SERVER,
+    GROUP_CLUSTER,
+};
+
+#define COMMAND_GROUP_COUNT (GROUP_CLUSTER + 1)
+
+enum group_trait {
+    HOLDS_DATA = 1 << 0,       /* its writes have RANK_DATA */
+    HOLDS_REFERENCES = 1 << 1, /* its writes have RANK_REFERENCE */
+    IGNORES_TIME = 1 << 2,     /* as TRAIT_TIMELESS, for all of its writes */
+    READS_ALL_KEYS = 1 << 3,   /* as TRAIT_ALL_KEYS, for all of its reads */
+};
+
+/* What holds for all commands of a group. */
+struct command_group_row {
+    const char *name;   /* in COMMAND DOCS */
+    unsigned category;  /* enum category; 0 = none */
+    unsigned events;    /* enum event_class of its keyspace events */
+    unsigned traits;    /* enum group_trait */
+    const char *module; /* the module that has these commands in Redis; NULL = none */
+};
+extern const struct command_group_row command_groups[COMMAND_GROUP_COUNT];
+
+static inline bool command_group_has(enum command_group group, enum group_trait trait)
+{
+    return (command_groups[group].traits & trait) != 0;
+}
 
 /* Without the "@". */
 const char *category_name(unsigned index);

@@ -7,6 +7,7 @@
 #define TORC_NODE_COMMANDS_COMMAND_H
 
 #include "base/bytes.h"
+#include "node/commands/categories.h"
 #include "ring/key_groups.h"
 
 #include <stdbool.h>
@@ -63,29 +64,6 @@ enum command_route {
     ROUTE_SPLIT,     /* MGET: each slot's primary gets the keys of that slot */
     ROUTE_ALL_SLOTS, /* DBSIZE: each node answers for its slots; any error fails the command */
     ROUTE_ALL_NODES, /* CLIENT LIST: each node answers for itself; fails only if all nodes fail */
-};
-
-/* COMMAND DOCS groups; also the ACL category of the same name. */
-enum command_group {
-    GROUP_STRING,
-    GROUP_LIST,
-    GROUP_HASH,
-    GROUP_SET,
-    GROUP_SORTED_SET,
-    GROUP_STREAM,
-    GROUP_BITMAP,
-    GROUP_HYPERLOGLOG,
-    GROUP_GEO,
-    GROUP_JSON,
-    GROUP_BLOOM,
-    GROUP_SEARCH,
-    GROUP_GENERIC,
-    GROUP_CONNECTION,
-    GROUP_PUBSUB,
-    GROUP_TRANSACTIONS,
-    GROUP_SCRIPTING,
-    GROUP_SERVER,
-    GROUP_CLUSTER,
 };
 
 /* Which earlier commands of a pipeline a command waits for, besides those in its own slot. Data is

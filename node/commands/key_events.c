@@ -42,20 +42,9 @@ void key_event_add(const struct key_events *events, unsigned database, enum even
 
 static enum event_class class_of(const struct command *command)
 {
-    switch (command->group) {
-    case GROUP_BITMAP:
-    case GROUP_HYPERLOGLOG:
-    case GROUP_STRING: return EVENT_STRING;
-    case GROUP_LIST: return EVENT_LIST;
-    case GROUP_HASH: return EVENT_HASH;
-    case GROUP_SET: return EVENT_SET;
-    case GROUP_GEO:
-    case GROUP_SORTED_SET: return EVENT_SORTED_SET;
-    case GROUP_STREAM: return EVENT_STREAM;
-    case GROUP_JSON:
-    case GROUP_BLOOM: return EVENT_MODULE;
-    default: return (command->categories & ACL_LIST) != 0 ? EVENT_LIST : EVENT_GENERIC; /* SORT */
-    }
+    const enum event_class class = command_groups[command->group].events;
+    const bool is_sort = class == EVENT_GENERIC && (command->categories & ACL_LIST) != 0;
+    return is_sort ? EVENT_LIST : class;
 }
 
 void key_event_of(const struct call *call, enum event_class class, const char *event,

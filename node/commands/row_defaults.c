@@ -29,20 +29,10 @@ void row_fill_defaults(struct command *row, const struct command *container)
 
 static enum command_rank rank_of_write(enum command_group group)
 {
-    switch (group) {
-    case GROUP_STRING:
-    case GROUP_BITMAP:
-    case GROUP_HYPERLOGLOG:
-    case GROUP_JSON:
-    case GROUP_BLOOM:
-    case GROUP_HASH: return RANK_DATA;
-    case GROUP_LIST:
-    case GROUP_SET:
-    case GROUP_SORTED_SET:
-    case GROUP_GEO:
-    case GROUP_STREAM: return RANK_REFERENCE;
-    default: return RANK_FENCE; /* RENAME, for example, may move data or a reference */
-    }
+    /* A command of no type, such as RENAME, may move data or a reference. */
+    return command_group_has(group, HOLDS_DATA)         ? RANK_DATA
+           : command_group_has(group, HOLDS_REFERENCES) ? RANK_REFERENCE
+                                                        : RANK_FENCE;
 }
 
 enum command_rank row_rank(const struct command *row)

@@ -5,24 +5,27 @@
 
 #define MODULE_VERSION 80000 /* 8.0.0: the modules of Redis 8 have their server's version */
 
-static const struct {
-    const char *name;
-    enum command_group group;
-} modules[] = {{"ReJSON", GROUP_JSON}, {"bf", GROUP_BLOOM}, {"search", GROUP_SEARCH}};
-#define MODULE_COUNT (sizeof(modules) / sizeof(*modules))
-
-static size_t count_shown(uint16_t level)
+/* Sets the names of the modules that a cluster at this level has, and returns their number. */
+static size_t find_shown(uint16_t level, const char *names[COMMAND_GROUP_COUNT])
 {
-    return level_has(level, FEATURE_MODULE_TYPES) ? MODULE_COUNT : 0;
+    size_t count = 0;
+    for (size_t i = 0; i < COMMAND_GROUP_COUNT && level_has(level, FEATURE_MODULE_TYPES); i++) {
+        if (command_groups[i].module != NULL) {
+            names[count++] = command_groups[i].module;
+        }
+    }
+    return count;
 }
 
 void modules_reply(struct reply_writer *reply, uint16_t level)
 {
-    reply_array(reply, count_shown(level));
-    for (size_t i = 0; i < count_shown(level); i++) {
+    const char *names[COMMAND_GROUP_COUNT];
+    const size_t count = find_shown(level, names);
+    reply_array(reply, count);
+    for (size_t i = 0; i < count; i++) {
         reply_map(reply, 4);
         reply_bulk_text(reply, "name");
-        reply_bulk_text(reply, modules[i].name);
+        reply_bulk_text(reply, names[i]);
         reply_bulk_text(reply, "ver");
         reply_integer(reply, MODULE_VERSION);
         reply_bulk_text(reply, "path");
@@ -34,19 +37,17 @@ void modules_reply(struct reply_writer *reply, uint16_t level)
 
 void modules_write_info(struct buf *out, uint16_t level)
 {
-    for (size_t i = 0; i < count_shown(level); i++) {
+    const char *names[COMMAND_GROUP_COUNT];
+    const size_t count = find_shown(level, names);
+    for (size_t i = 0; i < count; i++) {
         buf_append_format(out,
                           "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
-                          modules[i].name, MODULE_VERSION);
+                          names[i], MODULE_VERSION);
     }
 }
 
 bool module_has_command(struct bytes name, const struct command *command)
 {
-    for (size_t i = 0; i < MODULE_COUNT; i++) {
-        if (bytes_equal(name, bytes_of(modules[i].name))) {
-            return command->group == modules[i].group;
-        }
-    }
-    return false;
+    const char *module = command_groups[command->group].module;
+    return module != NULL && bytes_equal(name, bytes_of(module));
 }

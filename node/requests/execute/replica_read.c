@@ -77,18 +77,8 @@ static bool ignores_time(const struct execution *execution)
         (command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS)) != 0) {
         return false;
     }
-    switch (command->group) {
-    case GROUP_LIST:
-    case GROUP_SET:
-    case GROUP_SORTED_SET:
-    case GROUP_BITMAP:
-    case GROUP_HYPERLOGLOG:
-    case GROUP_JSON:
-    case GROUP_BLOOM:
-    case GROUP_GEO: return true;
-    default: break;
-    }
-    return command_has(command, TRAIT_TIMELESS) ||
+    return command_group_has(command->group, IGNORES_TIME) ||
+           command_has(command, TRAIT_TIMELESS) ||
            (execution->argc == 3 && command->handler == set_command);
 }
 

@@ -62,7 +62,8 @@ static bool declares_moving_key(const struct key_groups *groups, const struct pr
 static bool is_on_all_keys(const struct command *command)
 {
     return command_is_node_wide(command) || command_has(command, TRAIT_ALL_KEYS) ||
-           (command->group == GROUP_SEARCH && (command->flags & COMMAND_READONLY) != 0);
+           (command_group_has(command->group, READS_ALL_KEYS) &&
+            (command->flags & COMMAND_READONLY) != 0);
 }
 
 /* A retried write does not wait, or its slot might forget the outcome of the first attempt. A
