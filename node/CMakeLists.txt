@@ -42,17 +42,19 @@ add_room(requests torc_memcached torc_memory torc_hotkeys PkgConfig::HIREDIS Pkg
 add_room(access torc_requests PkgConfig::OPENSSL PkgConfig::XXHASH)
 add_room(tracking torc_access)
 add_room(pubsub torc_access PkgConfig::XXHASH)
-add_room(transactions torc_access)
 add_room(scripts torc_access Lua PkgConfig::XXHASH m)
+add_room(transactions torc_scripts)
 add_room(observe torc_requests)
 add_room(groups torc_requests)
 add_room(search torc_access torc_index)
+add_room(memcached_port torc_requests)
 add_room(export torc_scripts torc_search)
 add_room(persistence torc_requests PkgConfig::XXHASH)
 add_room(control torc_tracking torc_persistence torc_watcher PkgConfig::JANSSON)
 add_room(rescue torc_control torc_export)
 add_room(sentinel torc_control PkgConfig::XXHASH)
-add_room(admin torc_sentinel torc_pubsub torc_scripts torc_search PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+add_room(admin torc_memcached_port torc_sentinel torc_pubsub torc_scripts torc_search
+         PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # GET and SET pass through these files.
 set(hot_sources

@@ -13,8 +13,9 @@ from pathlib import Path
 NODE = ("node/os node/resp node/store node/index node/config node/security node/watcher "
         "node/commands node/memcached node/core node/bus node/replicas "
         "node/compression node/memory node/hotkeys node/requests node/access "
-        "node/tracking+node/pubsub+node/transactions+node/scripts"
-        "+node/observe+node/groups+node/search node/export node/persistence node/control node/rescue "
+        "node/tracking+node/pubsub+node/scripts+node/memcached_port"
+        "+node/observe+node/groups+node/search node/transactions "
+        "node/export node/persistence node/control node/rescue "
         "node/sentinel node/admin node/command_table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those

@@ -85,7 +85,7 @@ def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
 
 def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
-    paths = sorted((ROOT / "node" / "command_table").glob("*.c"))
+    paths = sorted([*ROOT.glob("node/command_table/*.c"), *ROOT.glob("node/**/command_rows.c")])
     source = "".join(path.read_text(encoding="utf-8") for path in paths)
     internal = ["COMMAND_INTERNAL", *re.findall(r"^#define (\w+) .*COMMAND_INTERNAL", source, re.MULTILINE)]
     commands = {}

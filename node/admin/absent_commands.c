@@ -9,18 +9,6 @@
 #include "node/sentinel/replica_port.h"
 #include "node/sentinel/sentinel_commands.h"
 
-#include <assert.h>
-
-/* The reason is the summary in the command's row, so that COMMAND DOCS gives the same. */
-void refused_command(struct call *call)
-{
-    static const char prefix[] = "Refused: ";
-    const struct command *command = call->command;
-    assert(strncmp(command->summary, prefix, strlen(prefix)) == 0);
-    reply_error(call->reply, "ERR '%s' is not supported: %s", command->name,
-                command->summary + strlen(prefix));
-}
-
 void role_command(struct call *call)
 {
     call->session->is_sentinel ? sentinel_reply_role(call) : replica_port_reply_role(call);
@@ -38,13 +26,4 @@ void replicaof_command(struct call *call)
 void module_list_command(struct call *call)
 {
     modules_reply(call->reply, node_feature_level(worker_node(call->worker)));
-}
-
-void script_debug_command(struct call *call)
-{
-    if (call_argument_is(call, 2, "no")) {
-        reply_ok(call->reply);
-    } else {
-        refused_command(call);
-    }
 }

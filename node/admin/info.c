@@ -6,7 +6,6 @@
 #include "node/access/login.h"
 #include "node/access/permit.h"
 #include "node/admin/info_commands.h"
-#include "node/admin/memory_report.h"
 #include "node/commands/call.h"
 #include "node/commands/describe/modules.h"
 #include "node/commands/handlers.h"
@@ -17,14 +16,16 @@
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
-#include "node/core/script_cache.h"
 #include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
+#include "node/memcached_port/memcached_stats.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/memory_report.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
 #include "node/scripts/library_set.h"
+#include "node/scripts/script_cache.h"
 #include "node/search/search.h"
 #include "node/security/credentials.h"
 #include "node/sentinel/replica_port.h"
@@ -495,7 +496,7 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       (unsigned long long)node->incarnation, node->announce);
     twins_write_info(&node->control->twins, out);
     write_torc_view(out, node);
-    info_write_memcached(out, node);
+    memcached_write_info(out, node);
     buf_append_format(out,
                       "port:%u\r\n"
                       "direct_port:%u\r\n"

@@ -25,12 +25,8 @@ void info_write_advice(struct buf *out, struct node *node);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
 void info_write_load(struct buf *out, struct node *node, const struct call *call);
 void info_write_persistence(struct buf *out, struct node *node, const struct call *call);
-/* Some lines of the section Torc. */
-void info_write_memcached(struct buf *out, struct node *node);
 
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call);
-/* How many keys of the database this node leads. */
-uint64_t info_count_led_keys(struct node *node, unsigned database);
 /* Adds up the keyspace lines of several nodes. */
 void info_write_keyspace_sums(struct buf *out, struct bytes all);
 

@@ -37,14 +37,6 @@ static struct figures *count_led(struct node *node)
     return figures;
 }
 
-uint64_t info_count_led_keys(struct node *node, unsigned database)
-{
-    struct figures *figures = count_led(node);
-    const uint64_t count = figures == NULL ? 0 : figures->keys[database];
-    free(figures);
-    return count;
-}
-
 static void write_lines(struct buf *out, const struct figures *figures)
 {
     for (unsigned i = 0; i < DATABASES_MAX; i++) {

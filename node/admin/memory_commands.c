@@ -1,8 +1,8 @@
 /* MEMORY STATS, DOCTOR and MALLOC-STATS. What a key takes is in commands/key/inspect.c. */
-#include "node/admin/memory_report.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
+#include "node/memory/memory_report.h"
 #include "node/os/allocator.h"
 
 #define MIB (1024.0 * 1024)

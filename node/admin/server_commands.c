@@ -1,5 +1,4 @@
 #include "node/commands/call.h"
-#include "node/commands/describe/help.h"
 #include "node/commands/handlers.h"
 #include "node/config/version.h"
 #include "node/core/node.h"
@@ -79,11 +78,6 @@ void lolwut_command(struct call *call)
 }
 
 /* HELP of every container whose help is made from the command table. */
-void server_help_command(struct call *call)
-{
-    command_reply_help(call, worker_node(call->worker)->commands);
-}
-
 /* True if a stop would lose keys that should be on disk, as far as that is known now. */
 static bool would_lose_keys(struct node *node)
 {

@@ -1,5 +1,5 @@
 /* Rows of the command table: users and rate limits. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 #define O_N_USERS "O(N) where N is the number of users."

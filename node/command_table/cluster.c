@@ -1,6 +1,7 @@
 /* Rows of the command table: the cluster, and Torc's own commands. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 static const struct command torc_check_subcommands[] = {
     {"torc.check|start", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_check_start_command,
@@ -143,30 +144,6 @@ const struct command cluster_rows[] = {
     BATCH_ROW("torc.batch.read", READ | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS),
     BATCH_ROW("torc.batch.write", WRITE | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS),
 #undef BATCH_ROW
-    {"torc.eval", -5, GROW | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
-     GROUP_SCRIPTING, torc_eval_command, "Executes a Lua script in a slot.", "7.0.0", O_SCRIPT,
-     NULL},
-    {"torc.eval.local", -5, COMMAND_LONG | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
-     torc_eval_local_command, "Executes a Lua script without keys.", "7.0.0", O_SCRIPT, NULL},
-    {"torc.eval.read", -5, READ | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
-     GROUP_SCRIPTING, torc_eval_command, "Executes a Lua script that only reads in a slot.",
-     "7.0.0", O_SCRIPT, NULL},
-    {"torc.fcall", -5, GROW | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
-     GROUP_SCRIPTING, torc_fcall_command, "Calls a function in a slot.", "7.0.0", O_SCRIPT,
-     .state = STATE_FUNCTIONS},
-    {"torc.fcall.local", -5, COMMAND_LONG | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
-     torc_fcall_local_command, "Calls a function without keys.", "7.0.0", O_SCRIPT, NULL},
-    {"torc.fcall.read", -5, READ | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
-     GROUP_SCRIPTING, torc_fcall_command, "Calls a function that only reads in a slot.", "7.0.0",
-     O_SCRIPT, .state = STATE_FUNCTIONS},
-    {"torc.running", 1, COMMAND_INTERNAL, ROUTE_ALL_NODES, NO_KEY, GROUP_SCRIPTING,
-     torc_running_command, "Tells which function takes long.", "7.0.0", "O(1)",
-     .merge = &merge_first},
-    {"torc.script.add", 3, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
-     torc_script_add_command, "Tells another node of a Lua script.", "7.0.0", "O(1)", NULL},
-    {"torc.script.find", -2, COMMAND_INTERNAL, ROUTE_ALL_NODES, NO_KEY, GROUP_SCRIPTING,
-     torc_script_find_command, "Returns the Lua script with a SHA-1.", "7.0.0", "O(1)",
-     .merge = &merge_first},
     {"torc.await", -3, READ | BLOCKING | COMMAND_INTERNAL, ROUTE_SLOT, 2, -1, 1, GROUP_TRANSACTIONS,
      torc_await_command, "Waits until one of some keys has a value.", "7.0.0", O_N_ARGUMENTS, NULL},
     {"torc.streamids", -2, READ | COMMAND_INTERNAL, ROUTE_SLOT, ALL_KEYS, GROUP_TRANSACTIONS,

@@ -1,6 +1,7 @@
 /* Rows of the command table: connections. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 /* The filters of CLIENT KILL and CLIENT LIST that Redis 7.4 does not have. The macro's argument
  * separates them. */

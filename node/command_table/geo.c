@@ -1,5 +1,5 @@
 /* Rows of the command table: geospatial indexes. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 #define O_AREA                                                                                     \

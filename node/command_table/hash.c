@@ -1,5 +1,5 @@
 /* Rows of the command table: hashes. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 const struct command hash_rows[] = {

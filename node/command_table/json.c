@@ -1,5 +1,5 @@
 /* Rows of the command table: JSON documents. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 #define O_PATH "O(P) where P is the number of values that the path visits."

@@ -1,6 +1,7 @@
 /* Rows of the command table: keys. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 static const struct command object_subcommands[] = {
     {"object|encoding", 3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC,

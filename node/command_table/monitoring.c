@@ -1,6 +1,7 @@
 /* Rows of the command table: hot keys, and the figures of the dashboard. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 static const struct command hotkeys_subcommands[] = {
     {"hotkeys|get", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,

@@ -1,6 +1,7 @@
 /* Rows of the command table: the command logs, latency and MONITOR. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 #define O_N_ENTRIES "O(N) where N is the number of entries."
 #define LOG_TYPE "(SLOW | LARGE-REQUEST | LARGE-REPLY)"

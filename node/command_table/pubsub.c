@@ -1,6 +1,7 @@
 /* Rows of the command table: messages. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 #define O_ALL_CHANNELS "O(N) where N is the number of channels that have subscribers."
 

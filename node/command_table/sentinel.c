@@ -1,5 +1,5 @@
 /* Rows of the command table: what clients ask at the Sentinel port. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 static const struct command sentinel_subcommands[] = {

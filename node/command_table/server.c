@@ -1,6 +1,7 @@
 /* Rows of the command table: the server. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 static const struct command command_subcommands[] = {
     {"command|count", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, command_count_command,

@@ -1,5 +1,5 @@
 /* Rows of the command table: streams. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 #define O_IDS_IN_GROUPS "O(M*log(N)) for M ids and N entries; with DELREF or ACKED, for each group."

@@ -1,6 +1,7 @@
 /* Rows of the command table: strings. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
+#include "node/requests/fanout/reply_merge.h"
 
 const struct command string_rows[] = {
     {"append", 3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, append_command,

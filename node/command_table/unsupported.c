@@ -1,6 +1,6 @@
 /* Rows of the command table: Redis's commands for modules and replication, features that Torc does
  * not have in that form. */
-#include "node/command_table/row_shorthands.h"
+#include "node/commands/describe/row_shorthands.h"
 #include "node/commands/handlers.h"
 
 /* The client port accepts REPLICAOF NO ONE, but at the replica port OK would promise writes. */
@@ -25,7 +25,7 @@ static const struct command module_subcommands[] = {
     {0},
 };
 
-const struct command absent_rows[] = {
+const struct command unsupported_rows[] = {
     {"failover", -1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
      "Refused: send CLUSTER FAILOVER to the node that is to lead.", "6.2.0", "O(1)",
      .syntax = "[TO host port:int [FORCE]] [ABORT] [TIMEOUT milliseconds:int]",

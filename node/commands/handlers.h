@@ -2,7 +2,7 @@
  * Every command handler by name: `<command>_command`, and `<container>_<subcommand>_command` for
  * subcommands. There are two lists: handlers that work only on keys, and handlers that know about
  * connections, the node or the cluster. Unit tests of the first kind replace the second list with
- * stubs.
+ * stubs. A feature with a folder of its own lists its handlers there, in handlers.h.
  */
 #ifndef TORC_NODE_COMMANDS_HANDLERS_H
 #define TORC_NODE_COMMANDS_HANDLERS_H
@@ -13,17 +13,6 @@
  * node-wide commands. */
 #define COMMAND_HANDLERS_OF_KEYS(X)                                                                \
     X(append)                                                                                      \
-    X(bf_add)                                                                                      \
-    X(bf_card)                                                                                     \
-    X(bf_debug)                                                                                    \
-    X(bf_exists)                                                                                   \
-    X(bf_info)                                                                                     \
-    X(bf_insert)                                                                                   \
-    X(bf_loadchunk)                                                                                \
-    X(bf_madd)                                                                                     \
-    X(bf_mexists)                                                                                  \
-    X(bf_reserve)                                                                                  \
-    X(bf_scandump)                                                                                 \
     X(bitcount)                                                                                    \
     X(bitfield)                                                                                    \
     X(bitop)                                                                                       \
@@ -97,15 +86,7 @@
     X(incrby)                                                                                      \
     X(incrbyfloat)                                                                                 \
     X(increx)                                                                                      \
-    X(item_del)                                                                                    \
-    X(item_get)                                                                                    \
-    X(item_getex)                                                                                  \
-    X(item_incr)                                                                                   \
-    X(item_mget)                                                                                   \
-    X(item_mgets)                                                                                  \
-    X(item_set)                                                                                    \
     X(torc_dump)                                                                                   \
-    X(torc_item)                                                                                   \
     X(json_arrappend)                                                                              \
     X(json_arrindex)                                                                               \
     X(json_arrinsert)                                                                              \
@@ -204,7 +185,6 @@
     X(strlen)                                                                                      \
     X(sunion)                                                                                      \
     X(sunionstore)                                                                                 \
-    X(torc_bfinsert)                                                                               \
     X(torc_deliver)                                                                                \
     X(torc_flushslot)                                                                              \
     X(torc_jsoncheck)                                                                              \
@@ -365,47 +345,6 @@
     X(debug_workers)                                                                               \
     X(discard)                                                                                     \
     X(echo)                                                                                        \
-    X(eval)                                                                                        \
-    X(eval_ro)                                                                                     \
-    X(evalsha)                                                                                     \
-    X(evalsha_ro)                                                                                  \
-    X(fcall)                                                                                       \
-    X(fcall_ro)                                                                                    \
-    X(ft_aggregate)                                                                                \
-    X(ft_aliasadd)                                                                                 \
-    X(ft_aliasdel)                                                                                 \
-    X(ft_aliasupdate)                                                                              \
-    X(ft_alter)                                                                                    \
-    X(ft_create)                                                                                   \
-    X(ft_drop)                                                                                     \
-    X(ft_dropindex)                                                                                \
-    X(ft_info)                                                                                     \
-    X(ft_list)                                                                                     \
-    X(ft_search)                                                                                   \
-    X(ft_tagvals)                                                                                  \
-    X(torc_ft_compare)                                                                             \
-    X(torc_ft_delete)                                                                              \
-    X(torc_ft_part)                                                                                \
-    X(function_delete)                                                                             \
-    X(function_dump)                                                                               \
-    X(function_flush)                                                                              \
-    X(function_kill)                                                                               \
-    X(function_list)                                                                               \
-    X(function_load)                                                                               \
-    X(function_restore)                                                                            \
-    X(function_stats)                                                                              \
-    X(script_exists)                                                                               \
-    X(script_flush)                                                                                \
-    X(script_kill)                                                                                 \
-    X(script_load)                                                                                 \
-    X(script_show)                                                                                 \
-    X(torc_eval)                                                                                   \
-    X(torc_eval_local)                                                                             \
-    X(torc_fcall)                                                                                  \
-    X(torc_fcall_local)                                                                            \
-    X(torc_running)                                                                                \
-    X(torc_script_add)                                                                             \
-    X(torc_script_find)                                                                            \
     X(exec)                                                                                        \
     X(torc_batch)                                                                                  \
     X(torc_look)                                                                                   \
@@ -488,7 +427,6 @@
     X(sentinel_replicas)                                                                           \
     X(sentinel_sentinels)                                                                          \
     X(role)                                                                                        \
-    X(script_debug)                                                                                \
     X(server_help)                                                                                 \
     X(slowlog_get)                                                                                 \
     X(commandlog_get)                                                                              \
@@ -499,10 +437,6 @@
     X(waitaof)                                                                                     \
     X(shutdown)                                                                                    \
     X(subscribe)                                                                                   \
-    X(item_cluster)                                                                                \
-    X(item_flush)                                                                                  \
-    X(item_noop)                                                                                   \
-    X(item_stats)                                                                                  \
     X(swapdb)                                                                                      \
     X(time)                                                                                        \
     X(torc_changes)                                                                                \

@@ -1,9 +1,9 @@
-#include "node/requests/commands/delayed_flush.h"
+#include "node/memcached_port/delayed_flush.h"
 
 #include "base/codec.h"
-#include "node/commands/handlers.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
+#include "node/memcached_port/handlers.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/advance.h"

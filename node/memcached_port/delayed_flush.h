@@ -7,8 +7,8 @@
  * slots alone, because clients have written new keys there. It also records the emptied slots in
  * the setting each second, so that the next node goes on from there if this one fails.
  */
-#ifndef TORC_NODE_REQUESTS_COMMANDS_DELAYED_FLUSH_H
-#define TORC_NODE_REQUESTS_COMMANDS_DELAYED_FLUSH_H
+#ifndef TORC_NODE_MEMCACHED_PORT_DELAYED_FLUSH_H
+#define TORC_NODE_MEMCACHED_PORT_DELAYED_FLUSH_H
 
 #include <stdint.h>
 

@@ -1,14 +1,14 @@
-/* The figures of the memcached port: for memcached's `stats`, and for INFO. Monitoring adds up the
- * figures of a pool's servers, so each node shows only its own. */
-#include "node/admin/info_commands.h"
-#include "node/admin/memory_report.h"
+#include "node/memcached_port/memcached_stats.h"
+
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/config/version.h"
 #include "node/core/totals.h"
 #include "node/core/worker.h"
 #include "node/memcached/memcached_codec.h"
-#include "node/requests/commands/delayed_flush.h"
+#include "node/memcached_port/delayed_flush.h"
+#include "node/memcached_port/handlers.h"
+#include "node/memory/memory_report.h"
+#include "node/store/keys/databases.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -47,6 +47,25 @@ static uint64_t counter_of(struct node *node, size_t counter)
                            offsetof(struct worker_stats, memcached) + counter * sizeof(uint64_t));
 }
 
+/* In the slots that this node leads. A slot that a long command holds is left out. */
+static uint64_t count_items(struct node *node)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < SLOT_COUNT; i++) {
+        struct slot *slot = &node->slots[i];
+        if (!slot_try_lock(slot)) {
+            continue;
+        }
+        struct keyspace *keys = slot->copy.role == COPY_PRIMARY ? slot_keys(slot) : NULL;
+        for (; keys != NULL; keys = keyspace_next(keys)) {
+            count +=
+                keyspace_number(keys) == node->config.memcached_database ? keyspace_count(keys) : 0;
+        }
+        slot_unlock(slot);
+    }
+    return count;
+}
+
 static void add_general(struct pairs *pairs, struct node *node, const struct call *call)
 {
     struct rusage usage = {0};
@@ -77,7 +96,7 @@ static void add_general(struct pairs *pairs, struct node *node, const struct cal
     }
     add(pairs, "limit_maxbytes", memory.limit != 0 ? memory.limit : memory.machine);
     add(pairs, "bytes", memory.used);
-    add(pairs, "curr_items", info_count_led_keys(node, node->config.memcached_database));
+    add(pairs, "curr_items", count_items(node));
     add(pairs, "evictions", NODE_STAT_SHOWN(node, evicted));
     add(pairs, "reclaimed", NODE_STAT_SHOWN(node, expired));
 }
@@ -167,7 +186,7 @@ void item_noop_command(struct call *call)
     reply_ok(call->reply);
 }
 
-void info_write_memcached(struct buf *out, struct node *node)
+void memcached_write_info(struct buf *out, struct node *node)
 {
     const struct config *config = &node->config;
     buf_append_format(out,

@@ -1,4 +1,4 @@
-#include "node/admin/memory_report.h"
+#include "node/memory/memory_report.h"
 
 #include "node/core/node.h"
 #include "node/core/peers.h"

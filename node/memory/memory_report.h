@@ -2,8 +2,8 @@
  * What the node's memory is used for: the figures behind INFO memory, MEMORY STATS and MEMORY
  * DOCTOR. Any thread.
  */
-#ifndef TORC_NODE_ADMIN_MEMORY_REPORT_H
-#define TORC_NODE_ADMIN_MEMORY_REPORT_H
+#ifndef TORC_NODE_MEMORY_MEMORY_REPORT_H
+#define TORC_NODE_MEMORY_MEMORY_REPORT_H
 
 #include <stdint.h>
 

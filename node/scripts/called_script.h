@@ -6,10 +6,10 @@
 #ifndef TORC_NODE_SCRIPTS_CALLED_SCRIPT_H
 #define TORC_NODE_SCRIPTS_CALLED_SCRIPT_H
 
-#include "node/access/script_access.h"
 #include "node/commands/call.h"
 #include "node/core/script_run.h"
 #include "node/scripts/engine.h"
+#include "node/scripts/script_access.h"
 
 #define SCRIPT_SLICE_US 1000 /* a worker's time for a script; then a helper takes over */
 

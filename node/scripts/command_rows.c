@@ -1,6 +1,15 @@
 /* Rows of the command table: scripts. */
-#include "node/command_table/row_shorthands.h"
-#include "node/commands/handlers.h"
+#include "node/commands/describe/row_shorthands.h"
+#include "node/requests/fanout/reply_merge.h"
+#include "node/scripts/handlers.h"
+
+/* A script may have no keys. */
+#define SCRIPT (COMMAND_SCRIPT | COMMAND_BATCH | COMMAND_KEY_COUNT)
+#define COUNTED_BEHIND_TEXT 4, -1, 1
+#define COUNTED_BEHIND_SCRIPT 3, -1, 1
+
+#define O_SCRIPT "Depends on the script."
+#define O_LIBRARIES "O(N) where N is the size of all libraries."
 
 static const struct command function_subcommands[] = {
     {"function|delete", 3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_delete_command,
@@ -89,5 +98,30 @@ const struct command script_rows[] = {
     {"script", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, NULL, "Commands about Lua scripts.",
      "2.6.0", O_SUBCOMMAND, script_subcommands},
 
+    /* Between nodes. */
+    {"torc.eval", -5, GROW | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
+     GROUP_SCRIPTING, torc_eval_command, "Executes a Lua script in a slot.", "7.0.0", O_SCRIPT,
+     NULL},
+    {"torc.eval.local", -5, COMMAND_LONG | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
+     torc_eval_local_command, "Executes a Lua script without keys.", "7.0.0", O_SCRIPT, NULL},
+    {"torc.eval.read", -5, READ | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
+     GROUP_SCRIPTING, torc_eval_command, "Executes a Lua script that only reads in a slot.",
+     "7.0.0", O_SCRIPT, NULL},
+    {"torc.fcall", -5, GROW | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
+     GROUP_SCRIPTING, torc_fcall_command, "Calls a function in a slot.", "7.0.0", O_SCRIPT,
+     .state = STATE_FUNCTIONS},
+    {"torc.fcall.local", -5, COMMAND_LONG | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
+     torc_fcall_local_command, "Calls a function without keys.", "7.0.0", O_SCRIPT, NULL},
+    {"torc.fcall.read", -5, READ | SCRIPT | COMMAND_INTERNAL, ROUTE_SLOT, COUNTED_BEHIND_TEXT,
+     GROUP_SCRIPTING, torc_fcall_command, "Calls a function that only reads in a slot.", "7.0.0",
+     O_SCRIPT, .state = STATE_FUNCTIONS},
+    {"torc.running", 1, COMMAND_INTERNAL, ROUTE_ALL_NODES, NO_KEY, GROUP_SCRIPTING,
+     torc_running_command, "Tells which function takes long.", "7.0.0", "O(1)",
+     .merge = &merge_first},
+    {"torc.script.add", 3, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
+     torc_script_add_command, "Tells another node of a Lua script.", "7.0.0", "O(1)", NULL},
+    {"torc.script.find", -2, COMMAND_INTERNAL, ROUTE_ALL_NODES, NO_KEY, GROUP_SCRIPTING,
+     torc_script_find_command, "Returns the Lua script with a SHA-1.", "7.0.0", "O(1)",
+     .merge = &merge_first},
     {0},
 };

@@ -1,9 +1,9 @@
 #include "node/scripts/confined_call.h"
 
-#include "node/commands/handlers.h"
-#include "node/core/script_cache.h"
 #include "node/core/worker.h"
 #include "node/scripts/confinement.h"
+#include "node/scripts/handlers.h"
+#include "node/scripts/script_cache.h"
 #include "node/scripts/script_worker.h"
 
 /* False if this node does not know the script. */

@@ -3,11 +3,11 @@
 #include "base/limits.h"
 #include "node/commands/command.h"
 #include "node/commands/held_messages.h"
-#include "node/core/cross_script.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
 #include "node/resp/request_text.h"
+#include "node/scripts/cross_script.h"
 #include "node/scripts/script_worker.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /*
- * Executes a script whose keys are in several slots: see core/cross_script.h. The script runs on a
- * fiber, with an engine of its own. So it can be suspended anywhere, even within `pcall` or a
+ * Executes a script whose keys are in several slots: see scripts/cross_script.h. The script runs on
+ * a fiber, with an engine of its own. So it can be suspended anywhere, even within `pcall` or a
  * metamethod, and any thread can resume it.
  *
  * A worker runs the script for about a millisecond at a time. If the script has not stopped for a

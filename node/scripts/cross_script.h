@@ -6,11 +6,11 @@
  * The transaction sets worker->cross_script, and calls the handler of the script's command. The
  * handler returns when the script has ended or is suspended.
  */
-#ifndef TORC_NODE_CORE_CROSS_SCRIPT_H
-#define TORC_NODE_CORE_CROSS_SCRIPT_H
+#ifndef TORC_NODE_SCRIPTS_CROSS_SCRIPT_H
+#define TORC_NODE_SCRIPTS_CROSS_SCRIPT_H
 
 #include "node/core/call_tally.h"
-#include "node/core/script_calls.h"
+#include "node/scripts/script_calls.h"
 
 enum cross_state {
     CROSS_ENDED,        /* it has replied, or was misled; a round may remain */

@@ -5,17 +5,15 @@
  *      torc.eval text <declared keys> <all keys> key ... argument ... caller
  *      torc.fcall function ... for a function of a library
  *
- * The caller is the user whose ACL rules apply (access/script_access.h). In a transaction, EVAL
+ * The caller is the user whose ACL rules apply (scripts/script_access.h). In a transaction, EVAL
  * itself carries the caller as an additional last argument.
  *
  * A script that declares no keys starts at the client's node. If it then uses a key, it has changed
  * nothing yet, and is restarted in the slot of that key.
  */
 #include "base/limits.h"
-#include "node/access/script_access.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/commands/handlers.h"
 #include "node/core/sessions/session.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
@@ -28,8 +26,10 @@
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/cross_execution.h"
+#include "node/scripts/handlers.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/run_script.h"
+#include "node/scripts/script_access.h"
 #include "node/scripts/script_worker.h"
 
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* FUNCTION and its subcommands. */
 #include "node/commands/call.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/asker.h"
@@ -9,6 +8,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/resp/glob.h"
 #include "node/scripts/function_change.h"
+#include "node/scripts/handlers.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
 #include "rdb/rdb_crc.h"

@@ -5,8 +5,8 @@
  * counter, or is a part of the script's arguments; or if the script does not depend on it. Pure;
  * one thread.
  */
-#ifndef TORC_NODE_CORE_GUESSES_H
-#define TORC_NODE_CORE_GUESSES_H
+#ifndef TORC_NODE_SCRIPTS_GUESSES_H
+#define TORC_NODE_SCRIPTS_GUESSES_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_SCRIPTS_KNOWN_SCRIPTS_H
 #define TORC_NODE_SCRIPTS_KNOWN_SCRIPTS_H
 
-#include "node/core/script_cache.h"
+#include "node/scripts/script_cache.h"
 
 struct call;
 struct worker;

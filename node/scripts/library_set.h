@@ -8,8 +8,8 @@
 #ifndef TORC_NODE_SCRIPTS_LIBRARY_SET_H
 #define TORC_NODE_SCRIPTS_LIBRARY_SET_H
 
-#include "node/core/script_cache.h"
 #include "node/scripts/library.h"
+#include "node/scripts/script_cache.h"
 #include "ring/settings.h"
 
 struct known_library {

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "node/access/script_access.h"
 #include "node/commands/command.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -11,6 +10,7 @@
 #include "node/requests/execute/outcome.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/called_script.h"
+#include "node/scripts/script_access.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/keys/databases.h"
 #include "ring/slot.h"

@@ -1,4 +1,4 @@
-#include "node/access/script_access.h"
+#include "node/scripts/script_access.h"
 
 #include "node/access/access.h"
 #include "node/access/denials.h"

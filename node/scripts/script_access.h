@@ -3,8 +3,8 @@
  * its request carries the caller's name, and that node looks the user up. A node that serves a slot
  * has the current users. Any thread; may be used under a slot's lock.
  */
-#ifndef TORC_NODE_ACCESS_SCRIPT_ACCESS_H
-#define TORC_NODE_ACCESS_SCRIPT_ACCESS_H
+#ifndef TORC_NODE_SCRIPTS_SCRIPT_ACCESS_H
+#define TORC_NODE_SCRIPTS_SCRIPT_ACCESS_H
 
 #include "base/limits.h"
 #include "node/access/policy.h"

@@ -1,4 +1,4 @@
-#include "node/core/script_cache.h"
+#include "node/scripts/script_cache.h"
 
 #include "base/limits.h"
 #include "node/store/store.h"

@@ -7,8 +7,8 @@
  * changed. A stand-in has a reference count of its own, so using it writes nothing that is shared.
  * The LRU list only learns of a worker's first use of a script after each change.
  */
-#ifndef TORC_NODE_CORE_SCRIPT_CACHE_H
-#define TORC_NODE_CORE_SCRIPT_CACHE_H
+#ifndef TORC_NODE_SCRIPTS_SCRIPT_CACHE_H
+#define TORC_NODE_SCRIPTS_SCRIPT_CACHE_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"

@@ -1,9 +1,9 @@
-#include "node/core/script_calls.h"
+#include "node/scripts/script_calls.h"
 
-#include "node/core/guesses.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
+#include "node/scripts/guesses.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -13,8 +13,8 @@
  *
  * Pure; one thread at a time.
  */
-#ifndef TORC_NODE_CORE_SCRIPT_CALLS_H
-#define TORC_NODE_CORE_SCRIPT_CALLS_H
+#ifndef TORC_NODE_SCRIPTS_SCRIPT_CALLS_H
+#define TORC_NODE_SCRIPTS_SCRIPT_CALLS_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

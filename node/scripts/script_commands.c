@@ -1,8 +1,8 @@
 /* SCRIPT and its subcommands, and what nodes tell each other of scripts. */
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/fanout/gather.h"
+#include "node/scripts/handlers.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
 
@@ -162,4 +162,13 @@ void scripts_kill(struct call *call, bool functions)
 void script_kill_command(struct call *call)
 {
     scripts_kill(call, false);
+}
+
+void script_debug_command(struct call *call)
+{
+    if (call_argument_is(call, 2, "no")) {
+        reply_ok(call->reply);
+    } else {
+        refused_command(call);
+    }
 }

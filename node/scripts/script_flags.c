@@ -1,8 +1,8 @@
 #include "node/scripts/script_flags.h"
 
-#include "node/commands/handlers.h"
-#include "node/core/script_cache.h"
 #include "node/core/worker.h"
+#include "node/scripts/handlers.h"
+#include "node/scripts/script_cache.h"
 #include "node/scripts/script_worker.h"
 
 static unsigned flags_of_named(struct worker *worker, struct bytes sha)

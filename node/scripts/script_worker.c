@@ -1,14 +1,14 @@
 #include "node/scripts/script_worker.h"
 
 #include "base/limits.h"
-#include "node/core/cross_script.h"
 #include "node/core/helpers.h"
-#include "node/core/script_cache.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
 #include "node/os/thread.h"
+#include "node/scripts/cross_script.h"
+#include "node/scripts/script_cache.h"
 
 #include <assert.h>
 #include <stdlib.h>

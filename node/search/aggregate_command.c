@@ -1,9 +1,9 @@
 #include "node/search/aggregate_command.h"
 
 #include "base/error.h"
-#include "node/commands/handlers.h"
 #include "node/index/aggregate/aggregation.h"
 #include "node/index/aggregate/hit_row.h"
+#include "node/search/handlers.h"
 #include "node/search/query_part.h"
 #include "node/search/query_work.h"
 

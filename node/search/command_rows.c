@@ -1,6 +1,7 @@
 /* Rows of the command table: search. */
-#include "node/command_table/row_shorthands.h"
-#include "node/commands/handlers.h"
+#include "node/commands/describe/row_shorthands.h"
+#include "node/requests/fanout/reply_merge.h"
+#include "node/search/handlers.h"
 
 #define O_INDEXES "O(N) where N is the number of indexes."
 #define O_BUILD "O(1); building the index takes O(N) where N is the number of keys."

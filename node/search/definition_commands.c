@@ -1,12 +1,12 @@
 /* FT.CREATE, FT.ALTER, FT.DROPINDEX, FT.DROP, FT._LIST and the commands on aliases. */
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/search/catalog.h"
 #include "node/search/definition_change.h"
 #include "node/search/definitions.h"
 #include "node/search/delete_documents.h"
+#include "node/search/handlers.h"
 
 static void change_definitions(struct call *call, enum definition_change kind)
 {

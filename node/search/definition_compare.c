@@ -4,10 +4,10 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/index/schema/schema_reply.h"
 #include "node/search/catalog.h"
+#include "node/search/handlers.h"
 #include "node/search/index_access.h"
 
 /* The same bytes for all spellings of a definition. */

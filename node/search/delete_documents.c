@@ -2,7 +2,6 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/commands/shared_change.h"
@@ -15,6 +14,7 @@
 #include "node/requests/replies/async_reply.h"
 #include "node/search/catalog.h"
 #include "node/search/definition_change.h"
+#include "node/search/handlers.h"
 #include "node/search/index_access.h"
 #include "node/search/search_state.h"
 #include "node/store/keys/databases.h"

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/index/results/part_messages.h"
 #include "node/os/clock.h"
@@ -11,6 +10,7 @@
 #include "node/search/catalog.h"
 #include "node/search/catch_up.h"
 #include "node/search/cluster_query.h"
+#include "node/search/handlers.h"
 #include "node/search/index_info.h"
 #include "node/search/query_work.h"
 #include "node/search/search_command.h"

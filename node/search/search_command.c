@@ -1,11 +1,11 @@
 #include "node/search/search_command.h"
 
 #include "base/error.h"
-#include "node/commands/handlers.h"
 #include "node/index/results/search_reply.h"
 #include "node/index/results/search_rows.h"
 #include "node/index/schema/hit_fields.h"
 #include "node/resp/number.h"
+#include "node/search/handlers.h"
 #include "node/search/query_part.h"
 #include "node/search/query_work.h"
 

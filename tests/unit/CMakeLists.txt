@@ -17,7 +17,7 @@ foreach(library replication commands node client)
 endforeach()
 # The table of all commands. Handlers that need a node are replaced by the support.
 target_sources(unit_commands_support PRIVATE $<TARGET_OBJECTS:torc_command_table>)
-target_link_libraries(unit_commands_support PUBLIC torc_requests)
+target_link_libraries(unit_commands_support PUBLIC torc_memcached_port torc_scripts torc_search)
 
 foreach(library base ring replication os resp store index rdb config security commands memcached core bus replicas memory requests
         hotkeys access tracking pubsub observe transactions scripts control sentinel node client bench)

@@ -7,8 +7,8 @@
 #include "node/store/types/bloom/bloom.h"
 
 #include "base/error.h"
+#include "node/commands/bloom/handlers.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
 #include "node/resp/number.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* Rows of the command table: Bloom filters. */
-#include "node/command_table/row_shorthands.h"
-#include "node/commands/handlers.h"
+#include "node/commands/bloom/handlers.h"
+#include "node/commands/describe/row_shorthands.h"
 
 #define O_ITEMS "O(N*L) where N is the number of items given and L that of the filter's layers."
 

@@ -1,44 +1,10 @@
-/* What the rows of the command table have in common. Only for the files of this folder. */
-#ifndef TORC_NODE_COMMAND_TABLE_ROW_SHORTHANDS_H
-#define TORC_NODE_COMMAND_TABLE_ROW_SHORTHANDS_H
+/* What the rows of the command table have in common. Only for files that hold rows. */
+#ifndef TORC_NODE_COMMANDS_DESCRIBE_ROW_SHORTHANDS_H
+#define TORC_NODE_COMMANDS_DESCRIBE_ROW_SHORTHANDS_H
 
 #include "node/commands/categories.h"
 #include "node/commands/describe/command_info.h"
 #include "node/commands/key_access.h"
-#include "node/requests/fanout/reply_merge.h"
-
-#define COMMAND_FAMILIES(X)                                                                        \
-    X(string)                                                                                      \
-    X(item)                                                                                        \
-    X(list)                                                                                        \
-    X(hash)                                                                                        \
-    X(set)                                                                                         \
-    X(zset)                                                                                        \
-    X(stream)                                                                                      \
-    X(bitmap)                                                                                      \
-    X(hyperloglog)                                                                                 \
-    X(bloom)                                                                                       \
-    X(geo)                                                                                         \
-    X(json)                                                                                        \
-    X(search)                                                                                      \
-    X(key)                                                                                         \
-    X(transaction)                                                                                 \
-    X(script)                                                                                      \
-    X(connection)                                                                                  \
-    X(monitoring)                                                                                  \
-    X(access)                                                                                      \
-    X(pubsub)                                                                                      \
-    X(server)                                                                                      \
-    X(observe)                                                                                     \
-    X(sentinel)                                                                                    \
-    X(memcached)                                                                                   \
-    X(export)                                                                                      \
-    X(persistence)                                                                                 \
-    X(absent)                                                                                      \
-    X(cluster)
-
-#define DECLARE_ROWS(family) extern const struct command family##_rows[];
-COMMAND_FAMILIES(DECLARE_ROWS)
 
 /* A row names only the fields whose default does not fit: see struct command. */
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"
@@ -55,8 +21,6 @@ COMMAND_FAMILIES(DECLARE_ROWS)
 #define SPREADS COMMAND_SPREADS
 #define SUBSCRIBED COMMAND_SUBSCRIBED
 #define IN_MULTI COMMAND_IN_MULTI
-/* A script may have no keys. */
-#define SCRIPT (COMMAND_SCRIPT | COMMAND_BATCH | COMMAND_KEY_COUNT)
 
 #define NO_KEY 0, 0, 0
 #define ONE_KEY 1, 1, 1
@@ -66,8 +30,6 @@ COMMAND_FAMILIES(DECLARE_ROWS)
 #define KEY_PATH_VALUE_TRIPLES 1, -1, 3
 #define KEYS_BEFORE_PATH 1, -2, 1
 #define SECOND_IS_KEY 2, 2, 1
-#define COUNTED_BEHIND_TEXT 4, -1, 1
-#define COUNTED_BEHIND_SCRIPT 3, -1, 1
 #define COUNTED_KEYS 2, -1, 1 /* with COMMAND_KEY_COUNT */
 #define COUNTED_PAIRS 2, -1, 2
 #define COUNTED_BEHIND_TIMEOUT 3, -1, 1
@@ -132,11 +94,9 @@ COMMAND_FAMILIES(DECLARE_ROWS)
 #define O_PENDING                                                                                  \
     "O(M*log(N)) where N is the number of pending entries and M the number of entries given or "   \
     "returned."
-#define O_SCRIPT "Depends on the script."
 #define O_N_CHANNELS "O(N) where N is the number of channels or patterns given."
 #define O_N_SUBSCRIBERS "O(N) where N is the number of subscribers and patterns."
 #define O_SUBCOMMAND "Depends on the subcommand."
-#define O_LIBRARIES "O(N) where N is the size of all libraries."
 #define O_N_CLIENTS "O(N) where N is the number of connections of the node."
 
 #endif

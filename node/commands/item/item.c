@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
+#include "node/commands/item/handlers.h"
 
 #include <assert.h>
 

@@ -8,7 +8,7 @@
  */
 #include "base/error.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
+#include "node/commands/item/handlers.h"
 #include "node/commands/item/item.h"
 #include "node/store/keys/snapshot.h"
 

@@ -4,7 +4,7 @@
  */
 #include "base/limits.h"
 #include "node/commands/common.h"
-#include "node/commands/handlers.h"
+#include "node/commands/item/handlers.h"
 #include "node/commands/item/item.h"
 #include "node/resp/number.h"
 

@@ -1,5 +1,5 @@
 /*
- * Runs a script inside a transaction over several slots: see core/cross_script.h. The script's
+ * Runs a script inside a transaction over several slots: see scripts/cross_script.h. The script's
  * calls are collected into rounds. Each round is a nested plan, and the script is suspended while
  * that plan runs.
  */

@@ -48,11 +48,11 @@ struct step {
 
 struct plan;
 
-/* How far a script may run ahead on guessed replies: see core/script_calls.h. The caution rises
+/* How far a script may run ahead on guessed replies: see scripts/script_calls.h. The caution rises
  * after each wrong guess. */
 enum script_caution {
     CAUTION_NONE,
-    CAUTION_SOME, /* no `splits_moves` (core/cross_script.h), and no guesses in loops */
+    CAUTION_SOME, /* no `splits_moves` (scripts/cross_script.h), and no guesses in loops */
     CAUTION_AWAITS_ALL,
 };
 

@@ -2,7 +2,7 @@
 
 #include "node/commands/item/item_format.h"
 #include "node/core/node.h"
-#include "node/requests/commands/delayed_flush.h"
+#include "node/memcached_port/delayed_flush.h"
 #include "ring/slot.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"

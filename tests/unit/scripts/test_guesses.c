@@ -1,4 +1,4 @@
-#include "node/core/guesses.h"
+#include "node/scripts/guesses.h"
 
 #include <check.h>
 #include <stdio.h>

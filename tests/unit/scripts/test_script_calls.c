@@ -1,7 +1,7 @@
 /* Scripts are functions that call commands; a table says what these reply. */
-#include "node/core/script_calls.h"
+#include "node/scripts/script_calls.h"
 
-#include "node/core/guesses.h"
+#include "node/scripts/guesses.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -6,8 +6,11 @@
 #include "node/core/hooks/key_listener.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/memcached_port/handlers.h"
 #include "node/replicas/propagate.h"
 #include "node/resp/request_parser.h"
+#include "node/scripts/handlers.h"
+#include "node/search/handlers.h"
 #include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
@@ -45,6 +48,9 @@ void slot_replicate(struct call *call, struct slot *slot, size_t argc, const str
         ck_abort_msg("%.*s needs a node", (int)call->argv[0].size, call->argv[0].data);            \
     }
 COMMAND_HANDLERS_OF_NODE(HANDLER_ABSENT)
+MEMCACHED_PORT_HANDLERS(HANDLER_ABSENT)
+SCRIPT_HANDLERS(HANDLER_ABSENT)
+SEARCH_HANDLERS(HANDLER_ABSENT)
 
 void harness_init(struct harness *harness)
 {
