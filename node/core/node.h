@@ -72,7 +72,6 @@ struct compaction_watch {
     /* When the last round began; or when it ended, if compaction has paused. */
     uint64_t active, unused, moved, changes;
     bool awaits_verdict;   /* on the last round */
-    bool indexes_compact;  /* set for a round; search/background.c clears it */
     unsigned looks, pause; /* measurements: since the last verdict, and until a pause may end */
     unsigned fruitless;    /* rounds in a row that have gained nothing */
 };
@@ -218,8 +217,7 @@ struct node {
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* how often it learned late of new users or limits */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/execute/fingerprint.h */
-    _Atomic uint32_t freeing_indexes; /* search indexes with entries of many deleted keys */
-    _Atomic uint32_t crowded_indexes; /* those, and those that are too far behind the writes */
+    _Atomic uint32_t crowded_indexes; /* search indexes that are too far behind the writes */
     _Atomic uint32_t crowded_queues;  /* those, and the log's queue: see execute/backlog.h */
     _Atomic bool indexing_is_due;     /* see search_step */
     _Atomic bool stopping;

@@ -5,6 +5,7 @@
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/observer.h"
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
@@ -75,7 +76,7 @@ static uint64_t unused_percent_max(const struct node *node)
 
 static bool compaction_goes_on(const struct node *node)
 {
-    bool any = node->compaction_watch.indexes_compact;
+    bool any = store_derived_is_compacting(node->store);
     for (unsigned i = 0; i < node->worker_count; i++) {
         any = any || atomic_load_explicit(&node->workers[i]->compacting, memory_order_relaxed);
     }
@@ -85,7 +86,7 @@ static bool compaction_goes_on(const struct node *node)
 static void start_compaction(struct node *node, bool only_tables)
 {
     atomic_store_explicit(&node->compact_tables, only_tables, memory_order_relaxed);
-    node->compaction_watch.indexes_compact = !only_tables;
+    store_compact_derived(node->store, !only_tables);
     for (unsigned i = 0; i < node->worker_count; i++) {
         atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
     }

@@ -5,6 +5,7 @@
 #include "node/memory/maintenance.h"
 #include "node/replicas/snapshot.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/observer.h"
 
 #define QUEUE_WARNING_PAUSE_MS 600000
 /* Limits of one call: evictions, and steps of some hundred nanoseconds each. */
@@ -115,7 +116,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
 
 bool evict_should_wait(const struct node *node)
 {
-    return atomic_load_explicit(&node->freeing_indexes, memory_order_relaxed) != 0;
+    return store_derived_is_freeing(node->store);
 }
 
 bool evict_holds_writes(const struct node *node)

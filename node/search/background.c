@@ -168,13 +168,13 @@ static void follow_compaction(struct search *search)
         search->is_compacting = search->is_compacting || atomic_load(&at->is_compacting);
     }
     spin_unlock(&search->lock);
-    search->node->compaction_watch.indexes_compact = search->is_compacting;
+    atomic_store(&search->observer.is_compacting, search->is_compacting);
 }
 
 void search_tick(struct worker *worker)
 {
     catalog_follow(worker->node->search);
-    if (worker->index == 0 && worker->node->compaction_watch.indexes_compact) {
+    if (worker->index == 0 && store_derived_is_compacting(worker->node->store)) {
         follow_compaction(worker->node->search);
     }
     if (search_has_work(worker->node)) {

@@ -56,7 +56,7 @@ static bool set_crowded_locked(struct search_index *index, enum mark_queue queue
     const uint32_t change = is_crowded ? 1 : UINT32_MAX;
     const bool had_crowded_queue = has_crowded_queue(&index->marks);
     index->marks.is_crowded[queue] = is_crowded;
-    atomic_fetch_add(&node->freeing_indexes, queue == MARKS_DELETED ? change : 0);
+    atomic_fetch_add(&index->search->observer.freeing, queue == MARKS_DELETED ? change : 0);
     if (has_crowded_queue(&index->marks) != had_crowded_queue) {
         atomic_fetch_add(&node->crowded_indexes, change);
         atomic_fetch_add(&node->crowded_queues, change);

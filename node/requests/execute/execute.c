@@ -108,9 +108,7 @@ static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, 
     const enum backlog_verdict verdict = backlog_judge(node, slot);
     if (verdict == BACKLOG_REFUSES) {
         reply_error(call->reply, REPLICA_BEHIND_ERROR, slot->copy.index);
-    } else if (!call->worker->is_helper &&
-               (backlog_holds(verdict) ||
-                (backlog_of_any_index(node) && node->index_holds_write(node, call)))) {
+    } else if (!call->worker->is_helper && backlog_holds_call(node, verdict, call)) {
         call->outcome = CALL_BACKLOGGED;
     }
     return verdict == BACKLOG_REFUSES || call->outcome == CALL_BACKLOGGED;

@@ -9,9 +9,7 @@
 
 #include <stdbool.h>
 
-/* The errors for a write that has waited in vain. The last takes the slot's number. */
-#define DISK_BEHIND_ERROR "TRYAGAIN the disk is too far behind"
-#define INDEXING_BEHIND_ERROR "TRYAGAIN a search index is too far behind"
+/* Takes the slot's number. */
 #define REPLICA_BEHIND_ERROR "TRYAGAIN a replica of slot %u is too far behind"
 
 enum backlog_verdict {
@@ -40,5 +38,12 @@ static inline bool backlog_of_any_index(const struct node *node)
 {
     return atomic_load_explicit(&node->crowded_indexes, memory_order_relaxed) != 0;
 }
+
+/* As backlog_holds, but a write to the keys of a crowded index waits too. Slot lock held. */
+bool backlog_holds_call(struct node *node, enum backlog_verdict verdict, const struct call *call);
+/* Writes the error for a request that has waited in vain. `is_served`: the slot is. False: no
+ * backlog is to blame. */
+bool backlog_write_error(const struct node *node, enum backlog_verdict verdict, uint16_t slot,
+                         bool is_served, char *out, size_t size);
 
 #endif

@@ -205,16 +205,12 @@ static bool give_up(struct request *request)
     }
     struct slot *slot = &request->worker->node->slots[request->slot];
     const enum backlog_verdict backlog = backlog_of(request->worker->node, slot);
-    if (backlog == BACKLOG_OF_DISK) {
-        return fail(request, DISK_BEHIND_ERROR);
-    }
     const bool is_reachable = backlog == BACKLOG_ADMITS && is_served(request->worker->node, slot);
-    if (is_reachable && backlog_of_any_index(request->worker->node)) {
-        return fail(request, INDEXING_BEHIND_ERROR);
+    if (backlog_write_error(request->worker->node, backlog, request->slot, is_reachable, error,
+                            sizeof(error))) {
+        return fail(request, error);
     }
-    if (backlog != BACKLOG_ADMITS) {
-        snprintf(error, sizeof(error), REPLICA_BEHIND_ERROR, request->slot);
-    } else if (is_reachable) { /* what it has waited for has only just ended */
+    if (is_reachable) { /* what it has waited for has only just ended */
         snprintf(error, sizeof(error), "TRYAGAIN slot %u was not ready in time", request->slot);
     } else if (is_locked(slot)) {
         snprintf(error, sizeof(error),

@@ -66,6 +66,23 @@ size_t store_derived_memory(const struct store *store)
     return store->observer == NULL ? 0 : LOAD(store->observer->derived_bytes);
 }
 
+bool store_derived_is_freeing(const struct store *store)
+{
+    return store->observer != NULL && LOAD(store->observer->freeing) != 0;
+}
+
+void store_compact_derived(struct store *store, bool is_wanted)
+{
+    if (store->observer != NULL) {
+        atomic_store(&store->observer->is_compacting, is_wanted);
+    }
+}
+
+bool store_derived_is_compacting(const struct store *store)
+{
+    return store->observer != NULL && LOAD(store->observer->is_compacting);
+}
+
 /* Not inlined, so that the usual path of keyspace_announce_key saves no registers. */
 static __attribute__((noinline)) void announce(struct keyspace *keys, struct bytes key,
                                                uint64_t hash, bool deletes)

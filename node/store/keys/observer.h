@@ -36,6 +36,11 @@ struct key_observer {
     /* Any keys may go or come, without a call for each. */
     void (*all_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot);
 
+    /* Derived data follows its keys with a delay. The observer reports here what that means for the
+     * store's memory; any thread. */
+    _Atomic uint32_t freeing;   /* not 0: many deleted keys still have derived data */
+    _Atomic bool is_compacting; /* store_compact_derived sets it, and the observer clears it */
+
     /* private; any thread */
     _Atomic bool has_prefixes;
     _Atomic uint8_t groups[PREFIX_FILTER_DEPTH][256];
@@ -55,5 +60,12 @@ void keyspace_observe(struct keyspace *keys);
 void store_account_derived(struct store *store, int64_t bytes);
 /* The sum of those bytes. Any thread. */
 size_t store_derived_memory(const struct store *store);
+/* True while memory is about to be freed, because many deleted keys still have derived data. Any
+ * thread. */
+bool store_derived_is_freeing(const struct store *store);
+/* Asks the observer to move its data out of nearly empty pages; with `false`, withdraws that. */
+void store_compact_derived(struct store *store, bool is_wanted);
+/* True until it has done so. */
+bool store_derived_is_compacting(const struct store *store);
 
 #endif
