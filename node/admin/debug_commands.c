@@ -1,7 +1,6 @@
 /* The subcommands of DEBUG that change no data. Tools and tests use them. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/compression/compression.h"
 #include "node/core/worker.h"
 #include "node/os/signals.h"
 #include "node/resp/escape.h"
@@ -45,15 +44,6 @@ void debug_set_active_expire_command(struct call *call)
     int64_t enabled = 0;
     if (call_argument_int64(call, 2, &enabled)) {
         atomic_store(&worker_node(call->worker)->keeps_expired, enabled == 0);
-        reply_ok(call->reply);
-    }
-}
-
-void debug_compress_all_command(struct call *call)
-{
-    int64_t enabled = 0;
-    if (call_argument_int64(call, 2, &enabled)) {
-        compression_force(worker_node(call->worker), enabled != 0);
         reply_ok(call->reply);
     }
 }

@@ -180,34 +180,6 @@ static bool is_compacting(const struct node *node)
     return compacting;
 }
 
-static void write_compression(struct buf *out, struct node *node)
-{
-    const struct compression_figures figures = compression_figures(node);
-    buf_append_format(
-        out,
-        "compress:%s\r\n"
-        "compressed_keys:%llu\r\n"
-        "compressed_bytes_before:%llu\r\n"
-        "compressed_bytes_after:%llu\r\n"
-        "compress_dictionaries:%llu\r\n"
-        "compress_dictionary_bytes:%llu\r\n"
-        "total_values_compressed:%llu\r\n"
-        "total_values_incompressible:%llu\r\n"
-        "total_values_expanded:%llu\r\n"
-        "compress_cpu_usec:%llu\r\n"
-        "expand_cpu_usec:%llu\r\n",
-        atomic_load(&node->config.compress) == COMPRESS_AUTO ? "auto" : "off",
-        (unsigned long long)figures.values.count, (unsigned long long)figures.values.plain_bytes,
-        (unsigned long long)figures.values.stored_bytes, (unsigned long long)figures.dictionaries,
-        (unsigned long long)figures.dictionary_bytes, STAT(node, compressed),
-        STAT(node, not_compressed), STAT(node, expanded), STAT(node, compress_ns) / 1000,
-        STAT(node, expand_ns) / 1000);
-    if (figures.estimate_percent != 0) {
-        buf_append_format(out, "compress_estimated_keys_perc:%llu\r\n",
-                          (unsigned long long)figures.estimate_percent);
-    }
-}
-
 static void write_memory(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
@@ -248,7 +220,7 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)report.freeing,
                       (unsigned long long)node_objects_freeing(node),
                       (unsigned long long)node_objects_freed(node));
-    write_compression(out, node);
+    compression_write_info(out, node);
     uint64_t reserved = 0;
     for (enum account account = 0; account < ACCOUNTS; account++) {
         /* An idle log keeps a few spare batches. */

@@ -22,6 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct buf;
 struct node;
 struct slot;
 struct worker;
@@ -70,6 +71,8 @@ struct compression_figures {
     uint64_t estimate_percent;
 };
 struct compression_figures compression_figures(const struct node *node);
+/* Appends its lines of INFO memory. */
+void compression_write_info(struct buf *out, struct node *node);
 /* The size that the keys and values would have without compression. It is what disks and exports
  * must take. */
 int64_t compression_plain_memory(const struct node *node);
