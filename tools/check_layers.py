@@ -10,13 +10,12 @@ import re
 import sys
 from pathlib import Path
 
-NODE = ("node/os node/resp node/store node/index node/config node/security node/watcher "
-        "node/commands node/memcached node/core node/bus node/replicas "
-        "node/compression node/memory node/hotkeys node/requests node/access "
-        "node/tracking+node/pubsub+node/scripts+node/memcached_port"
-        "+node/observe+node/groups+node/search node/transactions "
-        "node/export node/persistence node/control node/rescue "
-        "node/sentinel node/admin node/command_table node")
+BELOW_FEATURES = ("node/os node/resp node/store node/index node/config node/security node/watcher "
+                  "node/commands node/memcached node/core node/bus node/replicas "
+                  "node/compression node/memory node/hotkeys node/requests node/access")
+NODE = (BELOW_FEATURES + " node/tracking+node/pubsub+node/scripts+node/transactions"
+        "+node/observe+node/groups+node/search+node/memcached_port node/export node/persistence "
+        "node/control node/rescue node/sentinel node/admin node/command_table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
 # joined by + may not use each other.
@@ -24,6 +23,7 @@ ORDER = [
     "base ring replication",
     "base ring node/os",
     "base rdb+node/resp node/store",
+    "base ring replication rdb " + BELOW_FEATURES + " node/scripts node/transactions",
     "base ring replication rdb " + NODE,
     "base ring torc client/secure+client/rules client/engine client/api client/examples",
     "base ring rdb torc client/secure+client/rules client/engine client/api client/import client/ring",

@@ -3,8 +3,8 @@
 
 usage: make_compatibility.py [--check]    --check: writes nothing; ends with 1 if the page is out of date
 
-The commands of Torc come from node/command_table/, its configuration names from node/config/, those of Redis
-from tools/redis_names.txt, and what differs on purpose from tools/compatibility_notes.txt.
+The commands of Torc come from the rows of its table, its configuration names from node/config/, those of
+Redis from tools/redis_names.txt, and what differs on purpose from tools/compatibility_notes.txt.
 """
 
 import re
