@@ -248,12 +248,13 @@ static struct client *client_with_room(struct worker *worker)
     return NULL;
 }
 
-/* Operations that have waited a whole timeout for their turn are never sent. */
+/* Operations that are late by a tenth of the timeout are never sent. They would time out through
+ * no fault of the server. */
 static void skip_overdue(struct worker *worker)
 {
-    const uint64_t timeout_ns = worker->run->options->timeout_ms * NS_PER_MS;
-    if (worker->context.now_ns > worker->start_ns + timeout_ns) {
-        const uint64_t count = issue_behind(worker, worker->context.now_ns - timeout_ns);
+    const uint64_t late_ns = worker->run->options->timeout_ms * NS_PER_MS / 10;
+    if (worker->context.now_ns > worker->start_ns + late_ns) {
+        const uint64_t count = issue_behind(worker, worker->context.now_ns - late_ns);
         worker->stats.behind += count;
         worker->issued += count;
         worker->budget -= count;
@@ -294,7 +295,8 @@ static void issue_scheduled(struct worker *worker, unsigned connects)
 
 void issue_at_leisure(struct worker *worker)
 {
-    issue_scheduled(worker, CONNECTS_AT_LEISURE);
+    /* A handshake costs as much as all those connections. */
+    issue_scheduled(worker, worker->context.credentials->tls != NULL ? 1 : CONNECTS_AT_LEISURE);
 }
 
 uint64_t issue_behind(const struct worker *worker, uint64_t now_ns)
