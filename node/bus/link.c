@@ -88,6 +88,7 @@ static int register_request(struct link *link, struct link_request *request)
     const uint64_t client = request->client;
     request->id = (uint64_t)link->generations[index] << 32 | client << FRAME_CLIENT_SHIFT | index;
     LIST_APPEND(link->first, request, next, previous);
+    link->due_ms = request->deadline_ms < link->due_ms ? request->deadline_ms : link->due_ms;
     return TORC_OK;
 }
 
@@ -601,6 +602,38 @@ bool link_crashed_peer(const struct link *link, const struct link_request *reque
     return has_id(request, atomic_load(&link->peer->crashed_request));
 }
 
+/* True if a request has timed out. It seldom looks at the requests: there may be very many. */
+static bool end_overdue(struct link *link, uint64_t now_ms)
+{
+    const uint64_t crashed = atomic_load(&link->peer->crashed_request);
+    /* Early enough that a request has half its timeout left when the peer reaches it. */
+    if (now_ms + timeout_ms(link) / 2 < link->due_ms && crashed == link->crash_seen) {
+        return false;
+    }
+    link->crash_seen = crashed;
+    link->due_ms = UINT64_MAX;
+    /* `done` may send on this link, so start again from the first request. The oldest come
+     * first. */
+    struct link_request *request = link->first;
+    bool expired = false;
+    while (request != NULL) {
+        follow_window(link, request);
+        if (link_crashed_peer(link, request)) { /* a core dump may keep the connection open */
+            finish(link, request, TORC_ECLOSED, NULL);
+            request = link->first;
+        } else if (request->deadline_ms <= now_ms && !is_moving(link, request, now_ms)) {
+            expired = true;
+            finish(link, request, TORC_ETIMEOUT, NULL);
+            request = link->first;
+        } else {
+            link->due_ms =
+                request->deadline_ms < link->due_ms ? request->deadline_ms : link->due_ms;
+            request = request->next;
+        }
+    }
+    return expired;
+}
+
 void link_expire(struct link *link, uint64_t now_ms)
 {
     if ((link->state == LINK_OPEN && is_outdated(link)) ||
@@ -621,23 +654,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         link_break(link, TORC_ECONNECT);
         return;
     }
-    /* `done` may send on this link, so start again from the first request. The oldest come
-     * first. */
-    struct link_request *request = link->first;
-    bool expired = false;
-    while (request != NULL) {
-        follow_window(link, request);
-        if (link_crashed_peer(link, request)) { /* a core dump may keep the connection open */
-            finish(link, request, TORC_ECLOSED, NULL);
-            request = link->first;
-        } else if (request->deadline_ms <= now_ms && !is_moving(link, request, now_ms)) {
-            expired = true;
-            finish(link, request, TORC_ETIMEOUT, NULL);
-            request = link->first;
-        } else {
-            request = request->next;
-        }
-    }
+    const bool expired = end_overdue(link, now_ms);
     const bool blocked = transport_is_blocked(&link->transport);
     const bool moving = link->outgoing.first != NULL && now_ms < link->moved_ms + timeout_ms(link);
     if (expired && blocked && !moving) {

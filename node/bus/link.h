@@ -87,6 +87,8 @@ struct link {
     uint64_t sent, received;    /* bytes, over this connection */
     uint64_t seen;              /* sent + received at the last check */
     uint64_t moved_ms;          /* when that sum last grew; monotonic */
+    uint64_t due_ms;            /* no request has an earlier deadline */
+    uint64_t crash_seen;        /* the peer's `crashed_request` at the last look */
     uint64_t incarnation;       /* of the process at the other end */
     uint64_t opened_ms;         /* monotonic */
     uint64_t retry_at_ms;       /* no new connection before; monotonic */
