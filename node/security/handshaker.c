@@ -60,6 +60,7 @@ struct handshaker {
     unsigned begun;     /* in this round */
     ev_idle more_to_do; /* active: the loop does not sleep */
     uint64_t ticks;
+    uint64_t moves_until_tick; /* a handshake has succeeded lately */
 };
 
 /* ---- one handshake ---- */
@@ -127,6 +128,7 @@ static void advance(struct handshake *handshake)
         tunnel->credentials->handshakes_resumed +=
             tunnel->kind == TUNNEL_CERTIFICATE && SSL_session_reused(tunnel->ssl) == 1;
         handshake->tunnel = NULL;
+        handshake->handshaker->moves_until_tick = handshake->handshaker->ticks + TURN_TICKS;
         request->done(request->context, transport_release(&handshake->transport), tunnel);
         end(handshake);
     }
@@ -217,15 +219,38 @@ static void begin_added(struct handshaker *handshaker)
     }
 }
 
+static bool has_hung_up(const struct handshake *handshake)
+{
+    struct net_state state;
+    return net_ask_state(handshake->transport.fd, &state) && state.has_hung_up;
+}
+
+/* True if the queue waits for this thread's CPU, and not for clients that stall. Such a wait does
+ * not count toward LIMIT_MS. */
+static bool queue_moves(const struct handshaker *handshaker)
+{
+    return handshaker->ticks < handshaker->moves_until_tick;
+}
+
+static void restart_limit(struct handshake *handshake)
+{
+    struct handshaker *handshaker = handshake->handshaker;
+    handshake->added_ms = clock_monotonic_ms();
+    LIST_REMOVE(handshaker->all, handshake, next, previous);
+    LIST_APPEND(handshaker->all, handshake, next, previous);
+}
+
 /* A client that has given up in the queue is not worth a signature. */
 static void begin_queued(struct handshaker *handshaker)
 {
     while (handshaker->queued != NULL && may_begin(handshaker)) {
         struct handshake *handshake = handshaker->queued;
-        struct net_state state;
-        if (net_ask_state(handshake->transport.fd, &state) && state.has_hung_up) {
+        if (has_hung_up(handshake)) {
             end(handshake);
         } else {
+            if (queue_moves(handshaker)) {
+                restart_limit(handshake);
+            }
             activate(handshake);
             transport_want_receive(&handshake->transport);
         }
@@ -250,7 +275,14 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     struct handshaker *handshaker = watcher->data;
     const uint64_t now_ms = clock_monotonic_ms();
     while (handshaker->all != NULL && now_ms > handshaker->all->added_ms + LIMIT_MS) {
-        fail(handshaker->all, "it did not complete the handshake within 10 s");
+        struct handshake *oldest = handshaker->all;
+        if (oldest->stage != &handshaker->queued || !queue_moves(handshaker)) {
+            fail(oldest, "it did not complete the handshake within 10 s");
+        } else if (has_hung_up(oldest)) {
+            end(oldest);
+        } else {
+            restart_limit(oldest);
+        }
     }
     handshaker->ticks++;
     while (handshaker->queued != NULL && handshaker->active_count >= ACTIVE_MAX &&
