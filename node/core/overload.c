@@ -9,8 +9,9 @@
 
 /* A worker is behind if its work would take so long. That is enough to keep all nodes busy, and
  * well within the timeouts of clients. */
-#define BEHIND_US 40000
-#define BEHIND_COUNT_MIN 8      /* fewer requests might leave a helper or a peer idle */
+#define BEHIND_US 25000
+#define BEHIND_COUNT_MIN 8 /* fewer requests might leave a helper or a peer idle */
+#define PEAK_LASTS_US 400000.0
 #define COMMAND_NS_MAX 20000000 /* so that newcomers get in when little else moves */
 #define INPUT_US_MAX 20000
 
@@ -20,8 +21,10 @@
 #define HANDSHAKE_US 1000
 #define PATIENT_US 500000 /* a newcomer that has waited so long does not give up soon */
 #define FRESH_PRICE 4     /* see overload_admit */
-#define BACKLOG_US 500000 /* the time that the kernel's backlog may take */
-#define BACKLOG_MIN 16
+/* The time that the kernel's backlog may take. It is first in, first out, so only a short one lets
+ * anybody in who has time left. */
+#define BACKLOG_US 80000
+#define BACKLOG_MIN 8
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -90,6 +93,24 @@ static void end_window(struct overload *overload, uint64_t peer_commands)
                                                 .under_way = overload->under_way};
 }
 
+static uint64_t work_us(const struct overload *overload)
+{
+    return (uint64_t)overload->under_way * overload->command_ns / 1000 +
+           (uint64_t)overload->queued * overload->input_us;
+}
+
+static double peak_limit_us(const struct overload *overload)
+{
+    return most(BEHIND_US, BEHIND_COUNT_MIN * overload->input_us);
+}
+
+static void follow_peak(struct overload *overload, uint64_t elapsed_us)
+{
+    const double kept = overload->peak_us * most(0, 1 - (double)elapsed_us / PEAK_LASTS_US);
+    const uint64_t cap_us = 2 * (uint64_t)peak_limit_us(overload);
+    overload->peak_us = most(kept, (double)least(work_us(overload), cap_us));
+}
+
 /* A refund may leave more credit than CREDIT_MAX_US. */
 static void earn(int64_t *credit_us, uint64_t elapsed_us)
 {
@@ -112,6 +133,9 @@ uint64_t overload_end_round(struct overload *overload, const struct overload_rou
     overload->waiting = overload->under_way + overload->queued + overload->newcomers;
     overload->window.busy_us += round->busy_us;
     overload->window.waited_us += waited_us;
+    if (overload_is_slow(overload)) {
+        follow_peak(overload, elapsed_us);
+    }
     earn(&overload->admit_credit_us, elapsed_us);
     earn(&overload->accept_credit_us, elapsed_us);
     if (round->now_us >= overload->window.began_us + WINDOW_US) {
@@ -129,6 +153,7 @@ void overload_note_impatience(struct overload *overload)
 void overload_note_left(struct overload *overload, uint32_t paid_us)
 {
     overload->window.left++;
+    overload->peak_us = most(0, overload->peak_us - (paid_us > 0 ? overload->input_us : 0));
     overload->admit_credit_us += overload->newcomers > 0 ? paid_us : 0;
 }
 
@@ -147,10 +172,21 @@ static bool meets_impatience(const struct overload *overload)
 
 bool overload_is_behind(const struct overload *overload)
 {
-    const uint64_t work_us = (uint64_t)overload->under_way * overload->command_ns / 1000 +
-                             (uint64_t)overload->queued * overload->input_us;
-    return overload_is_slow(overload) &&
-           overload->under_way + overload->queued >= BEHIND_COUNT_MIN && work_us >= BEHIND_US;
+    const bool is_high = overload->under_way + overload->queued >= BEHIND_COUNT_MIN &&
+                         work_us(overload) >= BEHIND_US;
+    /* Replies come in bursts, and their clients return a moment later. A flood of newcomers would
+     * fill each such gap. */
+    const bool was_high =
+        meets_impatience(overload) && overload->peak_us >= peak_limit_us(overload);
+    return overload_is_slow(overload) && (is_high || was_high);
+}
+
+/* Admits a newcomer for whom there is room. Its price is only a token, for overload_note_left. */
+static struct overload_admission admit_newest(struct overload *overload)
+{
+    overload->peak_us += overload->input_us;
+    overload->vacancies += overload->vacancies < BACKLOG_MIN;
+    return (struct overload_admission){ADMIT_NEWEST, 1};
 }
 
 static struct overload_admission pay(struct overload *overload, enum admit_whom whom,
@@ -183,15 +219,15 @@ struct overload_admission overload_admit(struct overload *overload, uint64_t old
     if (has_credit && (oldest_has_hung_up || oldest_waited_us >= PATIENT_US)) {
         return pay(overload, ADMIT_OLDEST, overload->input_us);
     }
-    return !is_behind   ? (struct overload_admission){ADMIT_NEWEST, 0}
+    return !is_behind   ? admit_newest(overload)
            : has_credit ? pay(overload, ADMIT_NEWEST, FRESH_PRICE * overload->input_us)
                         : (struct overload_admission){ADMIT_NOBODY, 0};
 }
 
-/* How many newcomers the worker admits in BACKLOG_US while it is behind. */
-static uint32_t share_of_backlog(const struct overload *overload)
+/* How many newcomers the worker admits in that time while it is behind. */
+static uint32_t share_in(const struct overload *overload, uint32_t time_us)
 {
-    return BACKLOG_US / SHARE / (overload->input_us + 1);
+    return time_us / SHARE / (overload->input_us + 1);
 }
 
 static bool is_pacing(const struct overload *overload)
@@ -201,16 +237,17 @@ static bool is_pacing(const struct overload *overload)
 
 bool overload_may_accept(const struct overload *overload)
 {
-    /* A write is executed also if its client has given up, so few may wait. */
-    const bool has_many_writers = meets_impatience(overload) &&
-                                  overload->writers > share_of_backlog(overload) &&
-                                  overload_is_behind(overload);
+    /* A write is executed also if its client has given up, so few may wait. But those
+     * that wait have little time left, so a vacancy is filled from the backlog. */
+    const bool has_many_writers = meets_impatience(overload) && overload->vacancies == 0 &&
+                                  overload->writers > share_in(overload, PATIENT_US);
     return !is_pacing(overload) || (overload->accept_credit_us > 0 && !has_many_writers);
 }
 
 void overload_note_accepted(struct overload *overload, bool needs_handshake)
 {
     const uint32_t cost_us = needs_handshake ? HANDSHAKE_US : ACCEPT_US;
+    overload->vacancies -= overload->vacancies > 0;
     overload->accept_credit_us -= is_pacing(overload) ? cost_us : 0;
 }
 
@@ -221,5 +258,5 @@ uint32_t overload_backlog(const struct overload *overload)
         return UINT32_MAX;
     }
     const double left = overload->recent.left * BACKLOG_US / most(1, overload->recent.us);
-    return (uint32_t)most(BACKLOG_MIN, share_of_backlog(overload) + left);
+    return (uint32_t)most(BACKLOG_MIN, share_in(overload, BACKLOG_US) + left);
 }

@@ -26,7 +26,7 @@
 /* Sums over some time. */
 struct overload_sums {
     double us, busy_us, waited_us;
-    double inputs, commands; /* of clients; an input is what one turn executes */
+    double inputs, commands; /* of clients; an input is what a client sends at once */
     double peer_commands;
     double left; /* newcomers that have left without causing needless work */
 };
@@ -57,6 +57,8 @@ struct overload {
     uint64_t impatient_until_us; /* clients have given up lately */
     int64_t admit_credit_us, accept_credit_us;
     uint32_t command_ns, input_us; /* the recent time from one to the next */
+    uint32_t vacancies;            /* newcomers that were admitted for free, and not yet replaced */
+    double peak_us;                /* of the work that waits; it fades */
     struct overload_sums recent;
     struct overload_window window;
 
@@ -81,11 +83,11 @@ struct overload_round {
  * together. */
 uint64_t overload_end_round(struct overload *overload, const struct overload_round *round);
 
-/* Counts a batch of a connected client's commands. `is_first`: of its input. */
+/* Counts a batch of a connected client's commands. `is_last`: of its input. */
 static inline void overload_note_commands(struct overload *overload, uint32_t commands,
-                                          bool is_first)
+                                          bool is_last)
 {
-    overload->window.inputs += is_first;
+    overload->window.inputs += is_last;
     overload->window.commands += commands;
 }
 

@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #define ACCEPTS_PER_ROUND 16 /* at one port; those who are connected wait meanwhile */
-#define PAUSE_MS 100         /* when file descriptors have run out */
+/* A TLS port's backlog is so many times longer. Clients that give up in it cost no handshake. */
+#define TLS_BACKLOGS 6
+#define PAUSE_MS 100 /* when file descriptors have run out */
 
 static bool is_paced(const struct listener *listener)
 {
@@ -111,8 +113,10 @@ void accepting_tick(struct worker *worker, uint64_t now_ms)
     const uint32_t backlog = overload_backlog(&worker->overload);
     for (struct listener *at = worker->listeners; at < worker->listeners + LISTENER_COUNT; at++) {
         if (at->fd >= 0 && is_paced(at) && at->backlog != backlog) {
+            const uint32_t times =
+                listener_is_tls(at->kind) && backlog != UINT32_MAX ? TLS_BACKLOGS : 1;
             at->backlog = backlog;
-            net_set_backlog(at->fd, backlog);
+            net_set_backlog(at->fd, backlog * times);
         }
     }
 }

@@ -312,7 +312,8 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     const size_t done = execute_input(input, batch);
     input->made = worker->made;
     if (TORC_LIKELY(done > 0 && !connection->queued.is_judged)) {
-        overload_note_commands(&worker->overload, (uint32_t)done, !input->has_begun);
+        overload_note_commands(&worker->overload, (uint32_t)done,
+                               input->ended && done == input->count);
         input->has_begun = true;
     }
     if (TORC_UNLIKELY(connection->large.buffer.bytes > 0) && done + input->used > 0) {

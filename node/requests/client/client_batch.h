@@ -21,7 +21,7 @@ struct client_input {
 
     /* for client_batch_run; 0 at first */
     bool ended;     /* no more of this input can be executed now */
-    bool has_begun; /* it is counted in the worker's load */
+    bool has_begun; /* some of it was executed */
     size_t used;    /* bytes parsed */
     size_t count;   /* its requests in the present batch */
     size_t made;    /* bytes of large replies produced for it so far */

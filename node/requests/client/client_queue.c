@@ -96,9 +96,12 @@ static bool leaves_to_drop(struct connection *connection)
 void client_queue_drop_begun(struct connection *connection)
 {
     struct overload *overload = &connection->worker->overload;
+    /* A pipeline that only waits for itself is no sign of overload. */
+    if (!overload_is_behind(overload) || connection->pending_count > overload->under_way / 2) {
+        return;
+    }
     for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
-        if (at->began_ms * 1000 + OVERLOAD_LONG_WAIT_US > overload->now_us ||
-            !overload_is_behind(overload)) {
+        if (at->began_ms * 1000 + OVERLOAD_LONG_WAIT_US > overload->now_us) {
             return;
         }
         overload_note_impatience(overload);

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -27,6 +28,7 @@ struct socket {
     /* TCP. Bytes go from the peer's send to `wire`, and arrive in `in`. */
     struct socket *peer;
     struct buf wire, in;
+    uint64_t arrived; /* when the last bytes did */
     bool delivery_due;
     bool end_on_wire, end_arrived; /* the peer sends no more */
     int error;
@@ -186,6 +188,7 @@ static void deliver(void *context, uint64_t tag)
     const size_t size = waiting > 1 && chance(network.split) ? draw(1, waiting) : waiting;
     world_append(&socket->in, buf_head(&socket->wire), size);
     buf_consume(&socket->wire, size);
+    socket->arrived = size > 0 ? world_now() : socket->arrived;
     if (size < waiting) {
         socket->delivery_due = true;
         world_after(draw(1, network.latency_max), deliver, socket, tag);
@@ -405,6 +408,19 @@ REPLACE(int, setsockopt, int fd, int level, int name, const void *value, socklen
     (void)value;
     (void)size;
     (void)socket_at(fd);
+    return 0;
+}
+
+/* Only TCP_INFO. */
+REPLACE(int, getsockopt, int fd, int level, int name, struct tcp_info *info, const socklen_t *size)
+{
+    const struct socket *socket = socket_at(fd);
+    assert(level == IPPROTO_TCP && name == TCP_INFO && *size == sizeof(*info));
+    *info =
+        (struct tcp_info){.tcpi_state = socket->error != 0    ? TCP_CLOSE
+                                        : socket->end_arrived ? TCP_CLOSE_WAIT
+                                                              : TCP_ESTABLISHED,
+                          .tcpi_last_data_recv = (uint32_t)((world_now() - socket->arrived) / MS)};
     return 0;
 }
 

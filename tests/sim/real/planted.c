@@ -133,6 +133,7 @@ const struct planted_fault planted_faults[] = {
     [STALE_HIT] = {"stale-hit", "searches-beside-writes"},
     [COMMIT_UNAWAITED] = {"commit-unawaited", "searches-after-a-lost-commit"},
     [SEARCH_UNACKED] = {"search-unacked", "searches-during-a-crash"},
+    [ALL_ADMITTED] = {"all-admitted", "surge-of-writes"},
     [READ_UNCANCELLED] = {"read-uncancelled", "reads-of-gone-clients"},
     [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
     [NEED_UNHEARD] = {"need-unheard", "workers-for-a-peer"},

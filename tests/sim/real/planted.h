@@ -113,6 +113,7 @@ enum {
     WRITE_ENDED,        /* a write goes on although nobody waits for it */
     NEED_UNHEARD,       /* a node uses as many workers as its peers need */
     MOVE_AMID_PARTS,    /* a stream does not move between the parts of an operation */
+    ALL_ADMITTED,       /* a worker that is behind admits few newcomers */
     FAULTS
 };
 

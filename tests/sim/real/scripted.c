@@ -29,6 +29,7 @@
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/searches.h"
 #include "tests/sim/real/stops.h"
+#include "tests/sim/real/surges.h"
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/turns.h"
 #include "tests/sim/real/waits.h"
@@ -671,6 +672,12 @@ const struct script scripts[] = {
     {"read-behind-shared-steps", with_three_nodes_and_no_fault, read_behind_shared_steps},
     {"read-before-a-timed-write", with_three_nodes, read_before_a_timed_write},
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
+    {"surge-of-reads", surge_set_up, surge_of_reads},
+    {"surge-of-writes", surge_set_up, surge_of_writes},
+    {"surge-of-the-patient", surge_set_up, surge_of_the_patient},
+    {"surge-of-the-connected", surge_set_up, surge_of_the_connected},
+    {"surge-and-half-close", surge_set_up, surge_and_half_close},
+    {"stuck-peer-is-no-surge", surge_set_up, stuck_peer_is_no_surge},
     {"reads-of-gone-clients", abandoned_set_up, abandoned_by_clients},
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},

@@ -69,8 +69,23 @@ static void *be_a_newcomer(void *unused)
     return unused;
 }
 
-static void surge(struct client *client, bool (*request)(struct client *), unsigned capacity)
+/* What patient clients get done in a second. It depends on where the seed has put the keys. */
+static unsigned measure_capacity(bool (*request)(struct client *))
 {
+    enum { REQUESTS = 500 };
+    struct crowd crowd = {.request = request, .patience = 10 * SECOND};
+    const uint64_t began = world_now();
+    const struct crowd_tally *tally = crowd_offer(&crowd, 10 * REQUESTS, SECOND / 10);
+    crowd_end(&crowd);
+    const uint64_t took = world_now() - began;
+    expect_share("done for patient clients", tally->in_time, tally->sent, 1);
+    fiber_sleep(2 * SECOND); /* the surge is to meet a node that expects none */
+    return (unsigned)(tally->sent * SECOND / took);
+}
+
+static void surge(struct client *client, bool (*request)(struct client *))
+{
+    const unsigned capacity = measure_capacity(request);
     struct crowd crowd = {.request = request, .patience = PATIENCE};
     const bool is_severe = chance(0.3);
     crowd_offer(&crowd, capacity / 2, SECOND / 2);
@@ -82,7 +97,7 @@ static void surge(struct client *client, bool (*request)(struct client *), unsig
     const struct crowd_tally *after = crowd_offer(&crowd, capacity / 2, SECOND);
     crowd_end(&crowd);
     expect_share("in time during the surge", during->in_time, SURGE_SECONDS * capacity,
-                 is_severe ? 0.6 : 0.7);
+                 is_severe ? 0.6 : 0.8);
     expect_share("in time after it", after->in_time, after->sent, 0.99);
     /* Beside writes, the kernel lets a newcomer in only by chance. */
     if (request == crowd_read && !is_severe ? !newcomer_is_in : newcomer_took == 0) {
@@ -94,12 +109,12 @@ static void surge(struct client *client, bool (*request)(struct client *), unsig
 
 void surge_of_reads(struct client *client)
 {
-    surge(client, crowd_read, NODES * SECOND / COMMAND_TIME);
+    surge(client, crowd_read);
 }
 
 void surge_of_writes(struct client *client)
 {
-    surge(client, crowd_write, NODES * SECOND / COMMAND_TIME / 2); /* each is applied twice */
+    surge(client, crowd_write);
 }
 
 /* ---- patient clients ---- */
@@ -146,7 +161,7 @@ static unsigned find_key(struct client *client, bool is_forwarded)
     const struct worker_stats *stats = &host_at(0)->node->workers[0]->stats;
     for (unsigned key = 0;; key++) {
         const uint64_t before = stat_read(&stats->commands_proxied);
-        must(client, client_call(client, "STRLEN key:%u", key));
+        must(client, client_call(client, "PERSIST key:%u", key));
         if ((stat_read(&stats->commands_proxied) > before) == is_forwarded) {
             return key;
         }
@@ -208,7 +223,8 @@ void surge_and_half_close(struct client *client)
 {
     struct client *clients[MANY];
     connect_many(clients);
-    const unsigned key = find_key(clients[0], chance(0.5));
+    const bool is_forwarded = chance(0.5); /* then the reads may leave before they have waited */
+    const unsigned key = find_key(clients[0], is_forwarded);
     if (send_and_half_close(new_client(host_at(0)), key, 1) > 0) {
         fail("overload", "a read is dropped without overload");
     }
@@ -217,7 +233,7 @@ void surge_and_half_close(struct client *client)
         client_send(clients[i]);
     }
     fiber_sleep(PATIENCE);
-    if (send_and_half_close(clients[0], key, 2) == 0) {
+    if (send_and_half_close(clients[0], key, 2) == 0 && !is_forwarded) {
         fail("overload", "the reads of a client that has given up are executed");
     }
     for (size_t i = 1; i < MANY; i++) {

@@ -47,9 +47,9 @@ START_TEST(it_is_behind_only_with_slow_replies_and_much_work)
     ck_assert(!overload_is_behind(&overload));
     work(20, 100000, 0);
     ck_assert(overload_is_behind(&overload));
-    overload.under_way = 30;
+    overload.under_way = 20;
     ck_assert(!overload_is_behind(&overload));
-    overload.queued = 30;
+    overload.queued = 10;
     ck_assert(overload_is_behind(&overload));
     work(1100, 100, 0);
     ck_assert(!overload_is_behind(&overload));
@@ -74,6 +74,28 @@ START_TEST(among_the_impatient_the_newest_is_first)
     ck_assert_int_eq(overload_admit(&overload, 1000, false).whom, ADMIT_NEWEST);
     ck_assert_int_eq(overload_admit(&overload, 200000, true).whom, ADMIT_OLDEST);
     ck_assert_int_eq(overload_admit(&overload, 600000, false).whom, ADMIT_OLDEST);
+}
+END_TEST
+
+START_TEST(a_gap_between_bursts_lets_no_flood_in)
+{
+    fall_behind();
+    overload_note_impatience(&overload);
+    overload.under_way = 0;
+    ck_assert(overload_is_behind(&overload));
+    work(300, 100000, 0);
+    unsigned admitted = 0;
+    for (; !overload_is_behind(&overload); admitted++) {
+        ck_assert_int_eq(overload_admit(&overload, 0, false).whom, ADMIT_NEWEST);
+    }
+    ck_assert_uint_ge(admitted, 1);
+    ck_assert_uint_le(admitted, 3);
+    overload.writers = 100;
+    for (; admitted > 0; admitted--) {
+        ck_assert(overload_may_accept(&overload));
+        overload_note_accepted(&overload, false);
+    }
+    ck_assert(!overload_may_accept(&overload));
 }
 END_TEST
 
@@ -110,7 +132,7 @@ START_TEST(only_impatience_bounds_the_backlog_and_the_writers)
     ck_assert_uint_eq(overload_backlog(&overload), UINT32_MAX);
     ck_assert(overload_may_accept(&overload));
     overload_note_impatience(&overload);
-    ck_assert_uint_lt(overload_backlog(&overload), 125 / 2 + 2);
+    ck_assert_uint_le(overload_backlog(&overload), 10);
     ck_assert(!overload_may_accept(&overload));
     work(2100, 100000, 0);
     ck_assert_uint_eq(overload_backlog(&overload), UINT32_MAX);
@@ -137,6 +159,7 @@ int main(void)
     tcase_add_test(tcase, it_is_behind_only_with_slow_replies_and_much_work);
     tcase_add_test(tcase, newcomers_get_an_eighth_and_more_if_nobody_gives_up);
     tcase_add_test(tcase, among_the_impatient_the_newest_is_first);
+    tcase_add_test(tcase, a_gap_between_bursts_lets_no_flood_in);
     tcase_add_test(tcase, a_newcomer_that_leaves_in_order_makes_room_for_the_next);
     tcase_add_test(tcase, accepting_is_paced_only_while_it_is_behind);
     tcase_add_test(tcase, only_impatience_bounds_the_backlog_and_the_writers);
