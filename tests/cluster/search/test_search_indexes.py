@@ -414,7 +414,7 @@ def test_no_query_empties_a_full_cache(new_cluster):
     before = node.ask("DBSIZE")
     counting = "FT.AGGREGATE shop * GROUPBY 0 REDUCE COUNT 0 REDUCE MAX 1 @size".split()
     assert node.ask("DBSIZE") >= int(pipeline(node, [counting])[0][1][1]) >= node.ask("DBSIZE") > before * 0.8
-    for query in ("FT.SEARCH shop * LIMIT 900000 1", "FT.AGGREGATE shop * LOAD * SORTBY 1 @size"):
+    for query in ("FT.SEARCH shop * LIMIT 900000 1", "FT.AGGREGATE shop * LOAD * SORTBY 1 @size MAX 900000"):
         before = node.ask("DBSIZE")
         assert str(pipeline(node, [query.split()])[0]).startswith("OOM")
         assert node.ask("DBSIZE") > before * 0.7
