@@ -49,12 +49,12 @@ class Load:
     alone: bool = False
 
 
-ONE_SERVER_LOADS = [Load("`SET`, pipeline 16", "1:0", 16), Load("`SET`, no pipeline", "1:0", 1)]
-CLUSTER_LOADS = [Load("`SET`, pipeline 16, direct port", "1:0", 16, direct=True),
-                 Load("`SET`, pipeline 16, client port", "1:0", 16),
-                 Load("one `SET` to nine `GET`s, pipeline 16", "1:9", 16),
-                 Load("`SET`, no pipeline", "1:0", 1),
-                 Load("a lone client's `SET`", "1:0", 1, alone=True)]
+ONE_SERVER_LOADS = [Load("SET, pipeline 16", "1:0", 16), Load("SET, no pipeline", "1:0", 1)]
+CLUSTER_LOADS = [Load("SET, pipeline 16, direct port", "1:0", 16, direct=True),
+                 Load("SET, pipeline 16, client port", "1:0", 16),
+                 Load("one SET to nine GETs, pipeline 16", "1:9", 16),
+                 Load("SET, no pipeline", "1:0", 1),
+                 Load("a lone client's SET", "1:0", 1, alone=True)]
 
 Run = Callable[[Load], Cells]
 Start = Callable[[contextlib.ExitStack, int], Run]
