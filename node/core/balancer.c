@@ -59,7 +59,7 @@ static unsigned take_most_asked(_Atomic uint64_t *asked)
 static unsigned load_of(uint64_t cpu_ns, uint64_t busy_us, uint64_t passed_us)
 {
     const uint64_t load = cpu_ns / passed_us;
-    const bool never_sleeps = busy_us * 100 >= passed_us * 95 && load >= BALANCE_CORE * 6 / 10;
+    const bool never_sleeps = busy_us * 100 >= passed_us * 95 && load >= BALANCE_CORE * 7 / 10;
     return never_sleeps || load > BALANCE_CORE ? BALANCE_CORE : (unsigned)load;
 }
 

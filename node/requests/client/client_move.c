@@ -11,7 +11,7 @@
 #ifndef MOVE_COMMANDS_MIN
 /* A short connection is not worth a move. And clients that subscribe or track do so at their start,
  * so they stay spread over all workers. */
-#define MOVE_COMMANDS_MIN 32
+#define MOVE_COMMANDS_MIN 16
 #endif
 
 /* Modes that belong to the session alone. */

@@ -12,7 +12,7 @@ from torc_cluster import MEMCACHED_PORT, Raw, encode, free_port_base, parse_info
 
 THREADS = 4
 CLIENTS = 24  # so many that the kernel never deals them all to the first worker
-ENOUGH = 40  # commands, after which a client may move
+ENOUGH = 20  # commands, after which a client may move
 
 
 def column(raw, name):
@@ -133,6 +133,9 @@ def test_streams_move_between_writes_and_lose_nothing(new_cluster, stack):
     keys, rounds = [f"key{number}" for number in range(200)], []
     moved = sum(column(admin, "streams-moved"))
 
+    def refused():
+        return [parse_info(node.ask("INFO", "torc"))["effects_refused"] for node in cluster.nodes]
+
     def write_and_move():
         rounds.append(len(rounds) + 1)
         assert admin.command("DEBUG", "WORKERS", THREADS, 1 + len(rounds) % THREADS) == b"OK"
@@ -140,9 +143,10 @@ def test_streams_move_between_writes_and_lose_nothing(new_cluster, stack):
         assert [writer.reply() for _ in keys] == len(keys) * rounds[-1:]
         return sum(column(admin, "streams-moved")) >= moved + 12
 
+    before = refused()
     wait_until(write_and_move, 30)
     cluster.wait_copied(keys[:20])
-    assert [parse_info(node.ask("INFO", "torc"))["effects_refused"] for node in cluster.nodes] == ["0", "0"]
+    assert refused() == before
 
 
 def test_an_idle_node_uses_one_worker_unless_told_otherwise(new_cluster):

@@ -156,6 +156,7 @@ static void reach_a_moving_client(struct client *client)
 
 void balancing_moves_everything(struct client *client)
 {
+    const uint64_t refused = SUM_OF(effects_refused); /* while the cluster formed */
     moves = MOVES_BY_CHANCE;
     scenario.pause_max = 200 * MS;
     for (unsigned i = 0; i < NODES; i++) {
@@ -167,7 +168,7 @@ void balancing_moves_everything(struct client *client)
         must(client, client_call(client, "SET large:%u #%d", i % 3, LARGE_SIZE));
         reach_a_moving_client(client);
     }
-    if (SUM_OF(effects_refused) > 0) {
+    if (SUM_OF(effects_refused) > refused) {
         fail("balancing", "a replica has lost an effect of a stream that moved");
     }
     if (SUM_OF(clients_moved) < 10 || SUM_OF(streams_moved) < 10) {
