@@ -56,8 +56,8 @@ static const struct config_option options[] = {
      AT(threads),
      .min = 1,
      .max = THREADS_MAX,
-     .help = "worker threads (default: the cores that the machine or its container gives, at most "
-             "16)"},
+     .help = "worker threads, used as the load needs them (default: the cores that the machine or "
+             "its container gives, at most 16)"},
     {.name = "io",
      .argument = "HOW",
      .group = CONFIG_GROUP_RESOURCE,
