@@ -121,6 +121,8 @@ def measure_setting(options: harness.Options, tool: str, label: str) -> dict[str
                    for node in nodes for _ in range(CLIENTS // len(nodes))]
         if "users" in label:
             assert all(client.command("AUTH", *LOGIN) == b"OK" for client in clients)
+        # A client that tracks stays at its worker. With OPTIN none of its keys is tracked.
+        assert all(client.command("CLIENT", "TRACKING", "ON", "OPTIN") == b"OK" for client in clients)
         if "HOTKEYS" in label:
             target.command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
         commands = {"`SET`": lambda key: ("SET", key, 1), "`GET`": lambda key: ("GET", key),
