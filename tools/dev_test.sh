@@ -32,6 +32,10 @@ SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|me
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
 SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
+# Files that also run with 16 workers a node, as on a large machine.
+MANY_WORKERS='any_key|blocking|direct|pipeline_order|pubsub|replication|scripts|several_slots|tracking|wait|watch'
+# Files whose tests of failover also run under TSan, if they are in the gate.
+FAILOVERS='no_loss|once|transaction_faults'
 
 STAGES=()             # that have run
 declare -A IDLE_JOBS  # the process of each, by its name
@@ -182,13 +186,22 @@ run_nodes_under_asan() {
     run_failover failover-asan-poll debug "$ANY" "${tests[@]}"
 }
 
-# Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run.
+# shellcheck disable=SC2046 # a list of files
+run_with_many_workers() {
+    TORC_TEST_OPTIONS='--threads 16' run_steady nodes-16 release gate $(cluster_files "$MANY_WORKERS")
+}
+
+# Under TSan a view of 16384 slots takes each node a second. So few tests with nodes of their own run.
 # shellcheck disable=SC2046 # a list of files
 run_nodes_under_tsan() {
     local -x TORC_TEST_PATIENCE=10
     local -x TORC_TEST_OPTIONS='--threads 3 --proxy-timeout-ms 60000'
     JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES") \
         -k 'not every_pair_of_kinds' # one client, and minutes under TSan
+    TORC_TEST_OPTIONS='--threads 16 --proxy-timeout-ms 60000'
+    JOBS=1 run_steady replication-tsan tsan gate $(cluster_files 'replication|wait|workers_in_use')
+    TORC_TEST_OPTIONS='--proxy-timeout-ms 60000 --stuck-after-ms 60000'
+    run_failover failover-tsan tsan gate $(cluster_files "$FAILOVERS")
 }
 
 # Where hiredis is that old no test so far had RESP3. Another one is Debian's, by Debian's keys.
@@ -214,6 +227,7 @@ run_gate() {
     run_quick_tier
     JOBS=$CORES CTEST_SECONDS=2400 stage sim run_ctest release -R '^sim/' -L gate
     run_steady nodes release 'gate and not quick' "${PYTEST_FOLDERS[@]}"
+    run_with_many_workers
     [ $# -gt 0 ] || run_failover failover release gate "${PYTEST_FOLDERS[@]}"
 }
 
@@ -235,6 +249,7 @@ run_both_tiers() {
 
     wait "${IDLE_JOBS[released]}" || true # if it has failed, test_upgrade.py says why
     run_steady nodes release 'not quick' "${PYTEST_FOLDERS[@]}"
+    run_with_many_workers
     run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}"
     await_build debug
     run_nodes_under_asan

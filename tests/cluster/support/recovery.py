@@ -17,7 +17,7 @@ def known_option(option):
 def fast_arguments(lease_ms=500, copies=2):
     """Options of a cluster that notices faults soon. A slower build gets more time for all of it: a node
     that stands still for longer than --replace-after is given up, and what only it has is lost."""
-    words = ["--lease-ms", int(lease_ms * PATIENCE), "--copies", copies, "--threads", 2]
+    words = ["--lease-ms", min(int(lease_ms * PATIENCE), 60000), "--copies", copies, "--threads", 2]
     if known_option("--replace-after"):
         words += ["--replace-after", math.ceil(PATIENCE)]
     return words
