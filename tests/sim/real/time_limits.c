@@ -253,7 +253,7 @@ void time_limit_behind_a_script(struct client *client)
     client_connect(&script);
     client_queue(&script, "EVAL `redis.call('mset', KEYS[1], 1, KEYS[2], 1) "
                           "while #redis.call('keys', 'go') == 0 do end` 2 {a}own {b}own");
-    client_listen(&script, 100 * MS);
+    client_listen(&script, 300 * MS); /* a slot first hears of progress after 0.2 to 0.4 s */
     for (size_t i = 0; i < COUNT_OF(writes); i++) {
         writers[i] = (struct client){.name = "writer", .is_steady = true};
         client_connect(&writers[i]);
