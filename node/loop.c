@@ -333,7 +333,11 @@ static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
 {
     set_tick(worker);
     set_pace(worker);
-    if (atomic_load_explicit(&worker->view_came, memory_order_relaxed)) {
+    const bool holds = worker->waits.held != NULL || worker->bus_held > 0;
+    if (holds != atomic_load_explicit(&worker->holds_requests, memory_order_relaxed)) {
+        atomic_store(&worker->holds_requests, holds);
+    }
+    if (atomic_load(&worker->view_came)) {
         worker_wake(worker); /* on_wake takes the view */
     }
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be

@@ -63,7 +63,9 @@ static int create_parts(struct node *node)
     node->key_stats = calloc(1, sizeof(*node->key_stats));
     node->cluster_text = cluster_text_create();
     node->slots = allocator_huge_table(SLOT_COUNT * sizeof(*node->slots));
-    node->workers = calloc(node->config.threads + HELPERS, sizeof(struct worker *));
+    const unsigned helpers =
+        node->config.threads > HELPERS_MIN ? node->config.threads : HELPERS_MIN;
+    node->workers = calloc(node->config.threads + helpers, sizeof(struct worker *));
     if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
@@ -91,7 +93,7 @@ static int create_parts(struct node *node)
         }
         node->worker_count = i + 1;
     }
-    for (unsigned i = 0; i < HELPERS; i++) {
+    for (unsigned i = 0; i < helpers; i++) {
         node->workers[node->worker_count + i] = worker_create(node, node->worker_count + i);
         if (node->workers[node->worker_count + i] == NULL) {
             return TORC_ENOMEM;
@@ -99,7 +101,7 @@ static int create_parts(struct node *node)
         node->workers[node->worker_count + i]->is_helper = true;
         node->helper_count = i + 1;
     }
-    node->helpers = helpers_create(node->workers + node->worker_count);
+    node->helpers = helpers_create(node->workers + node->worker_count, helpers);
     return node->helpers == NULL ? TORC_ENOMEM : access_create(node);
 }
 
@@ -136,7 +138,7 @@ static void destroy_parts(struct node *node)
     pubsub_destroy(node);
     answer_deinit(&node->event_queue.events);
     script_cache_destroy(node->scripts);
-    for (unsigned i = 0; i < HELPERS; i++) {
+    for (unsigned i = 0; i < node->helper_count; i++) {
         script_run_deinit(&node->script_runs[i]);
     }
     watched_keys_destroy(atomic_load(&node->watched));

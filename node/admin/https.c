@@ -241,7 +241,7 @@ static void on_pause_over(struct ev_loop *loop, ev_timer *timer, int events)
 struct https *https_create(struct credentials *credentials)
 {
     struct https *https = calloc(1, sizeof(*https));
-    struct handshaker *handshaker = https == NULL ? NULL : handshaker_create(credentials);
+    struct handshaker *handshaker = https == NULL ? NULL : handshaker_create(credentials, 1, false);
     if (handshaker == NULL) {
         free(https);
         return NULL;

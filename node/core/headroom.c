@@ -34,7 +34,7 @@ static int64_t limit_of(const struct worker *thread)
 
 static int64_t small_size(const struct worker *thread)
 {
-    return limit_of(thread) / 100 * SMALL_PERCENT;
+    return helpers_divide(thread->node->helpers, limit_of(thread) / 100 * SMALL_PERCENT);
 }
 
 /* Returns `goes_on`. The first refusal stands. */
@@ -222,7 +222,7 @@ uint64_t headroom_free_bytes(const struct node *node)
 
 static bool is_free(const struct node *node, int64_t working)
 {
-    return working <= (int64_t)headroom_free_bytes(node);
+    return working <= helpers_divide(node->helpers, (int64_t)headroom_free_bytes(node));
 }
 
 /* Work that cannot wait also ends if eviction does not keep up with it. */

@@ -13,21 +13,28 @@
 #include <stdlib.h>
 #include <time.h>
 
+struct helper {
+    struct worker *worker;      /* constant */
+    const struct task *running; /* its own thread; NULL between tasks */
+    pthread_cond_t wake;
+    uint16_t slot; /* lock; of the task that it runs */
+    bool is_idle;  /* lock; it waits for `wake`, and nobody has signalled that yet */
+};
+
 struct helpers {
-    struct worker **workers; /* constant */
+    unsigned count; /* constant */
     unsigned started;
-    const struct task *running[HELPERS]; /* each helper its own; NULL between tasks */
     _Atomic uint64_t task_count;
+    _Atomic unsigned running; /* tasks */
     pthread_mutex_t lock;
-    pthread_cond_t posted;
     pthread_cond_t returned;    /* a shared task has run */
     struct task *first, **last; /* lock; waiting to be run */
-    uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
     /* lock; the helper that runs a task with `waits`, or NULL; by task->in_transaction */
     const struct worker *waiting[2];
     unsigned endless; /* lock; running tasks with `endless` */
-    unsigned idle;    /* lock; how many wait for a task */
+    unsigned idle;    /* lock; helpers with `is_idle` */
     bool stopping;    /* lock */
+    struct helper all[];
 };
 
 void task_free(struct task *task)
@@ -35,25 +42,29 @@ void task_free(struct task *task)
     free(task);
 }
 
-static unsigned index_of(const struct worker *helper)
+static struct helper *helper_of(const struct worker *helper)
 {
-    unsigned index = 0;
-    while (helper->node->helpers->workers[index] != helper) {
-        index++;
-    }
-    return index;
+    assert(helper->is_helper);
+    return &helper->node->helpers->all[helper->index - helper->node->worker_count];
 }
 
 uint64_t helpers_posted_ms(const struct worker *helper)
 {
-    return helper->node->helpers->running[index_of(helper)]->posted_ms;
+    return helper_of(helper)->running->posted_ms;
 }
 
 bool helpers_task_is_abandoned(const struct worker *helper)
 {
-    const struct helpers *helpers = helper->is_helper ? helper->node->helpers : NULL;
-    const struct task *task = helpers == NULL ? NULL : helpers->running[index_of(helper)];
+    const bool has_helpers = helper->is_helper && helper->node->helpers != NULL;
+    const struct task *task = has_helpers ? helper_of(helper)->running : NULL;
     return task != NULL && task->is_abandoned != NULL && atomic_load(task->is_abandoned);
+}
+
+int64_t helpers_divide(const struct helpers *helpers, int64_t allowance)
+{
+    const unsigned running =
+        helpers == NULL ? 0 : atomic_load_explicit(&helpers->running, memory_order_relaxed);
+    return running <= HELPERS_MIN ? allowance : allowance / running * HELPERS_MIN;
 }
 
 void helpers_sleep(struct worker *helper, long duration_ns)
@@ -62,19 +73,21 @@ void helpers_sleep(struct worker *helper, long duration_ns)
     nanosleep(&(struct timespec){.tv_nsec = duration_ns}, NULL);
 }
 
-struct helpers *helpers_create(struct worker **workers)
+struct helpers *helpers_create(struct worker **workers, unsigned count)
 {
-    struct helpers *helpers = calloc(1, sizeof(*helpers));
+    assert(count >= HELPERS_MIN);
+    assert(count <= HELPERS_MAX);
+    struct helpers *helpers = calloc(1, sizeof(*helpers) + count * sizeof(helpers->all[0]));
     if (helpers == NULL) {
         return NULL;
     }
-    helpers->workers = workers;
+    helpers->count = count;
     helpers->last = &helpers->first;
-    for (unsigned i = 0; i < HELPERS; i++) {
-        helpers->busy[i] = SLOT_COUNT;
+    for (unsigned i = 0; i < count; i++) {
+        helpers->all[i] = (struct helper){.worker = workers[i], .slot = SLOT_COUNT};
+        pthread_cond_init(&helpers->all[i].wake, NULL);
     }
     pthread_mutex_init(&helpers->lock, NULL);
-    pthread_cond_init(&helpers->posted, NULL);
     pthread_cond_init(&helpers->returned, NULL);
     return helpers;
 }
@@ -82,8 +95,10 @@ struct helpers *helpers_create(struct worker **workers)
 void helpers_destroy(struct helpers *helpers)
 {
     if (helpers != NULL) {
+        for (unsigned i = 0; i < helpers->count; i++) {
+            pthread_cond_destroy(&helpers->all[i].wake);
+        }
         pthread_cond_destroy(&helpers->returned);
-        pthread_cond_destroy(&helpers->posted);
         pthread_mutex_destroy(&helpers->lock);
         free(helpers);
     }
@@ -93,8 +108,8 @@ void helpers_destroy(struct helpers *helpers)
 static bool is_busy(const struct helpers *helpers, uint16_t slot)
 {
     bool busy = false;
-    for (unsigned i = 0; i < HELPERS && slot != SLOT_COUNT; i++) {
-        busy = busy || helpers->busy[i] == slot;
+    for (unsigned i = 0; i < helpers->count && slot != SLOT_COUNT; i++) {
+        busy = busy || helpers->all[i].slot == slot;
     }
     return busy;
 }
@@ -102,9 +117,9 @@ static bool is_busy(const struct helpers *helpers, uint16_t slot)
 /* Lock held. */
 static bool can_run(const struct helpers *helpers, const struct task *task)
 {
-    return !is_busy(helpers, task->slot) &&
-           !(task->waits && helpers->waiting[task->in_transaction] != NULL) &&
-           !(task->endless && helpers->endless == HELPERS - 1);
+    return !(task->waits && helpers->waiting[task->in_transaction] != NULL) &&
+           !(task->endless && helpers->endless == helpers->count - 1) &&
+           !is_busy(helpers, task->slot);
 }
 
 /* Lock held. */
@@ -116,14 +131,37 @@ static struct task *take_out(struct helpers *helpers, struct task **at)
     return task;
 }
 
-/* The oldest task that can run now; NULL = none. Lock held. */
-static struct task *take(struct helpers *helpers)
+/* The place of the oldest task that can run now; it holds NULL if there is none. Lock held. */
+static struct task **find_next(struct helpers *helpers)
 {
     struct task **at = &helpers->first;
     while (*at != NULL && !can_run(helpers, *at)) {
         at = &(*at)->next;
     }
-    return *at == NULL ? NULL : take_out(helpers, at);
+    return at;
+}
+
+/* Wakes the first idle helper, or the last one: see is_background. Lock held. */
+static void wake_one(struct helpers *helpers, bool first)
+{
+    for (unsigned i = 0; i < helpers->count; i++) {
+        struct helper *helper = &helpers->all[first ? i : helpers->count - 1 - i];
+        if (helper->is_idle) {
+            helper->is_idle = false;
+            helpers->idle--;
+            pthread_cond_signal(&helper->wake);
+            return;
+        }
+    }
+}
+
+/* Wakes a helper if a task can run. That helper does the same once it has its task. Lock held. */
+static void wake_for_next(struct helpers *helpers)
+{
+    const struct task *next = helpers->idle > 0 ? *find_next(helpers) : NULL;
+    if (next != NULL) {
+        wake_one(helpers, next->is_awaited);
+    }
 }
 
 /* Lock held. */
@@ -140,72 +178,89 @@ void helpers_end_waits(const struct worker *helper)
     assert(helper->is_helper);
     pthread_mutex_lock(&helpers->lock);
     end_waits(helpers, helper);
-    if (helpers->first != NULL) {
-        pthread_cond_signal(&helpers->posted);
-    }
+    wake_for_next(helpers);
     pthread_mutex_unlock(&helpers->lock);
+}
+
+/* Waits for a task, and takes it. NULL: the node stops, and no task can run. Lock held. */
+static struct task *take(struct helpers *helpers, struct helper *self)
+{
+    struct task **at = find_next(helpers);
+    for (; *at == NULL; at = find_next(helpers)) {
+        if (helpers->stopping) {
+            return NULL;
+        }
+        helpers->idle++;
+        for (self->is_idle = true; self->is_idle;) {
+            pthread_cond_wait(&self->wake, &helpers->lock);
+        }
+    }
+    struct task *task = take_out(helpers, at);
+    self->slot = task->slot;
+    if (task->waits) {
+        helpers->waiting[task->in_transaction] = self->worker;
+    }
+    helpers->endless += task->endless;
+    helpers->running++;
+    wake_for_next(helpers);
+    return task;
+}
+
+/* One helper for two workers keeps the workers' priority, so that requests that need a helper do
+ * not starve beside busy workers. The others give way: many long commands must not crowd workers
+ * out. */
+static bool is_background(const struct worker *helper)
+{
+    const unsigned workers = helper->node->worker_count;
+    return helper->index - workers >= (workers + 1) / 2;
 }
 
 static void *help(void *context)
 {
     struct worker *self = context;
     struct helpers *helpers = self->node->helpers;
-    const unsigned index = index_of(self);
+    struct helper *helper = helper_of(self);
     thread_set_name("torc-helper");
-    bool is_background = false;
+    bool has_priority_set = false;
     void *signal_stack = signals_stack_create();
     uint64_t progress = 0; /* between tasks the watchdog sees 0, and does not watch */
     pthread_mutex_lock(&helpers->lock);
-    for (;;) {
-        struct task *task = take(helpers);
-        if (task == NULL) {
-            if (helpers->stopping) {
-                break;
-            }
-            helpers->idle++;
-            pthread_cond_wait(&helpers->posted, &helpers->lock);
-            helpers->idle--;
-            continue;
-        }
-        bool stopping = helpers->stopping;
-        bool endless = task->endless;
-        helpers->busy[index] = task->slot;
-        helpers->running[index] = task;
-        if (task->waits) {
-            helpers->waiting[task->in_transaction] = self;
-        }
-        helpers->endless += endless;
+    for (struct task *task; (task = take(helpers, helper)) != NULL;) {
+        const bool stopping = helpers->stopping;
+        const bool endless = task->endless;
         pthread_mutex_unlock(&helpers->lock);
         /* Lower the priority only after loading, which must not be slowed: it cannot be raised
          * again. */
-        if (!is_background && !atomic_load(&self->node->disk.is_recovering)) {
-            thread_set_background();
-            is_background = true;
+        if (!has_priority_set && !atomic_load(&self->node->disk.is_recovering)) {
+            thread_set_computing(is_background(self));
+            has_priority_set = true;
         }
         atomic_store(&self->activity.progress, progress + 1);
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
+        helper->running = task;
         task->run(task, self, stopping);
-        helpers->running[index] = NULL;
+        helper->running = NULL;
         headroom_end(self);
         value_notes_tidy(self);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
         event_queue_add(self);
-        if (worker != NULL) {
-            mailbox_post(&worker->tasks_done, &task->mail);
-            worker_wake(worker);
-        }
         progress = atomic_exchange(&self->activity.progress, 0);
         pthread_mutex_lock(&helpers->lock);
+        helper->slot = SLOT_COUNT;
+        end_waits(helpers, self);
+        helpers->endless -= endless;
+        helpers->running--;
         if (worker == NULL) {
             task->is_out = false;
             pthread_cond_broadcast(&helpers->returned);
+        } else {
+            pthread_mutex_unlock(&helpers->lock); /* the worker may post its next task at once */
+            mailbox_post(&worker->tasks_done, &task->mail);
+            worker_wake(worker);
+            pthread_mutex_lock(&helpers->lock);
         }
-        helpers->busy[index] = SLOT_COUNT;
-        end_waits(helpers, self);
-        helpers->endless -= endless;
-        pthread_cond_broadcast(&helpers->posted); /* others may wait for the slot */
     }
     pthread_mutex_unlock(&helpers->lock);
     expansions_deinit(expansions_of_thread());
@@ -223,8 +278,9 @@ bool helpers_are_idle(struct helpers *helpers)
 
 int helpers_start(struct helpers *helpers)
 {
-    for (unsigned i = 0; i < HELPERS; i++) {
-        if (pthread_create(&helpers->workers[i]->thread, NULL, help, helpers->workers[i]) != 0) {
+    for (unsigned i = 0; i < helpers->count; i++) {
+        struct worker *helper = helpers->all[i].worker;
+        if (pthread_create(&helper->thread, NULL, help, helper) != 0) {
             return TORC_EIO;
         }
         helpers->started++;
@@ -236,10 +292,12 @@ void helpers_stop(struct helpers *helpers)
 {
     pthread_mutex_lock(&helpers->lock);
     helpers->stopping = true;
-    pthread_cond_broadcast(&helpers->posted);
+    while (helpers->idle > 0) {
+        wake_one(helpers, true);
+    }
     pthread_mutex_unlock(&helpers->lock);
     for (unsigned i = 0; i < helpers->started; i++) {
-        pthread_join(helpers->workers[i]->thread, NULL);
+        pthread_join(helpers->all[i].worker->thread, NULL);
     }
     helpers->started = 0;
 }
@@ -262,7 +320,9 @@ static void post(struct helpers *helpers, struct task *task)
     pthread_mutex_lock(&helpers->lock);
     *helpers->last = task;
     helpers->last = &task->next;
-    pthread_cond_signal(&helpers->posted);
+    if (can_run(helpers, task)) {
+        wake_one(helpers, task->is_awaited);
+    }
     pthread_mutex_unlock(&helpers->lock);
 }
 

@@ -11,6 +11,7 @@
 #define TORC_NODE_CORE_HELPERS_H
 
 #include "base/attributes.h"
+#include "base/limits.h"
 #include "node/os/mailbox.h"
 
 #include <stdbool.h>
@@ -18,7 +19,10 @@
 
 struct worker;
 
-#define HELPERS 4 /* so many long tasks can run at once; others queue */
+/* A node has as many helpers as workers, within these bounds. So many long tasks can run at once;
+ * others queue. */
+#define HELPERS_MIN 4
+#define HELPERS_MAX WORKERS_MAX
 
 struct task {
     uint16_t slot; /* two tasks on one slot do not run at once; SLOT_COUNT = on none */
@@ -27,7 +31,8 @@ struct task {
      * transaction, so one of each kind may run at once. */
     bool in_transaction;
     bool endless; /* may never end (a script, or waits for one); such tasks leave one helper free */
-    bool refusable; /* see helpers_refuse */
+    bool refusable;  /* see helpers_refuse */
+    bool is_awaited; /* by a client: a helper with the workers' priority gets it, if one is idle */
     /* Set only if the task just reads, also by `run`: see helpers_task_is_abandoned. Borrowed. */
     const _Atomic bool *is_abandoned;
     /* `stopping`: the node is stopping, so do not begin long work. */
@@ -47,8 +52,8 @@ void task_free(struct task *task);
 
 struct helpers;
 
-/* `workers` are the helpers' own, HELPERS of them; borrowed. NULL if there is no memory. */
-struct helpers *helpers_create(struct worker **workers);
+/* `workers` are the helpers' own, `count` of them; borrowed. NULL if there is no memory. */
+struct helpers *helpers_create(struct worker **workers, unsigned count);
 void helpers_destroy(struct helpers *helpers);
 /* 0, or TORC_EIO: a thread cannot be started. */
 int helpers_start(struct helpers *helpers) TORC_MUST_USE;
@@ -82,6 +87,9 @@ void helpers_collect(struct worker *worker);
 /* Cancels the worker's refusable tasks that were posted before that time, and that other tasks
  * still keep from starting. Their `done` is called with `refused` set. */
 void helpers_refuse(struct worker *worker, uint64_t posted_before_ms);
+/* One helper's part of a memory allowance that is meant for each of HELPERS_MIN helpers: less while
+ * more of them run. Any thread. `helpers` may be NULL. */
+int64_t helpers_divide(const struct helpers *helpers, int64_t allowance);
 /* How many tasks the workers have posted. Any thread. `helpers` may be NULL. */
 uint64_t helpers_task_count(const struct helpers *helpers);
 /* True if no helper is running a task. Any thread. */

@@ -162,8 +162,8 @@ struct node {
     struct snapshot *snapshot; /* see replicas/snapshot.h */
     struct tracking *tracking;
     struct script_cache *scripts;
-    struct pubsub *pubsub;                  /* see pubsub/pubsub.h */
-    struct script_run script_runs[HELPERS]; /* by helper */
+    struct pubsub *pubsub;                      /* see pubsub/pubsub.h */
+    struct script_run script_runs[HELPERS_MAX]; /* by helper */
     struct script_watches script_watches;
     _Atomic(struct watched_keys *) watched; /* NULL until a client watches a key */
     struct cluster_text *cluster_text;      /* see control/commands/cluster_text.h */

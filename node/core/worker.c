@@ -43,15 +43,28 @@ void worker_wake_due(struct worker *worker)
     worker->senders_due = worker->waiters_due = 0;
 }
 
-void workers_look_again(struct node *node)
+static void look_again(struct node *node, bool wakes_all)
 {
     if (atomic_load(&node->stopping)) {
         return; /* nobody is to be served any more, and some workers may be gone */
     }
     for (unsigned i = 0; i < node->worker_count; i++) {
+        /* A worker sets `holds_requests` before it reads `view_came`, so no wake-up is lost. */
         atomic_store(&node->workers[i]->view_came, true);
-        worker_wake(node->workers[i]);
+        if (wakes_all || atomic_load(&node->workers[i]->holds_requests)) {
+            worker_wake(node->workers[i]);
+        }
     }
+}
+
+void workers_look_again(struct node *node)
+{
+    look_again(node, true);
+}
+
+void workers_retry_held(struct node *node)
+{
+    look_again(node, false);
 }
 
 void worker_read_clock(struct worker *worker)

@@ -16,6 +16,7 @@
 #include "node/core/headroom.h"
 #include "node/core/node.h"
 #include "node/core/overload.h"
+#include "node/core/overruns.h"
 #include "node/core/stats/activity.h"
 #include "node/core/stats/command_stats.h"
 #include "node/core/streams.h"
@@ -195,6 +196,7 @@ struct worker {
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
+    _Atomic bool holds_requests;  /* it held a request or a stream when its last round ended */
     _Atomic bool clients_moved;   /* its clients have left, or had their time: sentinel/moving.h */
     _Atomic uint8_t drained;      /* enum drained */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
@@ -239,9 +241,10 @@ struct worker {
     struct answer chunk;      /* replies of the batch under way */
     struct buf early_reply;   /* of a filter or a refusal: see requests/replies/refuse.h */
     struct worker_transactions transactions;
-    struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
-    struct cross_script *cross_script; /* whose handler is being called; or NULL */
-    struct headroom headroom;          /* of a helper */
+    struct script_worker *scripts;                /* see script_worker.h; NULL until needed */
+    struct cross_script *cross_script;            /* whose handler is being called; or NULL */
+    struct headroom headroom;                     /* of a helper */
+    struct overruns overruns;                     /* of a worker */
     bool has_large_request;       /* a large request is being dispatched, in a batch of its own */
     bool has_lease;               /* when the present batch began */
     bool may_execute;             /* it has the lease, and the request is not a large one */
@@ -334,6 +337,8 @@ void worker_wake_due(struct worker *worker);
 /* Any thread. Makes all workers retry their held requests, for example because a view has come or a
  * slot is free again. */
 void workers_look_again(struct node *node);
+/* As workers_look_again, but wakes only the workers that hold a request or a stream. */
+void workers_retry_held(struct node *node);
 
 /* This worker. Counts error replies; `error` as in command_stats_error. */
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count);

@@ -15,7 +15,7 @@
 #define BACKGROUND_NICE 5 /* added to the process's: a quarter of a core beside a busy worker */
 /* From Linux 6.12 on, a thread that wakes up preempts one with a longer time slice at once, not at
  * the next timer tick. The default slice is at most 3 ms. */
-#define BACKGROUND_SLICE_NS 4000000
+#define COMPUTING_SLICE_NS 4000000
 
 /* struct sched_attr of sched_setattr(2), which glibc declares only from 2.41 on. */
 struct scheduling {
@@ -74,14 +74,15 @@ void thread_set_punctual(void)
     (void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 }
 
-void thread_set_background(void)
+void thread_set_computing(bool background)
 {
     struct scheduling own = {0};
     if (syscall(SYS_sched_getattr, 0, &own, sizeof(own), 0) != 0 || own.policy != SCHED_OTHER) {
         return; /* the operator has chosen a policy */
     }
-    own.nice = own.nice + BACKGROUND_NICE < NICE_MAX ? own.nice + BACKGROUND_NICE : NICE_MAX;
-    own.slice_ns = BACKGROUND_SLICE_NS;
+    const int32_t nice = own.nice + (background ? BACKGROUND_NICE : 0);
+    own.nice = nice < NICE_MAX ? nice : NICE_MAX;
+    own.slice_ns = COMPUTING_SLICE_NS;
     (void)syscall(SYS_sched_setattr, 0, &own, 0);
 }
 

@@ -18,9 +18,9 @@ int thread_run_main(void *(*run)(void *), void *context) TORC_MUST_USE;
 
 /* For top and perf; at most 15 characters. */
 void thread_set_name(const char *name);
-/* For a thread that computes for long: threads that wake up get its core first. It still gets a
- * part of a busy core, since it may hold a lock. */
-void thread_set_background(void);
+/* For a thread that computes for long: threads that wake up get its core first. In the `background`
+ * it also gets a smaller part of a busy core, but still a part, since it may hold a lock. */
+void thread_set_computing(bool background);
 /* Short sleeps of the calling thread end on time. By default Linux may add 50 us to each. */
 void thread_set_punctual(void);
 

@@ -119,7 +119,7 @@ void long_effect_begin(const struct bus_connection *bus, struct slot *slot, stru
     }
     effect->ops = *encoded;
     *encoded = (struct buf){0};
-    effect->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
+    effect->task = (struct task){.slot = SLOT_COUNT, .is_awaited = true, .run = run, .done = done};
     effect->slot = slot;
     effect->sender = bus->peer->index;
     effect->generation = bus->generation;

@@ -23,6 +23,8 @@
 /* While there are clients, a round is short, and is followed by a rest of REST_FACTOR times its
  * length. Clients may keep the cores busy, and refills add to that load, at the receiver too. */
 #define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
+/* After clients have taken long, a round grows to about a fifth of their time. */
+#define BYTES_PER_CLIENTS_US 100
 #define REST_FACTOR 45
 #define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
 /* For so long after a command, the node counts as having clients. */
@@ -122,6 +124,21 @@ size_t refills_backlog_max(const struct worker *worker)
                                                               : BACKLOG_MAX;
 }
 
+/* The bytes of a round beside clients. They have had the time since the worker woke. */
+static uint64_t share_beside_clients(struct worker *worker)
+{
+    const double bytes = (ev_time() - ev_now(worker->loop)) * 1e6 * BYTES_PER_CLIENTS_US;
+    return bytes < ROUND_BYTES_WITH_CLIENTS ? ROUND_BYTES_WITH_CLIENTS
+           : bytes < BACKLOG_MAX            ? (uint64_t)bytes
+                                            : BACKLOG_MAX;
+}
+
+/* A write waits for a round anyway, so a backlog may be as long as one. */
+static size_t backlog_for_round(const struct refills *refills, size_t least)
+{
+    return refills->round_bytes > least ? refills->round_bytes : least;
+}
+
 /* Adds to the time that refills of large slots may take. Without clients they never run out. */
 static void count_large_time(struct refills *refills, uint64_t now_us, bool with_clients)
 {
@@ -209,7 +226,7 @@ static bool step_large(struct worker *worker, struct slot *slot)
     const size_t backlog_max = refills->backlog_max;
     if (backlog_max == 0 && began_us < refills->asked_until_us &&
         began_us < refills->sent_us + STARVED_US) {
-        refills->backlog_max = BACKLOG_MAX_LARGE;
+        refills->backlog_max = backlog_for_round(refills, BACKLOG_MAX_LARGE);
     }
     const bool pending = copy_step(&slot->copy, &worker->adapter->copies, SLICE_BYTES);
     refills->backlog_max = backlog_max;
@@ -381,11 +398,13 @@ void refills_step(struct worker *worker)
     if (looks || worker->acks_arrived) {
         refills->urgent.idle = refills->pending.idle = 0;
     }
-    uint64_t limit = with_clients ? ROUND_BYTES_WITH_CLIENTS : ROUND_BYTES;
+    const uint64_t limit = with_clients ? share_beside_clients(worker) : ROUND_BYTES;
+    refills->round_bytes = with_clients ? limit : 0;
     uint64_t sent = send_some(worker, &refills->urgent, limit);
     if (may_begin && sent < limit) {
-        refills->backlog_max =
-            with_clients && now_us < refills->sent_us + STARVED_US ? BACKLOG_MAX_WITH_CLIENTS : 0;
+        refills->backlog_max = with_clients && now_us < refills->sent_us + STARVED_US
+                                   ? backlog_for_round(refills, BACKLOG_MAX_WITH_CLIENTS)
+                                   : 0;
         sent += send_some(worker, &refills->pending, limit - sent);
         refills->backlog_max = 0;
     }

@@ -61,6 +61,7 @@ struct refills {
     /* A slot whose refill waits for a transaction: see slot_turns.h; NULL = none. */
     struct slot *awaited;
     size_t backlog_max;        /* temporary limit on a stream's backlog; 0 = the default */
+    size_t round_bytes;        /* the limit of the present round beside clients; else 0 */
     int64_t large_time_us;     /* time budget for refills of large slots; negative = they pause */
     uint64_t large_counted_us; /* when large_time_us was last computed */
 };

@@ -11,7 +11,7 @@
 #include "node/scripts/engine.h"
 #include "node/scripts/script_access.h"
 
-#define SCRIPT_SLICE_US 1000 /* a worker's time for a script; then a helper takes over */
+#define SCRIPT_SLICE_US 1000 /* a worker's CPU time for a script; then a helper takes over */
 
 /* The most memory that the commands of one script may add to the nodes. Nothing else would end a
  * loop that writes. */

@@ -4,8 +4,8 @@
 #include "node/commands/command.h"
 #include "node/commands/held_messages.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
 #include "node/os/fiber.h"
+#include "node/os/time_slice.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/cross_script.h"
 #include "node/scripts/script_worker.h"
@@ -31,7 +31,7 @@ struct cross_execution {
     struct cross_script *script;
     struct script_worker *own;
     struct script_run *run;        /* while a helper runs it; else NULL */
-    uint64_t slice_ends_us;        /* monotonic clock */
+    struct time_slice slice;       /* since it was last resumed */
     size_t unasked;                /* bytes allocated since the last check of its memory */
     uint64_t held, largest_read;   /* bytes, from one helper to the next: see core/headroom.h */
     struct open_function function; /* for FUNCTION STATS; registered only for a function */
@@ -99,7 +99,7 @@ static bool must_stop(void *context)
     }
     /* The script may be looping only because of a wrongly guessed reply. */
     const bool assumes = self->script->calls.round_count > 0;
-    if ((assumes || !thread->is_helper) && clock_monotonic_us() >= self->slice_ends_us) {
+    if ((assumes || !thread->is_helper) && time_slice_is_over(&self->slice)) {
         return !suspend(self, assumes ? CROSS_WANTS_ROUND : CROSS_WANTS_HELPER);
     }
     return has_to_end(self);
@@ -303,7 +303,7 @@ static void resume(void *context, bool abandons)
     } else {
         self->run = called_script_show(&self->called, script->home);
     }
-    self->slice_ends_us = clock_monotonic_us() + (on_helper ? HELPER_SLICE_US : SCRIPT_SLICE_US);
+    self->slice = time_slice_begin(on_helper ? HELPER_SLICE_US : SCRIPT_SLICE_US);
     if (on_helper) {
         headroom_open(thread_of(self), self->called.call, self->held);
         headroom_entitle(thread_of(self), self->largest_read);

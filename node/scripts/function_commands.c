@@ -204,7 +204,7 @@ void torc_running_command(struct call *call)
     struct node *node = call->worker->node;
     struct buf found = {0};
     (void)open_functions_show(&node->script_watches, &found);
-    for (unsigned i = 0; i < HELPERS && buf_size(&found) == 0; i++) {
+    for (unsigned i = 0; i < node->helper_count && buf_size(&found) == 0; i++) {
         (void)script_run_show(&node->script_runs[i], &found);
     }
     if (buf_size(&found) == 0 || found.failed) {

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "node/commands/command.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
+#include "node/os/time_slice.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/outcome.h"
@@ -31,7 +31,7 @@ struct execution_of_script {
     const struct key_groups *groups; /* as they were when the script began */
     bool wants_group;        /* has used a key of a key group, which cluster clients cannot route */
     uint16_t slot;           /* SLOT_COUNT = none */
-    uint64_t ends_us;        /* monotonic clock; 0 = no deadline */
+    struct time_slice slice; /* on a worker */
     bool journaled;          /* changes can be undone, back to `before` */
     struct call before;      /* the call when the journal began */
     size_t effects_before;   /* size of the effects at that time */
@@ -219,14 +219,14 @@ static bool must_stop(void *context)
         return false;
     }
     execution->quick_commands = 0;
-    if (execution->ends_us != 0) {
-        execution->too_long = clock_monotonic_us() >= execution->ends_us;
+    if (execution->run == NULL) {
+        execution->too_long = time_slice_is_over(&execution->slice);
         return execution->too_long;
     }
     if (!headroom_allow(execution->call->worker, METER_MEMORY, 0)) {
         return true;
     }
-    execution->killed = execution->run != NULL && !execution->called.has_written &&
+    execution->killed = !execution->called.has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);
     execution->stopping = atomic_load_explicit(&node->stopping, memory_order_relaxed);
     return execution->killed || execution->stopping;
@@ -268,7 +268,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         call->outcome = CALL_TAKES_LONG;
         return SCRIPT_DEFERRED;
     }
-    if (call->keys == NULL && execution->ends_us != 0) {
+    if (call->keys == NULL && execution->run == NULL) {
         return SCRIPT_TOO_LONG;
     }
     if (execution->stopping) {
@@ -301,7 +301,7 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     const struct engine_arguments arguments = called_script_arguments(
         &execution->called, script_limits(call->worker), prng_next(&call->worker->prng));
     execution->own = own;
-    execution->ends_us = briefly ? clock_monotonic_us() + SCRIPT_SLICE_US : 0;
+    execution->slice = time_slice_begin(SCRIPT_SLICE_US);
     execution->run = called_script_show(&execution->called, execution->slot);
     if (!briefly) {
         execution->first_footprint = footprint(call);
@@ -336,6 +336,11 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     return outcome;
 }
 
+static uint64_t kind_of(const struct script *script)
+{
+    return script->in_library ? key_hash(bytes_of(script->name)) : script->hash;
+}
+
 enum script_result script_run(struct call *call, const struct script_request *request,
                               struct bytes *key)
 {
@@ -346,10 +351,18 @@ enum script_result script_run(struct call *call, const struct script_request *re
     room->can_undo = true;
     call->may_consume = false; /* the arguments of its commands are Lua's strings */
     enum script_result result = SCRIPT_REPLIED;
-    const enum load_result loaded =
-        called_script_init(&execution.called, call, request, execution.slot);
+    enum load_result loaded = called_script_init(&execution.called, call, request, execution.slot);
+    const uint64_t kind = loaded == LOAD_READY ? kind_of(execution.called.script) : 0;
+    struct overruns *overruns = &call->worker->overruns;
+    if (loaded == LOAD_READY && overruns_expect(overruns, kind) &&
+        (call->may_defer || (call->keys == NULL && !call->inner))) {
+        loaded = LOAD_TAKES_LONG;
+    }
     if (loaded == LOAD_READY) {
         result = run(&execution, key);
+        if (execution.run == NULL && !execution.wants_key) {
+            overruns_note(overruns, kind, result != SCRIPT_REPLIED && !execution.crosses);
+        }
     } else if (loaded == LOAD_TAKES_LONG && call->may_defer) {
         call->outcome = CALL_TAKES_LONG;
         result = SCRIPT_DEFERRED;

@@ -121,7 +121,7 @@ void scripts_kill(struct call *call, bool functions)
     unsigned ended = 0;
     unsigned written = 0;
     unsigned others = 0;
-    for (unsigned i = 0; i < HELPERS; i++) {
+    for (unsigned i = 0; i < node->helper_count; i++) {
         struct script_run *run = &node->script_runs[i];
         if (!atomic_load(&run->running)) {
             continue;

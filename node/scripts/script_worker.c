@@ -7,6 +7,7 @@
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
 #include "node/os/thread.h"
+#include "node/os/time_slice.h"
 #include "node/scripts/cross_script.h"
 #include "node/scripts/script_cache.h"
 
@@ -153,8 +154,8 @@ void script_worker_log(struct worker *worker, int level, struct bytes text)
 struct compiler {
     struct worker *worker;
     uint16_t slot;
-    uint64_t ends_us;       /* on a worker; monotonic clock; 0 = not begun */
-    struct script_run *run; /* on a helper; NULL = not begun */
+    struct time_slice slice; /* on a worker; zeroed = not begun */
+    struct script_run *run;  /* on a helper; NULL = not begun */
 };
 
 /* For compiling and for loading a library. The context begins with its thread. A worker gives up
@@ -175,9 +176,10 @@ static bool never(void *context)
 static bool is_late(void *context)
 {
     struct compiler *compiler = context;
-    const uint64_t now_us = clock_monotonic_us();
-    compiler->ends_us = compiler->ends_us == 0 ? now_us + COMPILE_TIME_US : compiler->ends_us;
-    return now_us >= compiler->ends_us;
+    if (compiler->slice.rest_us == 0) {
+        compiler->slice = time_slice_begin(COMPILE_TIME_US);
+    }
+    return time_slice_is_over(&compiler->slice);
 }
 
 static bool is_killed(void *context)
@@ -249,13 +251,13 @@ const struct script *script_worker_compile(struct worker *worker, struct bytes t
 
 struct loader {
     struct worker *worker;
-    uint64_t ends_us; /* monotonic clock */
+    struct time_slice slice;
 };
 
 static bool must_stop(void *context)
 {
-    const struct loader *loader = context;
-    return clock_monotonic_us() >= loader->ends_us ||
+    struct loader *loader = context;
+    return time_slice_is_over(&loader->slice) ||
            atomic_load_explicit(&loader->worker->node->stopping, memory_order_relaxed);
 }
 
@@ -276,7 +278,7 @@ struct library *script_worker_load(struct worker *worker, struct bytes text,
         return NULL;
     }
     activity_advance(&worker->activity);
-    struct loader loader = {worker, clock_monotonic_us() + time_us};
+    struct loader loader = {worker, time_slice_begin(time_us)};
     const struct engine_host host = {.context = &loader,
                                      .make_room = make_room,
                                      .must_stop = must_stop,

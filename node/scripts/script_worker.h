@@ -38,7 +38,7 @@ const struct script *script_worker_compile(struct worker *worker, struct bytes t
                                            struct reply_writer *reply,
                                            bool *takes_long) TORC_MUST_USE;
 
-/* Loads the text of a library, for at most `time_us`: see library_load. */
+/* Loads the text of a library, for at most `time_us` of CPU time: see library_load. */
 struct library *script_worker_load(struct worker *worker, struct bytes text,
                                    const struct engine_limits *limits, uint64_t time_us,
                                    struct reply_writer *reply,

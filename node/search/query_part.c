@@ -201,11 +201,18 @@ static int count_words(struct run *run)
 
 static bool write_body(struct run *run)
 {
-    const int result = (run->request.flags & PART_COUNTS_WORDS) != 0
+    struct call *call = run->call;
+    const bool counts = (run->request.flags & PART_COUNTS_WORDS) != 0;
+    const uint64_t kind = key_hash(call->argv[2]) + key_hash(call->argv[3]) + counts;
+    if (overruns_expect(&call->worker->overruns, kind) && call_defer(call, UINT64_MAX)) {
+        return false;
+    }
+    const int result = counts
                            ? count_words(run)
                            : run->type->write_part(run->state, &run->part, &run->out, &run->error);
+    overruns_note(&call->worker->overruns, kind, call->may_defer && result == TORC_ETOOBIG);
     /* Entering the index or a slot may have deferred the call, or replied. */
-    return !call_is_deferred(run->call) && run->call->reply->errors == 0 &&
+    return !call_is_deferred(call) && call->reply->errors == 0 &&
            check(run, result == TORC_OK && run->out.failed ? TORC_ENOMEM : result);
 }
 

@@ -59,7 +59,7 @@ struct search {
     _Atomic uint64_t analyzed_fields; /* of those keys: the fields that were new or had changed */
     _Atomic size_t excess;            /* of all indexes: see index_room.h */
 
-    struct search_thread threads[WORKERS_MAX + HELPERS]; /* by worker->index */
+    struct search_thread threads[WORKERS_MAX + HELPERS_MAX]; /* by worker->index */
 };
 
 #endif

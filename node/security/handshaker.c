@@ -5,8 +5,10 @@
 #include "node/os/clock.h"
 #include "node/os/mailbox.h"
 #include "node/os/net.h"
+#include "node/os/thread.h"
 #include "node/security/credentials.h"
 
+#include <assert.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,7 @@
 #include <unistd.h>
 
 #define LIMIT_MS 10000     /* from accepting to the end of the handshake */
-#define ACTIVE_MAX 512     /* each holds about 50 KiB in OpenSSL */
+#define ACTIVE_MAX 512     /* of all threads; each holds about 50 KiB in OpenSSL */
 #define OVERSHOOT 32       /* connections beyond the room, until the thread has closed older ones */
 #define BEGINS_PER_ROUND 4 /* so that handshakes that have begun end soon, whatever waits */
 #define READ_SIZE 4096
@@ -36,9 +38,15 @@ struct handshake {
     struct handshake *next, *previous;
 };
 
+/* One thread. Callers know only the first. */
 struct handshaker {
-    /* its owner */
+    /* constant */
     struct credentials *credentials;
+    struct handshaker *first, *next;
+    size_t active_max;
+    bool is_background;
+
+    /* its owner */
     pthread_t thread;
     bool running;
 
@@ -75,7 +83,8 @@ static void leave_stage(struct handshake *handshake)
 
 static bool may_begin(const struct handshaker *handshaker)
 {
-    return handshaker->active_count < ACTIVE_MAX && handshaker->begun < BEGINS_PER_ROUND;
+    return handshaker->active_count < handshaker->active_max &&
+           handshaker->begun < BEGINS_PER_ROUND;
 }
 
 static void activate(struct handshake *handshake)
@@ -190,10 +199,19 @@ static const struct transport_owner handshake_owner = {
 
 /* ---- the thread ---- */
 
+static size_t count_pending(const struct handshaker *any)
+{
+    size_t count = 0;
+    for (const struct handshaker *at = any->first; at != NULL; at = at->next) {
+        count += at->count;
+    }
+    return count;
+}
+
 static void begin(struct handshaker *handshaker, struct handshake *handshake)
 {
     static const char crowded[] = "too many handshakes are pending";
-    if (handshaker->count > handshake->request.room && handshaker->all != NULL) {
+    if (count_pending(handshaker) > handshake->request.room && handshaker->all != NULL) {
         fail(handshaker->all, crowded);
     }
     LIST_APPEND(handshaker->all, handshake, next, previous);
@@ -202,7 +220,8 @@ static void begin(struct handshaker *handshaker, struct handshake *handshake)
     if (buf_size(&handshake->tunnel->codec.wire_in) == 0 || handshaker->stopping) {
         return;
     }
-    if (handshaker->active_count >= ACTIVE_MAX) { /* its input uses memory, so it cannot queue */
+    if (handshaker->active_count >=
+        handshaker->active_max) { /* its input uses memory, so it cannot queue */
         fail(handshake, crowded);
     } else {
         activate(handshake);
@@ -304,7 +323,8 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     transports_serve(&handshaker->transports);
     begin_queued(handshaker);
     transports_serve(&handshaker->transports);
-    const bool has_work = handshaker->queued != NULL && handshaker->active_count < ACTIVE_MAX;
+    const bool has_work =
+        handshaker->queued != NULL && handshaker->active_count < handshaker->active_max;
     (has_work ? ev_idle_start : ev_idle_stop)(loop, &handshaker->more_to_do);
 }
 
@@ -315,9 +335,14 @@ static void on_idle(struct ev_loop *loop, ev_idle *watcher, int events)
     (void)events;
 }
 
-static void *run(void *loop)
+static void *run(void *context)
 {
-    ev_run(loop, 0);
+    const struct handshaker *handshaker = context;
+    thread_set_name("torc-handshake");
+    if (handshaker->is_background) {
+        thread_set_computing(true);
+    }
+    ev_run(handshaker->transports.loop, 0);
     return NULL;
 }
 
@@ -326,9 +351,12 @@ static void *run(void *loop)
 void handshaker_add(struct handshaker *handshaker, const struct handshake_request *request,
                     struct bytes received)
 {
+    for (struct handshaker *at = handshaker->next; at != NULL; at = at->next) {
+        handshaker = at->count < handshaker->count ? at : handshaker;
+    }
     struct credentials *credentials = handshaker->credentials;
     struct handshake *handshake =
-        handshaker->count < request->room + OVERSHOOT ? malloc(sizeof(*handshake)) : NULL;
+        count_pending(handshaker) < request->room + OVERSHOOT ? malloc(sizeof(*handshake)) : NULL;
     struct tunnel *tunnel = handshake == NULL ? NULL : tunnel_create(credentials);
     if (tunnel == NULL) {
         credentials->handshakes_failed++;
@@ -352,7 +380,7 @@ void handshaker_add(struct handshaker *handshaker, const struct handshake_reques
     ev_async_send(handshaker->transports.loop, &handshaker->wake);
 }
 
-struct handshaker *handshaker_create(struct credentials *credentials)
+static struct handshaker *create_one(struct credentials *credentials)
 {
     struct handshaker *handshaker = calloc(1, sizeof(*handshaker));
     struct ev_loop *loop = handshaker == NULL ? NULL : ev_loop_new(EVFLAG_AUTO);
@@ -374,6 +402,25 @@ struct handshaker *handshaker_create(struct credentials *credentials)
     return handshaker;
 }
 
+struct handshaker *handshaker_create(struct credentials *credentials, unsigned threads,
+                                     bool is_background)
+{
+    assert(threads > 0);
+    struct handshaker *first = NULL;
+    struct handshaker **end = &first;
+    for (unsigned i = 0; i < threads; i++, end = &(*end)->next) {
+        *end = create_one(credentials);
+        if (*end == NULL) {
+            handshaker_destroy(first);
+            return NULL;
+        }
+        (*end)->first = first;
+        (*end)->is_background = is_background;
+        (*end)->active_max = ACTIVE_MAX / threads;
+    }
+    return first;
+}
+
 struct transports *handshaker_transports(struct handshaker *handshaker)
 {
     return &handshaker->transports;
@@ -381,32 +428,41 @@ struct transports *handshaker_transports(struct handshaker *handshaker)
 
 int handshaker_start(struct handshaker *handshaker)
 {
-    handshaker->running =
-        pthread_create(&handshaker->thread, NULL, run, handshaker->transports.loop) == 0;
-    return handshaker->running ? TORC_OK : TORC_EIO;
+    for (struct handshaker *at = handshaker; at != NULL; at = at->next) {
+        at->running = pthread_create(&at->thread, NULL, run, at) == 0;
+        if (!at->running) {
+            return TORC_EIO;
+        }
+    }
+    return TORC_OK;
 }
 
 void handshaker_stop(struct handshaker *handshaker)
 {
-    handshaker->stopping = true;
-    if (handshaker->running) {
-        ev_async_send(handshaker->transports.loop, &handshaker->wake);
-        pthread_join(handshaker->thread, NULL);
-        handshaker->running = false;
+    for (struct handshaker *at = handshaker; at != NULL; at = at->next) {
+        at->stopping = true;
+        if (at->running) {
+            ev_async_send(at->transports.loop, &at->wake);
+            pthread_join(at->thread, NULL);
+            at->running = false;
+        }
     }
 }
 
 void handshaker_destroy(struct handshaker *handshaker)
 {
-    if (handshaker == NULL) {
-        return;
-    }
     handshaker_stop(handshaker);
-    begin_added(handshaker);
-    while (handshaker->all != NULL) {
-        end(handshaker->all);
+    for (struct handshaker *at = handshaker; at != NULL; at = at->next) {
+        begin_added(at);
+        while (at->all != NULL) {
+            end(at->all);
+        }
     }
-    ev_loop_destroy(handshaker->transports.loop);
-    transports_deinit(&handshaker->transports);
-    free(handshaker);
+    while (handshaker != NULL) {
+        struct handshaker *next = handshaker->next;
+        ev_loop_destroy(handshaker->transports.loop);
+        transports_deinit(&handshaker->transports);
+        free(handshaker);
+        handshaker = next;
+    }
 }

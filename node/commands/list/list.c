@@ -145,12 +145,14 @@ void rpushx_command(struct call *call)
     push(call, LIST_TAIL, false);
 }
 
+#define COMPARISONS_PER_STEP 8 /* each takes only some 10 ns: see call_defer */
+
 bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted)
 {
     const uint64_t compared = (uint64_t)list_count(list) * wanted.size;
     const uint64_t all = object_memory(list);
-    return call_defer(call, list_count(list)) ||
-           call_defer_bytes(call, compared < all ? compared : all);
+    return call_defer(call, list_count(list) / COMPARISONS_PER_STEP +
+                                (compared < all ? compared : all) / CALL_STEP_BYTES);
 }
 
 /* True if the value is in the list, first at *index. */

@@ -33,7 +33,7 @@ struct watchdog {
     _Atomic bool worker_stuck, helper_stuck, control_stuck;
     _Atomic uint64_t times_stuck;
 
-    struct stall threads[WORKERS_MAX + HELPERS]; /* control thread */
+    struct stall threads[WORKERS_MAX + HELPERS_MAX]; /* control thread */
     uint64_t stand_still_ms; /* control thread; the crash notice may be sent until then */
     struct stall control;    /* signal thread */
 };

@@ -14,6 +14,7 @@
 
 #define ROUND_BYTES ((size_t)DISK_READ_SIZE) /* one thread needs a millisecond or two for it */
 #define ENTRY_BYTES_MAX (ROUND_BYTES / 2)    /* a larger operation is not worth copying */
+#define THREADS_MAX HELPERS_MIN              /* one of them reads and decodes for all */
 #define LANES 32                             /* so that threads which end early find more work */
 
 /* An operation in a round. Its payload follows it. */
@@ -45,7 +46,7 @@ struct load_lanes {
     unsigned assistant_count;
 
     /* the loader's helper */
-    struct assistant assistants[HELPERS - 1];
+    struct assistant assistants[THREADS_MAX - 1];
     struct round *collected;
     bool is_short; /* may_go_on has returned false */
 
@@ -77,7 +78,7 @@ static size_t look_ahead(const struct node *node, const struct entry *entry)
 static void apply_lane(struct load_lanes *lanes, struct worker *thread, struct lane *lane)
 {
     const struct lanes_owner *owner = &lanes->owner;
-    const uint64_t step = owner->grown_max / HELPERS;
+    const uint64_t step = owner->grown_max / THREADS_MAX;
     struct entry *entry = lane->first;
     bool is_stuck = lane->is_stuck;
     while (entry != NULL && !is_stuck && atomic_load(&lanes->grown) <= owner->grown_max) {
@@ -225,7 +226,7 @@ size_t load_lanes_memory(void)
 struct load_lanes *load_lanes_create(struct worker *helper, const struct lanes_owner *owner)
 {
     struct node *node = helper->node;
-    const unsigned threads = node->worker_count < HELPERS ? node->worker_count : HELPERS;
+    const unsigned threads = node->worker_count < THREADS_MAX ? node->worker_count : THREADS_MAX;
     struct load_lanes *lanes =
         threads > 1 && node->helpers != NULL ? calloc(1, sizeof(*lanes)) : NULL;
     if (lanes == NULL) {

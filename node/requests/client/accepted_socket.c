@@ -69,18 +69,20 @@ void accepted_socket_collect(struct worker *worker)
     }
 }
 
-static bool start_handshaker(struct node *node, struct handshaker **out)
+/* A flood of new clients must leave most of the CPU to those that are connected. */
+static bool start_handshaker(struct node *node, bool for_clients, struct handshaker **out)
 {
-    *out = handshaker_create(node->credentials);
+    const unsigned threads = for_clients ? (node->worker_count + 3) / 4 : 1;
+    *out = handshaker_create(node->credentials, threads, for_clients);
     return *out != NULL && handshaker_start(*out) == TORC_OK;
 }
 
 int accepted_socket_start(struct node *node)
 {
     const bool secret = credentials_have_secret(node->credentials);
-    if ((secret && !start_handshaker(node, &node->bus_handshaker)) ||
+    if ((secret && !start_handshaker(node, false, &node->bus_handshaker)) ||
         ((secret || node->config.tls_port != 0) &&
-         !start_handshaker(node, &node->client_handshaker))) {
+         !start_handshaker(node, true, &node->client_handshaker))) {
         log_error(&node->log, "cannot start a thread for TLS handshakes");
         return TORC_EIO;
     }

@@ -237,13 +237,10 @@ static void abandon_reads(const struct connection *connection)
     }
 }
 
-void connections_tick(struct worker *worker, uint64_t now_ms)
+/* Looks at the clients that wait for a request in this list, and whose sockets nobody reads. */
+static void seek_resets(const struct request *list, uint64_t now_ms)
 {
-    if (now_ms < worker->resets_sought_ms + RESETS_PERIOD_MS) {
-        return;
-    }
-    worker->resets_sought_ms = now_ms;
-    for (const struct request *at = worker->waits.others; at != NULL; at = at->wait_next) {
+    for (const struct request *at = list; at != NULL; at = at->wait_next) {
         struct connection *client = at->connection;
         if (client == NULL || at->began_ms + RESETS_PERIOD_MS > now_ms ||
             client->unfinished != at || client->transport.reading) {
@@ -254,6 +251,15 @@ void connections_tick(struct worker *worker, uint64_t now_ms)
         } else if (client->half_closed) {
             client_queue_drop_begun(client);
         }
+    }
+}
+
+void connections_tick(struct worker *worker, uint64_t now_ms)
+{
+    if (now_ms >= worker->resets_sought_ms + RESETS_PERIOD_MS) {
+        worker->resets_sought_ms = now_ms;
+        seek_resets(worker->waits.others, now_ms);
+        seek_resets(worker->waits.held, now_ms);
     }
 }
 

@@ -6,6 +6,8 @@
 #include "node/os/clock.h"
 #include "node/replicas/propagate.h"
 
+#define SHORT_ATTEMPT_STEPS (CALL_METER_STEPS / 8)
+
 /* True if any call of the command may reach `slow_us`, so that sampling would miss slow calls. A
  * worker hands long commands on keys and long scripts to a helper (see call_defer). EXEC only
  * passes its commands on. */
@@ -60,8 +62,27 @@ static void guard_misses(struct worker *worker, const struct call *call)
     }
 }
 
+/* A command that keeps overrunning gets short attempts, which still serve its calls on small keys.
+ * Scripts are told apart by their text, in scripts/run_script.c. */
+static void attempt(struct worker *worker, struct call *call)
+{
+    const uint16_t number = call->command->number;
+    const bool is_short = overruns_expect(&worker->overruns, number);
+    if (is_short) {
+        call->meter.steps_left = SHORT_ATTEMPT_STEPS;
+    }
+    call_and_time(worker, call);
+    const bool is_long = call->outcome == CALL_TAKES_LONG;
+    if (is_short) {
+        command_stats_time_next(&worker->command_stats, number);
+    } else if (is_long || call->meter.steps_left < CALL_METER_STEPS - SHORT_ATTEMPT_STEPS) {
+        overruns_note(&worker->overruns, number, is_long);
+    }
+}
+
 void call_observed(struct worker *worker, struct call *call)
 {
-    call_and_time(worker, call);
+    const bool may_overrun = call->may_defer && (call->command->flags & COMMAND_SCRIPT) == 0;
+    may_overrun ? attempt(worker, call) : call_and_time(worker, call);
     guard_misses(worker, call);
 }

@@ -1,7 +1,7 @@
 /*
  * Calls a handler that somebody observes: the call is timed for the statistics and the slow log,
- * and its keymiss events keep their order. Most calls need none of that. Runs on the executing
- * thread.
+ * its keymiss events keep their order, and its overruns are counted (core/overruns.h). Most calls
+ * need none of that. Runs on the executing thread.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_OBSERVED_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_OBSERVED_H

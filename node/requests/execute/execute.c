@@ -434,6 +434,9 @@ static void suspend(struct slot *slot, const struct execution *execution, struct
     if (call->outcome != CALL_BLOCKS) {
         assert(call_is_deferred(call));
         reply_drop(call->reply, before);
+        if (call->outcome == CALL_TAKES_LONG) { /* so that call_observed sees the next overrun */
+            command_stats_time_next(&call->worker->command_stats, call->command->number);
+        }
     } else if (run.waiter != NULL &&
                run.waiter->begin(run.waiter, slot, execution, call->wait) != TORC_OK) {
         call->outcome = CALL_REPLIED;

@@ -303,8 +303,8 @@ static const struct script_run *find_endless_script(const struct node *node, uin
     const uint64_t limit_ms =
         atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
     const bool busy = one ? slot_is_busy(&node->slots[slot]) : node_has_busy_slots(node);
-    return busy ? script_runs_long(node->script_runs, HELPERS, one ? slot : SLOT_COUNT, now_ms,
-                                   limit_ms)
+    return busy ? script_runs_long(node->script_runs, node->helper_count, one ? slot : SLOT_COUNT,
+                                   now_ms, limit_ms)
                 : NULL;
 }
 
@@ -813,8 +813,8 @@ static void on_helper_done(struct request *request, enum long_result result)
         return;
     }
     const struct script_run *runs = request->worker->node->script_runs;
-    const struct script_run *run =
-        script_runs_long(runs, HELPERS, SCRIPT_ANYWHERE, clock_monotonic_ms(), 1);
+    const struct script_run *run = script_runs_long(runs, request->worker->node->helper_count,
+                                                    SCRIPT_ANYWHERE, clock_monotonic_ms(), 1);
     advance_if(request, fail_busy(request, run == NULL ? runs : run));
 }
 
@@ -1110,7 +1110,8 @@ static void refuse_waiting_tasks(struct worker *worker, uint64_t now_ms)
     const struct node *node = worker->node;
     const uint64_t limit_ms =
         atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
-    if (script_runs_long(node->script_runs, HELPERS, SCRIPT_ANYWHERE, now_ms, limit_ms) != NULL) {
+    if (script_runs_long(node->script_runs, node->helper_count, SCRIPT_ANYWHERE, now_ms,
+                         limit_ms) != NULL) {
         helpers_refuse(worker, now_ms - limit_ms);
     }
 }

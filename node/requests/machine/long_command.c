@@ -25,7 +25,7 @@ struct long_command {
 static bool wait_for_scripts(struct worker *helper)
 {
     struct node *node = helper->node;
-    for (unsigned i = 0; i < HELPERS; i++) {
+    for (unsigned i = 0; i < node->helper_count; i++) {
         const struct script_run *run = &node->script_runs[i];
         const uint64_t started_ms = atomic_load(&run->started_ms);
         while (atomic_load(&run->running) && atomic_load(&run->slot) != SLOT_COUNT &&

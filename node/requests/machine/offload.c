@@ -27,7 +27,7 @@ static void done(struct task *task)
     }
     work->done(work);
     if (has_executed) {
-        workers_look_again(node); /* others may have waited for the slot */
+        workers_retry_held(node); /* others may have waited for the slot */
     }
 }
 
@@ -38,6 +38,7 @@ void offload(struct offload *work, enum wait_reason reason)
     assert(reason == WAIT_ARGUMENTS || reason == WAIT_HELPER || reason == WAIT_MERGE);
     const bool in_slot = reason == WAIT_HELPER && request->slot != FRAME_NO_SLOT;
     work->task.slot = in_slot ? request->slot : SLOT_COUNT;
+    work->task.is_awaited = true;
     work->task.run = run;
     work->task.done = done;
     if (in_slot) {

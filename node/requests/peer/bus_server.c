@@ -402,6 +402,9 @@ static void cancel_request(struct bus_connection *bus, uint64_t id)
         blocking_end_early(at, UNBLOCK_TIMEOUT);
     } else if (at != NULL) {
         request_abandon(at);
+        /* Cancels come in the order of this list, so the next search is short. */
+        LIST_REMOVE(bus->first, at, next, previous);
+        LIST_APPEND(bus->first, at, next, previous);
     }
 }
 
@@ -691,8 +694,12 @@ static void consume_input(struct bus_connection *bus, uint64_t now_us)
 
 static size_t room_wanted(const struct bus_connection *bus)
 {
-    return bus->state == BUS_GREETING ? READ_SIZE
-                                      : frame_room_wanted(buf_bytes(&bus->in), READ_SIZE);
+    /* A stream is read once in a round, so it must get more in a long one. */
+    const bool gets_more = bus->state == BUS_RECEIVING_STREAM && bus->is_burst &&
+                           overload_is_slow(&bus->worker->overload);
+    return bus->state == BUS_GREETING
+               ? READ_SIZE
+               : frame_room_wanted(buf_bytes(&bus->in), gets_more ? READ_TURN_BYTES : READ_SIZE);
 }
 
 static bool find_room(void *context, struct io_call *call)

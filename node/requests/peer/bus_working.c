@@ -26,10 +26,11 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
            request->wait == WAIT_BACKLOG || slot_makes_progress(&node->slots[request->slot]);
 }
 
-/* A request that only waits is not offered: there may be very many, and each cancel is a search. */
 static bool may_be_cancelled(const struct request *request)
 {
-    return (request->wait == WAIT_HELPER || request->wait == WAIT_TRANSACTION) &&
+    const bool queues = (request->wait == WAIT_SLOT || request->wait == WAIT_EARLIER) &&
+                        request->slot != FRAME_NO_SLOT;
+    return (queues || request->wait == WAIT_HELPER || request->wait == WAIT_TRANSACTION) &&
            request->blocked == NULL && (request->command->flags & COMMAND_WRITE) == 0 &&
            !request_is_abandoned(request) &&
            node_may_use(request->worker->node, FEATURE_CANCELLED_READS);

@@ -57,7 +57,7 @@ void slot_leave(struct worker *thread, struct slot *slot)
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
 {
     return (slot_is_busy(slot) || slot_makes_progress(slot)) &&
-           script_runs_long(node->script_runs, HELPERS, (uint16_t)(slot - node->slots),
+           script_runs_long(node->script_runs, node->helper_count, (uint16_t)(slot - node->slots),
                             clock_monotonic_ms(), 1) == NULL;
 }
 

@@ -78,7 +78,7 @@ static void expect_no_long_work(void)
     fiber_sleep(ENDED_AFTER);
     for (unsigned i = 0; i < NODES; i++) {
         const struct host *host = host_at(i);
-        for (unsigned run = 0; host_runs(host) && run < HELPERS; run++) {
+        for (unsigned run = 0; host_runs(host) && run < host->node->helper_count; run++) {
             if (atomic_load(&host->node->script_runs[run].running)) {
                 fail("time limits", "%s still runs a read that nobody waits for", host->name);
             }

@@ -92,6 +92,7 @@ static void resume(void *context, uint64_t turn)
         return;
     }
     if (fiber->frozen_until > world_now()) {
+        fiber->kept_off += fiber->frozen_until - world_now();
         world_after(fiber->frozen_until - world_now() + draw(1, WAKE_DELAY_MAX), resume, fiber,
                     turn);
         return;

@@ -36,6 +36,7 @@ struct fiber {
     bool is_wakeable;
     uint64_t turn; /* counts its waits; events for an earlier one are stale */
     uint64_t frozen_until;
+    uint64_t kept_off;    /* for so long it was frozen while it could have run */
     uint64_t polls_since; /* it has waited in no other way than by sleeps since; 0 = it has */
 
     struct expansions expansions; /* thread-local in a real node */

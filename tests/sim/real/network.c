@@ -62,6 +62,12 @@ void network_init(void)
     network.split = chance(0.5) ? 0 : 0.15;
 }
 
+void network_set_window(size_t size)
+{
+    assert(size >= network.window);
+    network.window = size;
+}
+
 struct route *network_route(const struct host *from, const struct host *to)
 {
     return &network.routes[from->index][to->index];

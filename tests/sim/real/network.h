@@ -18,6 +18,8 @@ struct route {
 };
 
 void network_init(void);
+/* Bytes in flight on a connection, instead of what the seed has chosen. It may only grow. */
+void network_set_window(size_t size);
 struct route *network_route(const struct host *from, const struct host *to);
 /* Resets one connection of the host's, chosen by the seed, as a firewall might. */
 void network_reset_one(const struct host *host, const struct host *other);

@@ -134,6 +134,7 @@ const struct planted_fault planted_faults[] = {
     [COMMIT_UNAWAITED] = {"commit-unawaited", "searches-after-a-lost-commit"},
     [SEARCH_UNACKED] = {"search-unacked", "searches-during-a-crash"},
     [ALL_ADMITTED] = {"all-admitted", "surge-of-writes"},
+    [PREEMPTION_COUNTS] = {"preemption-counts", "busy-with-preempted-scripts"},
     [READ_UNCANCELLED] = {"read-uncancelled", "reads-of-gone-clients"},
     [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
     [NEED_UNHEARD] = {"need-unheard", "workers-for-a-peer"},

@@ -109,6 +109,7 @@ enum {
     STALE_HIT,          /* a hit whose key has changed is judged by its new value */
     COMMIT_UNAWAITED,   /* a search waits for the transactions that have voted */
     SEARCH_UNACKED,     /* a search waits for the replicas to have what the index shows */
+    PREEMPTION_COUNTS,  /* a script goes to a helper by its CPU time, not by the clock */
     READ_UNCANCELLED,   /* a long read that nobody waits for ends at other nodes too */
     WRITE_ENDED,        /* a write goes on although nobody waits for it */
     NEED_UNHEARD,       /* a node uses as many workers as its peers need */

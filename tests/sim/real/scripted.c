@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "tests/sim/real/abandoned.h"
 #include "tests/sim/real/balancing.h"
+#include "tests/sim/real/busy_nodes.h"
 #include "tests/sim/real/claims.h"
 #include "tests/sim/real/commits.h"
 #include "tests/sim/real/compression.h"
@@ -682,6 +683,12 @@ const struct script scripts[] = {
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},
     {"workers-for-a-peer", balancing_set_up, balancing_follows_a_peer},
+    {"busy-with-preempted-scripts", busy_set_up, busy_with_preempted_scripts},
+    {"busy-with-overruns", busy_set_up_one_worker, busy_with_overruns},
+    {"busy-with-queues", busy_set_up, busy_with_queues},
+    {"busy-with-reset-readers", busy_set_up, busy_with_reset_readers},
+    {"busy-with-many-helpers", busy_set_up_many_workers, busy_with_many_helpers},
+    {"busy-during-a-refill", busy_set_up_one_worker, busy_during_a_refill},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"export-by-the-load", with_three_nodes_and_no_fault, export_by_the_load},

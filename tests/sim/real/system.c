@@ -24,8 +24,11 @@
 
 REPLACE(int, clock_gettime, clockid_t id, struct timespec *out)
 {
-    const uint64_t ns =
-        id == CLOCK_REALTIME ? host_wall_ns(host_self()) : host_monotonic_ns(host_self());
+    uint64_t ns = id == CLOCK_REALTIME ? host_wall_ns(host_self()) : host_monotonic_ns(host_self());
+    /* The seed's preemptions stand for work that takes long, so they count as CPU time. */
+    if (id == CLOCK_THREAD_CPUTIME_ID && !is_planted(PREEMPTION_COUNTS)) {
+        ns -= (uint64_t)((double)fiber_self()->kept_off * 1000 * host_self()->clock_rate);
+    }
     *out = (struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)};
     fiber_preempt(); /* so a time may be old when it is used */
     return 0;

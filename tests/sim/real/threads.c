@@ -266,8 +266,9 @@ REPLACE(void, thread_set_name, const char *name)
     fiber_self()->name = name;
 }
 
-REPLACE(void, thread_set_background, void)
+REPLACE(void, thread_set_computing, bool background)
 {
+    (void)background;
     fiber_self()->is_background = true;
 }
 
