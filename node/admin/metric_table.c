@@ -90,6 +90,8 @@ const struct plain_metric plain_metrics[] = {
      "Commands received from other nodes."},
     {"replica_reads", "torc_replica_reads_total", COUNTER,
      "Reads answered as a replica, on the client port."},
+    {"shared_reads", "torc_shared_reads_total", COUNTER,
+     "Forwarded reads that shared the request of an equal read."},
     {"moved_replies", "torc_moved_replies_total", COUNTER, "Redirects on the direct port."},
     {"protocol_errors", "torc_protocol_errors_total", COUNTER, "Malformed requests."},
     {"transactions_committed", "torc_transactions_committed_total", COUNTER,

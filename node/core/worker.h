@@ -31,6 +31,7 @@
 #include <stdint.h>
 
 #define WORKER_BUFFER_KEPT (64u * 1024)
+#define WORKER_SMALL_REPLIES 64
 
 struct bus_connection;
 struct copy_audit_walk;
@@ -244,6 +245,7 @@ struct worker {
     struct script_worker *scripts;                /* see script_worker.h; NULL until needed */
     struct cross_script *cross_script;            /* whose handler is being called; or NULL */
     struct headroom headroom;                     /* of a helper */
+    uint64_t small_replies[WORKER_SMALL_REPLIES]; /* hashes of reads: see shared_read.c */
     struct overruns overruns;                     /* of a worker */
     bool has_large_request;       /* a large request is being dispatched, in a batch of its own */
     bool has_lease;               /* when the present batch began */

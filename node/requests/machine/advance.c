@@ -29,6 +29,7 @@
 #include "node/requests/machine/overtaking.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/redirect.h"
+#include "node/requests/machine/shared_read.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -271,7 +272,7 @@ static bool send_to_peer(struct request *request, struct peer *peer)
         key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */
     }
     request->link_request.done = on_response;
-    if (!forward_send(request, peer)) {
+    if (!shared_read_join(request, peer) && !forward_send(request, peer)) {
         return wait_for(request, WAIT_LEADER);
     }
     request_wait(request, WAIT_PEER);
@@ -770,6 +771,10 @@ static inline bool take_response(struct request *request, int result, const stru
 static void on_response(struct link_request *sent, int result, const struct frame *frame)
 {
     struct request *request = request_of_link_request(sent);
+    if (TORC_UNLIKELY(request->is_shared)) {
+        shared_read_end(request, result, frame); /* which calls this function again */
+        return;
+    }
     if (request->blocked == NULL) {
         request->deadline_ms = sent->deadline_ms; /* later if the request was large */
     }
@@ -837,7 +842,8 @@ static bool is_misplaced(void *context, const struct link_request *sent)
 bool request_sent_is_abandoned(const struct link_request *sent)
 {
     const bool has_request = sent->done == on_response || sent->bundled > 0;
-    return has_request && request_is_abandoned(request_of_link_request(sent));
+    return has_request && request_is_abandoned(request_of_link_request(sent)) &&
+           !shared_read_is_awaited(request_of_link_request(sent));
 }
 
 void requests_follow_view(struct worker *worker)

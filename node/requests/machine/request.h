@@ -120,6 +120,10 @@ struct request {
     struct request *client_next, *client_previous; /* see request_list_by_client */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
+    /* a read: see shared_read.h */
+    struct request *joined; /* the reads that have joined this one */
+    struct request *joined_next, *joined_previous;
+
     /* a write: see forward.h */
     uint64_t named_ms;    /* when the request ID was assigned; monotonic clock */
     uint64_t named_epoch; /* the view's epoch at that time, or a lower one */
@@ -183,6 +187,8 @@ struct request {
     bool listed;                 /* this worker assigned the request ID */
     bool uncertain;              /* an earlier attempt may have been executed */
     bool was_recalled;           /* an attempt came back without a reply */
+    bool is_shared;              /* its result goes through shared_read_end */
+    uint8_t joined_count;        /* length of `joined` */
     bool is_repeated;            /* the client or the peer has sent this write before */
     uint16_t switches_seen;      /* see key_check_switches_seen */
     uint16_t target_sent;        /* the peer to which it was last sent */

@@ -83,7 +83,6 @@ void replies_publish_unasked(struct worker *worker, struct buf *messages)
 static void append_request(struct connection *connection, struct request *request)
 {
     request->connection = connection;
-    request->client = connection->number;
     if (connection->last != NULL) {
         connection->last->next = request;
     } else {
@@ -92,7 +91,10 @@ static void append_request(struct connection *connection, struct request *reques
     connection->last = request;
     if (connection->unfinished == NULL) {
         connection->unfinished = request;
+        connection->borrowed_number = 0;
     }
+    request->client =
+        connection->borrowed_number != 0 ? connection->borrowed_number : connection->number;
     connection->pending_count++;
 }
 

@@ -29,6 +29,7 @@
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/searches.h"
+#include "tests/sim/real/shared_reads.h"
 #include "tests/sim/real/stops.h"
 #include "tests/sim/real/surges.h"
 #include "tests/sim/real/time_limits.h"
@@ -683,6 +684,7 @@ const struct script scripts[] = {
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},
     {"workers-for-a-peer", balancing_set_up, balancing_follows_a_peer},
+    {"reads-of-a-hot-key", shared_reads_set_up, shared_reads_of_a_hot_key},
     {"busy-with-preempted-scripts", busy_set_up, busy_with_preempted_scripts},
     {"busy-with-overruns", busy_set_up_one_worker, busy_with_overruns},
     {"busy-with-queues", busy_set_up, busy_with_queues},
