@@ -128,29 +128,23 @@ static void effect_pop(struct call *call, struct bytes key, enum list_end end, s
 /* False if none of the lists has any, and nothing was replied. */
 static bool pop_first(struct call *call, const struct pop_options *options)
 {
-    enum list_end end = options->other_end ? LIST_TAIL : LIST_HEAD;
-    for (size_t i = options->keys; i < options->keys_end; i++) {
-        bool wrong;
-        struct bytes key = call->argv[i];
-        uint64_t hash = key_argument_hash(call, i, options->keys);
-        struct object *list = call_find_typed(call, key, hash, OBJECT_LIST, &wrong);
-        if (wrong) {
-            return true;
-        }
-        if (list != NULL) {
-            size_t count = list_count(list);
-            count = (uint64_t)options->limit < count ? (size_t)options->limit : count;
-            if (defer_members(call, list, count, list_count(list))) {
-                return true;
-            }
-            reply_array(call->reply, 2);
-            reply_bulk(call->reply, key);
-            list_pop_values(call, key, hash, list, end, count);
-            effect_pop(call, key, end, count);
-            return true;
-        }
+    const enum list_end end = options->other_end ? LIST_TAIL : LIST_HEAD;
+    struct pop_source from;
+    if (!pop_source_find(call, options->keys, options->keys_end, OBJECT_LIST, &from)) {
+        return true;
     }
-    return false;
+    if (from.object == NULL) {
+        return false;
+    }
+    const size_t all = list_count(from.object);
+    const size_t count = (uint64_t)options->limit < all ? (size_t)options->limit : all;
+    if (!defer_members(call, from.object, count, all)) {
+        reply_array(call->reply, 2);
+        reply_bulk(call->reply, from.key);
+        list_pop_values(call, from.key, from.hash, from.object, end, count);
+        effect_pop(call, from.key, end, count);
+    }
+    return true;
 }
 
 void lmpop_command(struct call *call)
@@ -172,32 +166,21 @@ void blmpop_command(struct call *call)
 
 static void pop_or_wait(struct call *call, enum list_end end)
 {
-    size_t keys_end = call->argc - 1;
-    if (!timeout_ok(call)) {
+    const size_t keys_end = call->argc - 1;
+    struct pop_source from;
+    if (!timeout_ok(call) || !pop_source_find(call, 1, keys_end, OBJECT_LIST, &from)) {
         return;
     }
-    for (size_t i = 1; i < keys_end; i++) {
-        bool wrong;
-        struct bytes key = call->argv[i];
-        uint64_t hash = key_argument_hash(call, i, 1);
-        struct object *list = call_find_typed(call, key, hash, OBJECT_LIST, &wrong);
-        if (wrong) {
-            return;
-        }
-        if (list != NULL) {
-            if (call_defer_copy(call, list_value_at_end(list, end).size)) {
-                return;
-            }
-            const struct bytes effect[] = {
-                end == LIST_HEAD ? BYTES_LITERAL("LPOP") : BYTES_LITERAL("RPOP"), key};
-            reply_array(call->reply, 2);
-            reply_bulk(call->reply, key);
-            list_pop_value(call, key, hash, list, end);
-            call_effect(call, 2, effect);
-            return;
-        }
+    if (from.object == NULL) {
+        call_wait(call, 1, keys_end - 1, OBJECT_LIST);
+    } else if (!call_defer_copy(call, list_value_at_end(from.object, end).size)) {
+        const struct bytes effect[] = {
+            end == LIST_HEAD ? BYTES_LITERAL("LPOP") : BYTES_LITERAL("RPOP"), from.key};
+        reply_array(call->reply, 2);
+        reply_bulk(call->reply, from.key);
+        list_pop_value(call, from.key, from.hash, from.object, end);
+        call_effect(call, 2, effect);
     }
-    call_wait(call, 1, keys_end - 1, OBJECT_LIST);
 }
 
 void blpop_command(struct call *call)

@@ -1,6 +1,7 @@
 #include "node/commands/shared/pop_options.h"
 
 #include "node/commands/command.h"
+#include "node/commands/common.h"
 #include "node/resp/number.h"
 
 /* Parses a number of at least 1; else replies that it should be. */
@@ -56,4 +57,17 @@ bool pop_limit_parse(struct call *call, int64_t *limit)
     }
     reply_error(call->reply, "ERR value is out of range, must be positive");
     return false;
+}
+
+bool pop_source_find(struct call *call, size_t keys, size_t keys_end, enum object_type type,
+                     struct pop_source *out)
+{
+    bool wrong = false;
+    out->object = NULL;
+    for (size_t i = keys; i < keys_end && out->object == NULL && !wrong; i++) {
+        out->key = call->argv[i];
+        out->hash = key_argument_hash(call, i, keys);
+        out->object = call_find_typed(call, out->key, out->hash, type, &wrong);
+    }
+    return !wrong;
 }

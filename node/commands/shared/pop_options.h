@@ -29,4 +29,16 @@ bool pop_options_parse(struct call *call, const char *first_end, const char *oth
  * an error. */
 bool pop_limit_parse(struct call *call, int64_t *limit) TORC_MUST_USE;
 
+/* The key from which a command on several keys pops. */
+struct pop_source {
+    struct bytes key;
+    uint64_t hash;
+    struct object *object; /* NULL: none of the keys exists */
+};
+
+/* Finds the first key that exists among the arguments `keys` .. keys_end-1. False after it has
+ * replied that this key has another type. */
+bool pop_source_find(struct call *call, size_t keys, size_t keys_end, enum object_type type,
+                     struct pop_source *out) TORC_MUST_USE;
+
 #endif

@@ -171,26 +171,21 @@ void zpopmax_command(struct call *call)
 /* False if none of the sorted sets has any, and nothing was replied. */
 static bool pop_first(struct call *call, const struct pop_options *options)
 {
-    for (size_t i = options->keys; i < options->keys_end; i++) {
-        bool wrong;
-        struct bytes key = call->argv[i];
-        uint64_t hash = key_argument_hash(call, i, options->keys);
-        struct object *zset = call_find_typed(call, key, hash, OBJECT_ZSET, &wrong);
-        if (wrong) {
-            return true;
-        }
-        if (zset != NULL) {
-            size_t count = at_most((uint64_t)options->limit, zset_count(zset));
-            if (defer_members(call, zset, count, zset_count(zset))) {
-                return true;
-            }
-            reply_array(call->reply, 2);
-            reply_bulk(call->reply, key);
-            pop_entries(call, key, hash, zset, options->other_end, count, ZSET_REPLY_PAIRS);
-            return true;
-        }
+    struct pop_source from;
+    if (!pop_source_find(call, options->keys, options->keys_end, OBJECT_ZSET, &from)) {
+        return true;
     }
-    return false;
+    if (from.object == NULL) {
+        return false;
+    }
+    const size_t count = at_most((uint64_t)options->limit, zset_count(from.object));
+    if (!defer_members(call, from.object, count, zset_count(from.object))) {
+        reply_array(call->reply, 2);
+        reply_bulk(call->reply, from.key);
+        pop_entries(call, from.key, from.hash, from.object, options->other_end, count,
+                    ZSET_REPLY_PAIRS);
+    }
+    return true;
 }
 
 void zmpop_command(struct call *call)
@@ -233,24 +228,16 @@ static void pop_with_key(struct call *call, struct bytes key, uint64_t hash, str
 
 static void pop_or_wait(struct call *call, bool greatest)
 {
-    size_t keys_end = call->argc - 1;
-    if (!timeout_ok(call)) {
+    const size_t keys_end = call->argc - 1;
+    struct pop_source from;
+    if (!timeout_ok(call) || !pop_source_find(call, 1, keys_end, OBJECT_ZSET, &from)) {
         return;
     }
-    for (size_t i = 1; i < keys_end; i++) {
-        bool wrong;
-        struct bytes key = call->argv[i];
-        uint64_t hash = key_argument_hash(call, i, 1);
-        struct object *zset = call_find_typed(call, key, hash, OBJECT_ZSET, &wrong);
-        if (wrong) {
-            return;
-        }
-        if (zset != NULL) {
-            pop_with_key(call, key, hash, zset, greatest);
-            return;
-        }
+    if (from.object == NULL) {
+        call_wait(call, 1, keys_end - 1, OBJECT_ZSET);
+    } else {
+        pop_with_key(call, from.key, from.hash, from.object, greatest);
     }
-    call_wait(call, 1, keys_end - 1, OBJECT_ZSET);
 }
 
 void bzpopmin_command(struct call *call)
