@@ -127,9 +127,13 @@ static void print_at(char *at, size_t size, const char *format, va_list argument
     assert(written == (int)size);
 }
 
+/* Leaves `arguments` unread. */
 static size_t measure(const char *format, va_list arguments)
 {
-    int size = vsnprintf(NULL, 0, format, arguments);
+    va_list copy;
+    va_copy(copy, arguments);
+    int size = vsnprintf(NULL, 0, format, copy);
+    va_end(copy);
     assert(size >= 0);
     return (size_t)size;
 }
@@ -138,11 +142,8 @@ void reply_error(struct reply_writer *writer, const char *format, ...)
 {
     writer->errors++;
     va_list arguments;
-    va_list measured;
     va_start(arguments, format);
-    va_copy(measured, arguments);
-    size_t size = measure(format, measured);
-    va_end(measured);
+    size_t size = measure(format, arguments);
     char *at = make_room(writer, size + 3);
     if (at != NULL) {
         *at++ = '-';
@@ -245,11 +246,8 @@ void reply_bulk_integer(struct reply_writer *writer, int64_t value)
 void reply_bulk_format(struct reply_writer *writer, const char *format, ...)
 {
     va_list arguments;
-    va_list measured;
     va_start(arguments, format);
-    va_copy(measured, arguments);
-    size_t size = measure(format, measured);
-    va_end(measured);
+    size_t size = measure(format, arguments);
     char *start = make_room(writer, LINE_SIZE_MAX + size + 2);
     if (start != NULL) {
         char *at = put_number_line(start, '$', size);

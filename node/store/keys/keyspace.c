@@ -485,6 +485,15 @@ bool keyspace_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
     return true;
 }
 
+/* The value of `source` under another key. */
+static struct object_draft draft_under(struct bytes key, const struct object *source)
+{
+    return (struct object_draft){.type = object_type(source),
+                                 .encoding = object_encoding(source),
+                                 .key = key,
+                                 .value = object_value(source)};
+}
+
 int keyspace_copy(struct keyspace *from, struct bytes key, uint64_t hash, struct keyspace *to,
                   struct bytes to_key, uint64_t to_hash)
 {
@@ -495,12 +504,7 @@ int keyspace_copy(struct keyspace *from, struct bytes key, uint64_t hash, struct
     if (from == to && bytes_equal(key, to_key)) {
         return 0;
     }
-    struct object_draft draft = {
-        .type = object_type(source),
-        .encoding = object_encoding(source),
-        .key = to_key,
-        .value = object_value(source),
-    };
+    struct object_draft draft = draft_under(to_key, source);
     uint64_t expire_at_ms = keyspace_expire_at_ms(from, source);
     if (!object_is_outside(source)) {
         return keyspace_put(to, to_hash, &draft, expire_at_ms, NULL);
@@ -528,12 +532,7 @@ int keyspace_rename(struct keyspace *keys, struct bytes key, uint64_t hash, stru
     if (bytes_equal(key, to_key)) {
         return 0;
     }
-    struct object_draft draft = {
-        .type = object_type(source),
-        .encoding = object_encoding(source),
-        .key = to_key,
-        .value = object_value(source),
-    };
+    struct object_draft draft = draft_under(to_key, source);
     uint64_t expire_at_ms = keyspace_expire_at_ms(keys, source);
     struct object *target;
     keyspace_will_change(keys, key, hash);

@@ -153,16 +153,6 @@ static int add_three(const struct combine *combine, struct plan *plan, const cha
     return add(combine, plan, (const struct bytes[]){bytes_of(name), key, value}, 3);
 }
 
-static enum plan_state steps_or_failure(int result, struct buf *reply)
-{
-    if (result == TORC_OK) {
-        return PLAN_STEPS;
-    }
-    buf_reset(reply, 0);
-    buf_append_text(reply, "-ERR out of memory\r\n");
-    return PLAN_FAILED;
-}
-
 /* Makes `element` the reply, and consumes it (base/consume.h). */
 static enum plan_state finish(struct buf *reply, struct bytes element)
 {
@@ -246,14 +236,14 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
     int result;
     if (combine->round == 1) {
         if (!answer_without_keys(combine, plan)) {
-            return steps_or_failure(TORC_ENOMEM, reply);
+            return plan_steps_or_failure(TORC_ENOMEM, reply);
         }
         if (is_error(buf_bytes(&combine->answer))) {
             return finish(reply, buf_bytes(&combine->answer));
         }
         result = add_three(combine, plan, "lindex", from, end);
         result = result != TORC_OK ? result : add_two(combine, plan, "type", to);
-        return steps_or_failure(result, reply);
+        return plan_steps_or_failure(result, reply);
     }
     if (combine->round == 2) {
         const struct bytes found = plan_take(plan, plan_slot(plan, from));
@@ -276,7 +266,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         result = result != TORC_OK ? result
                                    : add_three(combine, plan, to_left ? "lpush" : "rpush", to,
                                                buf_bytes(&combine->value));
-        return steps_or_failure(result, reply);
+        return plan_steps_or_failure(result, reply);
     }
     struct reply_writer writer = writer_to(combine, reply);
     reply_bulk_consuming(&writer, buf_bytes(&combine->value));
@@ -316,7 +306,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
             return PLAN_DONE;
         }
         const int result = add_read(combine, plan, dump_name(combine), from);
-        return steps_or_failure(
+        return plan_steps_or_failure(
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", from), reply);
     }
     if (combine->round == 2) {
@@ -330,7 +320,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         const int64_t expire_at_ms = element_number(expiry, &body);
         buf_append_consuming(&combine->value, value.data, value.size);
         plan_clear_steps(plan);
-        return steps_or_failure(
+        return plan_steps_or_failure(
             combine->value.failed ? TORC_ENOMEM : add_copy(combine, plan, expire_at_ms), reply);
     }
     (void)plan_take(plan, plan_slot(plan, to)); /* the reply to SELECT */
@@ -356,7 +346,7 @@ static enum plan_state next_of_msetex(const struct combine *combine, struct plan
     call_set_clock(&call, combine->clock);
     const int result = combine_msetex_next(&call, combine->round, plan);
     return result == TORC_OK && plan_steps(plan) == NULL ? PLAN_DONE
-                                                         : steps_or_failure(result, reply);
+                                                         : plan_steps_or_failure(result, reply);
 }
 
 /* ---- JSON.MGET and JSON.MSET ---- */
@@ -386,7 +376,7 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
         result = add_two(combine, plan, "exists", from);
         result = result != TORC_OK ? result : add_three(combine, plan, "sismember", from, member);
         result = result != TORC_OK ? result : add_two(combine, plan, "type", to);
-        return steps_or_failure(result, reply);
+        return plan_steps_or_failure(result, reply);
     }
     if (combine->round == 2) {
         struct bytes body;
@@ -402,7 +392,7 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
         plan_clear_steps(plan);
         result = add_three(combine, plan, "srem", from, member);
         result = result != TORC_OK ? result : add_three(combine, plan, "sadd", to, member);
-        return steps_or_failure(result, reply);
+        return plan_steps_or_failure(result, reply);
     }
     return finish(reply, BYTES_LITERAL(":1\r\n"));
 }
@@ -440,7 +430,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
     int result = TORC_OK;
     if (combine->round == 1) {
         if (!answer_without_keys(combine, plan)) {
-            return steps_or_failure(TORC_ENOMEM, reply);
+            return plan_steps_or_failure(TORC_ENOMEM, reply);
         }
         if (is_error(buf_bytes(&combine->answer))) {
             return finish(reply, buf_bytes(&combine->answer));
@@ -449,7 +439,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
              i = next_key(combine, i)) {
             result = add_two(combine, plan, sorted ? "zcard" : "llen", combine->argv[i]);
         }
-        return steps_or_failure(result, reply);
+        return plan_steps_or_failure(result, reply);
     }
     if (combine->round == 2) {
         combine->chosen = NO_KEY;
@@ -465,7 +455,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
             return finish(reply, buf_bytes(&combine->answer));
         }
         plan_clear_steps(plan);
-        return steps_or_failure(add_chosen(combine, plan), reply);
+        return plan_steps_or_failure(add_chosen(combine, plan), reply);
     }
     return finish(reply, plan_take(plan, plan_slot(plan, combine->argv[combine->chosen])));
 }
@@ -481,7 +471,7 @@ static enum plan_state next_of_sort(struct combine *combine, struct plan *plan, 
                         .keys = scratch_keys(combine->worker, 0),
                         .reply = &writer,
                         .worker = combine->worker};
-    return call.keys == NULL ? steps_or_failure(TORC_ENOMEM, reply)
+    return call.keys == NULL ? plan_steps_or_failure(TORC_ENOMEM, reply)
                              : combine_sort_next(&combine->sort, &call, plan);
 }
 
@@ -627,7 +617,7 @@ static int write_back(const struct combine *combine, struct plan *plan)
 static enum plan_state next_of_fetch(struct combine *combine, struct plan *plan, struct buf *reply)
 {
     if (combine->round == 1) {
-        return steps_or_failure(ask_values(combine, plan), reply);
+        return plan_steps_or_failure(ask_values(combine, plan), reply);
     }
     if (combine->round == 2) {
         combine->scratch = scratch_keys(combine->worker, plan_database(plan));
@@ -649,7 +639,7 @@ static enum plan_state next_of_fetch(struct combine *combine, struct plan *plan,
             return PLAN_AGAIN_LONG;
         }
         if (result != TORC_OK || combine->answer.failed) {
-            return steps_or_failure(TORC_ENOMEM, reply);
+            return plan_steps_or_failure(TORC_ENOMEM, reply);
         }
         return plan_steps(plan) != NULL ? PLAN_STEPS : finish(reply, buf_bytes(&combine->answer));
     }

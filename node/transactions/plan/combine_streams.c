@@ -7,16 +7,6 @@
 
 #include <stdlib.h>
 
-static enum plan_state steps_or_failure(int result, struct buf *reply)
-{
-    if (result == TORC_OK) {
-        return PLAN_STEPS;
-    }
-    buf_reset(reply, 0);
-    buf_append_text(reply, "-ERR out of memory\r\n");
-    return PLAN_FAILED;
-}
-
 /* XREADGROUP must change nothing unless all its streams, groups and ids are valid. So each stream
  * is first probed with the id $. That fails with this error only after all other checks have
  * passed, and creates no consumer. */
@@ -90,14 +80,14 @@ enum plan_state combine_streams_next(const struct streams_request *request, unsi
     struct bytes error = {NULL, 0};
     size_t count = 0;
     if (round == 1) {
-        return steps_or_failure(read_each(request, plan, of_group), reply);
+        return plan_steps_or_failure(read_each(request, plan, of_group), reply);
     }
     if (!join(request, plan, &joined, &count, &error)) {
         buf_append(reply, error.data, error.size);
     } else if (of_group && round == 2) {
         buf_deinit(&joined);
         plan_clear_steps(plan);
-        return steps_or_failure(read_each(request, plan, false), reply);
+        return plan_steps_or_failure(read_each(request, plan, false), reply);
     } else if (count == 0) {
         reply_null_array(&writer);
     } else {
@@ -106,5 +96,5 @@ enum plan_state combine_streams_next(const struct streams_request *request, unsi
     }
     const bool failed = joined.failed;
     buf_deinit(&joined);
-    return failed ? steps_or_failure(TORC_ENOMEM, reply) : PLAN_DONE;
+    return failed ? plan_steps_or_failure(TORC_ENOMEM, reply) : PLAN_DONE;
 }

@@ -201,6 +201,16 @@ unsigned plan_copies(const struct plan *plan)
     return plan->begun ? 0 : 1; /* a step's request, or the value stored in the home slot */
 }
 
+enum plan_state plan_steps_or_failure(int result, struct buf *reply)
+{
+    if (result == TORC_OK) {
+        return PLAN_STEPS;
+    }
+    buf_reset(reply, 0);
+    buf_append_text(reply, "-ERR out of memory\r\n");
+    return PLAN_FAILED;
+}
+
 enum plan_state plan_fail(struct plan *plan, const char *error)
 {
     buf_reset(&plan->reply, 0);

@@ -93,6 +93,10 @@ enum plan_state {
     PLAN_DONE,       /* the reply is complete */
     PLAN_FAILED      /* abort the transaction; the reply has the error */
 };
+
+/* The state after steps were added with this result. An error replaces the reply. */
+enum plan_state plan_steps_or_failure(int result, struct buf *reply) TORC_MUST_USE;
+
 /* Plans the next round. Call it at the start, and whenever all steps of a round have replied.
  * `thread` is the calling worker or helper. Once a helper has called it, only helpers may, until
  * plan_restart is called or plan_is_light is true. */
