@@ -1,5 +1,8 @@
 #include "node/memcached/line_words.h"
 
+#include <limits.h>
+#include <openssl/evp.h>
+
 void line_split(struct line *line, struct bytes name, struct bytes rest)
 {
     line->words[0] = name;
@@ -63,26 +66,15 @@ bool word_to_size(struct bytes word, size_t *out)
 
 size_t word_decode_base64(struct bytes word, char *out)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    if (word.size == 0 || word.size % 4 != 0) {
+    if (word.size == 0 || word.size % 4 != 0 || word.size > INT_MAX) {
         return 0;
     }
     const char *end = word.data + word.size;
-    end -= end[-1] != '=' ? 0 : end[-2] != '=' ? 1 : 2;
-    size_t size = 0;
-    unsigned bits = 0;
-    unsigned bit_count = 0;
-    for (const char *at = word.data; at < end; at++) {
-        const char *digit = memchr(digits, *at, sizeof(digits) - 1);
-        if (digit == NULL) {
-            return 0;
-        }
-        bits = (bits & 0xff) << 6 | (unsigned)(digit - digits);
-        bit_count += 6;
-        if (bit_count >= 8) {
-            bit_count -= 8;
-            out[size++] = (char)(bits >> bit_count & 0xff);
-        }
-    }
-    return size;
+    const size_t padding = end[-1] != '=' ? 0 : end[-2] != '=' ? 1 : 2;
+    const int size =
+        EVP_DecodeBlock((unsigned char *)out, (const unsigned char *)word.data, (int)word.size);
+    /* OpenSSL skips white space at both ends, and takes '=' for a digit anywhere. */
+    const bool is_strict =
+        size == (int)(word.size / 4 * 3) && memchr(word.data, '=', word.size - padding) == NULL;
+    return is_strict ? (size_t)size - padding : 0;
 }

@@ -5,6 +5,7 @@
  */
 #include "node/commands/item/item_format.h"
 #include "node/memcached/counters.h"
+#include "node/memcached/line_words.h"
 #include "node/memcached/memcached_codec.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_parser.h"
@@ -286,6 +287,34 @@ START_TEST(long_requests_stream_through)
 }
 END_TEST
 
+/* Each word with what it decodes to; "" if it is refused. */
+static const char *const base64_words[][2] = {
+    {"YQ==", "a"},
+    {"YWI=", "ab"},
+    {"YWJj", "abc"},
+    {"+/+/YQ==", "\xfb\xff\xbf"
+                 "a"},
+    {"", ""},
+    {"YQ", ""},
+    {"Y===", ""},
+    {"====", ""},
+    {"YQ=j", ""},
+    {"YQ==YQ==", ""},
+    {"YW-_", ""},
+    {"YWJ\xe3", ""},
+    {"\t\t\t\tYWJj", ""},
+    {"YWJj\t\t\t\t", ""},
+    {"YWJj----", ""},
+};
+
+START_TEST(base64_is_read_strictly)
+{
+    char out[8];
+    const struct bytes decoded = {out, word_decode_base64(bytes_of(base64_words[_i][0]), out)};
+    ck_assert(bytes_equal(decoded, bytes_of(base64_words[_i][1])));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memcached");
@@ -294,6 +323,8 @@ int main(void)
                         sizeof(conversations) / sizeof(conversations[0]));
     tcase_add_loop_test(tests, keys_share_a_command, 0, sizeof(joint_gets) / sizeof(joint_gets[0]));
     tcase_add_loop_test(tests, long_requests_stream_through, 0, 3);
+    tcase_add_loop_test(tests, base64_is_read_strictly, 0,
+                        sizeof(base64_words) / sizeof(base64_words[0]));
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
