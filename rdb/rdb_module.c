@@ -109,12 +109,6 @@ void rdb_module_read_end(struct reader *in)
     expect_tag(in, RDB_MODULE_END);
 }
 
-void rdb_module_write_unsigned(struct buf *out, uint64_t value)
-{
-    rdb_write_length(out, RDB_MODULE_UNSIGNED);
-    rdb_write_length(out, value);
-}
-
 void rdb_module_begin_string(struct buf *out, uint64_t size)
 {
     rdb_write_length(out, RDB_MODULE_STRING);

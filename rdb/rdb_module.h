@@ -54,7 +54,6 @@ struct bytes rdb_module_read_string(struct reader *in,
                                     struct buf *scratch); /* as rdb_read_string */
 void rdb_module_read_end(struct reader *in);
 
-void rdb_module_write_unsigned(struct buf *out, uint64_t value);
 /* Begins a string field. The caller then appends exactly `size` bytes. */
 void rdb_module_begin_string(struct buf *out, uint64_t size);
 void rdb_module_write_end(struct buf *out);

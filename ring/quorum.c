@@ -142,12 +142,6 @@ bool quorum_withholds(const struct quorum *quorum, const struct view_node *node)
     return withheld_for(quorum) != NULL && lease_is_taken(node, withheld_for(quorum));
 }
 
-const struct view *quorum_pending_view(const struct quorum *quorum)
-{
-    const struct view *accepted = quorum->agreement.accepted_view;
-    return accepted != NULL ? accepted : withheld_for(quorum);
-}
-
 static bool voters_equal(const struct view *a, const struct view *b)
 {
     bool equal = a->voter_count == b->voter_count;

@@ -140,9 +140,6 @@ void quorum_written(struct quorum *quorum);
 /* Returns the newest decided view that this node knows, borrowed until the next call that is not
  * const. */
 const struct view *quorum_view(const struct quorum *quorum);
-/* The next view, if this voter has accepted it or lets leases end for it; it may not be sealed.
- * NULL: none. Borrowed until the next call that changes the quorum. */
-const struct view *quorum_pending_view(const struct quorum *quorum);
 /* Takes the next message to send; the caller owns its bytes. False: there is none, or only votes
  * that must be written first. */
 bool quorum_take(struct quorum *quorum, struct quorum_message *out);

@@ -1,6 +1,6 @@
 /*
  * The inside of the quorum: its struct, and the functions that its files share. Only ring/quorum*.c
- * may include this header.
+ * and tests may include this header.
  *
  *   quorum.c          creation, the public functions, views, messages out
  *   quorum_lease.c    asking for the lease, answering other nodes that ask

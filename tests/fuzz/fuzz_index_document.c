@@ -8,6 +8,7 @@
 #include "node/index/schema/hit_fields.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/json/json.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <assert.h>
 

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"
+#include "tests/sim/pending_view.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -488,25 +488,6 @@ bool index_has_slot(const struct index *index, unsigned slot)
     return tallies_has_slot(&index->tallies, slot);
 }
 
-uint64_t index_scan_slot(const struct index *index, unsigned slot, uint64_t cursor, size_t most,
-                         index_visitor *visit, void *context)
-{
-    assert(most > 0);
-    const struct key_range names = names_of_slots(slot, slot);
-    struct pair_cursor walk;
-    pair_cursor_init(&walk, &index->names, (struct key_range){names.low + cursor, names.high});
-    size_t count = 0;
-    uint64_t last_key = 0;
-    for (struct pair pair; pair_cursor_next(&walk, &pair); count++) {
-        if (count >= most && pair.key != last_key) {
-            return pair.key - names.low;
-        }
-        visit(context, slot, entry_name(index_entry(index, pair.number)));
-        last_key = pair.key;
-    }
-    return 0;
-}
-
 size_t index_scan_stale(const struct index *index, uint64_t now_ms, size_t most,
                         index_visitor *visit, void *context)
 {

@@ -99,10 +99,6 @@ bool index_has_slot(const struct index *index, unsigned slot); /* in constant ti
 /* Must not change the index. The name is borrowed until return. */
 typedef void index_visitor(void *context, unsigned slot, struct bytes name);
 
-/* Visits about `most` (> 0) entries of a slot: from cursor 0 until the result is 0. The index may
- * change between the calls. An entry that exists all the time is visited once. */
-uint64_t index_scan_slot(const struct index *index, unsigned slot, uint64_t cursor, size_t most,
-                         index_visitor *visit, void *context);
 /* Visits at most `most` entries whose stale_at_ms has come, the oldest first, and returns how many.
  * Those keys must be put again before a search. */
 size_t index_scan_stale(const struct index *index, uint64_t now_ms, size_t most,

@@ -160,12 +160,6 @@ void query_deinit(struct query *query);
 /* The index of the name in `distance_names`, or QUERY_NO_DISTANCE. */
 uint32_t query_find_distance(const struct query *query, struct bytes name);
 
-static inline bool query_range_contains(const struct query_range *range, double number)
-{
-    return (range->excludes_min ? number > range->min : number >= range->min) &&
-           (range->excludes_max ? number < range->max : number <= range->max);
-}
-
 bool query_keys_contain(const struct query_keys *keys, struct bytes key);
 
 #endif

@@ -47,11 +47,6 @@ size_t vector_index_memory(const struct vector_index *index)
     return index->memory + index->graph.memory;
 }
 
-size_t vector_index_count(const struct vector_index *index)
-{
-    return index->vector_count;
-}
-
 int vector_index_add(struct vector_index *index, uint32_t entry, struct bytes vector)
 {
     if (!vector_is_valid(&index->space.options, vector)) {

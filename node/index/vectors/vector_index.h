@@ -30,8 +30,6 @@ void vector_index_destroy(struct vector_index *index);
 
 /* The bytes that are allocated. Constant time. */
 size_t vector_index_memory(const struct vector_index *index);
-/* Vectors, not entries. */
-size_t vector_index_count(const struct vector_index *index);
 
 /* Gives the entry one more vector, which is copied. With HNSW that may take a millisecond.
  * TORC_EINVAL unless vector_is_valid(); TORC_ENOMEM. After an error the index has the same vectors

@@ -87,15 +87,6 @@ size_t databases_count(struct keyspace *all)
     return count;
 }
 
-size_t databases_expiry_count(struct keyspace *all)
-{
-    size_t count = 0;
-    for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
-        count += keyspace_expiry_count(keys);
-    }
-    return count;
-}
-
 size_t databases_memory(struct keyspace *all)
 {
     size_t memory = 0;

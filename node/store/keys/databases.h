@@ -25,7 +25,6 @@ struct keyspace *keyspace_next(struct keyspace *keys);
 
 /* The sums of all databases. */
 size_t databases_count(struct keyspace *all);
-size_t databases_expiry_count(struct keyspace *all);
 size_t databases_memory(struct keyspace *all);
 /* The same with their journals. */
 size_t databases_footprint(struct keyspace *all);

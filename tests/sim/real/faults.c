@@ -4,6 +4,7 @@
 #include "node/core/node.h"
 #include "ring/quorum.h"
 #include "ring/view.h"
+#include "tests/sim/pending_view.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/network.h"

@@ -7,6 +7,7 @@
 #include "node/memory/stock.h"
 #include "node/store/types/hash/hash.h"
 #include "tests/unit/node/support/fake_node.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -6,6 +6,7 @@
 
 #include "node/store/types/hash/hash.h"
 #include "tests/unit/store/field_model.h"
+#include "tests/unit/store/shortcuts.h"
 
 static inline int hash_type_set(struct keyspace *keys, struct bytes key, uint64_t hash,
                                 struct bytes field, struct bytes value, bool *added)

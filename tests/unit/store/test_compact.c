@@ -3,6 +3,7 @@
 #include "node/store/types/small.h"
 #include "node/store/types/zset/zset.h"
 #include "tests/unit/store/all_sparse.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;

@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "node/store/keys/databases.h"
 #include "tests/unit/store/evict_step.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #define KEYS 5000u

@@ -5,6 +5,7 @@
 #include "node/store/types/set/set.h"
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/zset/zset.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #define KEYS 6500u

@@ -1,5 +1,6 @@
 #include "node/store/types/draw.h"
 #include "node/store/types/hash/hash.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #define MEMBERS_MAX 3000

@@ -3,6 +3,7 @@
 #include "node/store/types/hash/hash_form.h"
 #include "node/store/types/members.h"
 #include "tests/unit/store/hash_type.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <xxhash.h>
 

@@ -3,6 +3,7 @@
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/list/list.h"
 #include "node/store/types/zset/zset.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <check.h>

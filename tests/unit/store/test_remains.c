@@ -11,6 +11,7 @@
 #include "node/store/types/set/set.h"
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/zset/zset.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <malloc.h>

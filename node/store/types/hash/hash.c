@@ -343,12 +343,6 @@ int keyspace_hash_put(struct keyspace *keys, struct bytes key, uint64_t hash,
     return result;
 }
 
-int keyspace_hash_set(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field,
-                      struct bytes value, bool *added, struct object **out)
-{
-    return keyspace_hash_put(keys, key, hash, &(struct hash_field){field, value, 0}, added, out);
-}
-
 int keyspace_hash_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
                              struct bytes name, uint64_t expire_at_ms)
 {

@@ -56,9 +56,6 @@ size_t hash_expired_count(const struct object *object, uint64_t now_ms);
 int keyspace_hash_put(struct keyspace *keys, struct bytes key, uint64_t hash,
                       const struct hash_field *field, bool *added,
                       struct object **out) TORC_MUST_USE;
-/* The same for a field that never expires. */
-int keyspace_hash_set(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field,
-                      struct bytes value, bool *added, struct object **out) TORC_MUST_USE;
 /* Removes a field. The key must hold a hash. False if there is no such field. */
 bool keyspace_hash_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
                           struct bytes field);

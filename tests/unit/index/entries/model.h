@@ -358,6 +358,12 @@ static inline bool naive_phrase(const struct query_node *phrase, const struct qu
     return false;
 }
 
+static inline bool range_contains(const struct query_range *range, double number)
+{
+    return (range->excludes_min ? number > range->min : number >= range->min) &&
+           (range->excludes_max ? number < range->max : number <= range->max);
+}
+
 static inline bool value_fits(const struct query_node *node, const struct key *key, uint32_t field,
                               uint32_t at)
 {
@@ -378,7 +384,7 @@ static inline bool value_fits(const struct query_node *node, const struct key *k
         return geo_distance_m(centre, geo_cell_centre(cell)) <= node->radius.radius_m;
     }
     return node->kind == QUERY_TAG ? pattern_matches(&node->tag, values->tags[at])
-                                   : query_range_contains(&node->range, values->numbers[at]);
+                                   : range_contains(&node->range, values->numbers[at]);
 }
 
 static inline bool naive_matches(const struct query_node *node, const struct key *key)

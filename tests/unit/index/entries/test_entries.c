@@ -343,11 +343,12 @@ static void check_walks(void)
 {
     uint8_t *in_slot = calloc(2, model.key_count), *stale = in_slot + model.key_count;
     const unsigned slot = model.keys[below(model.key_count)].key.slot;
-    uint64_t cursor = 0;
     bool has_slot = false;
-    do {
-        cursor = index_scan_slot(tested, slot, cursor, 1 + below(3), note_visit, in_slot);
-    } while (cursor != 0);
+    struct pair_cursor names;
+    pair_cursor_init(&names, &tested->names, names_of_slots(slot, slot));
+    for (struct pair pair; pair_cursor_next(&names, &pair);) {
+        note_visit(in_slot, slot, entry_name(index_entry(tested, pair.number)));
+    }
     index_scan_stale(tested, NOW_MS, SIZE_MAX, note_visit, stale);
     for (size_t i = 0; i < model.key_count; i++) {
         struct key *key = &model.keys[i];

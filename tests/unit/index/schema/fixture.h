@@ -10,6 +10,7 @@
 #include "node/store/keys/compress.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/json/json.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #define KEY BYTES_LITERAL("key")

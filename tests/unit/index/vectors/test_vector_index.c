@@ -317,7 +317,7 @@ static void check_graph(void)
         }
     }
     REQUIRE(in == out);
-    REQUIRE(count == (options.algorithm == VECTOR_HNSW ? vector_index_count(vectors) : 0));
+    REQUIRE(count == (options.algorithm == VECTOR_HNSW ? vectors->vector_count : 0));
     REQUIRE(vector_index_memory(vectors) == allocated);
 }
 
@@ -399,7 +399,7 @@ START_TEST(what_is_no_vector_is_refused)
     }
     REQUIRE(vector_index_add(vectors, 0, BYTES_LITERAL("12345678")) == TORC_EINVAL);
     REQUIRE(vector_index_add(vectors, 0, (struct bytes){0}) == TORC_EINVAL);
-    REQUIRE(vector_index_count(vectors) == 0);
+    REQUIRE(vectors->vector_count == 0);
     end();
 }
 END_TEST
@@ -494,7 +494,7 @@ START_TEST(small_and_flat_indexes_are_exact)
     for (uint32_t entry = 0; entry < entries; entry++) {
         take_out(entry);
     }
-    REQUIRE(vector_index_count(vectors) == 0 && allocated == store_allocated_size(vectors));
+    REQUIRE(vectors->vector_count == 0 && allocated == store_allocated_size(vectors));
     end();
 }
 END_TEST
@@ -525,7 +525,7 @@ START_TEST(the_graph_stays_good_while_it_shrinks)
     begin(graph_options(VECTOR_L2, 5), 1);
     fill(ENTRIES_MAX);
     const size_t memory = allocated;
-    while (vector_index_count(vectors) > 1200) {
+    while (vectors->vector_count > 1200) {
         take_out(below(2) == 0 ? graph_start(&vectors->graph)->entry : below(ENTRIES_MAX));
     }
     check_graph();
@@ -716,7 +716,7 @@ START_TEST(lack_of_memory_leaves_the_index_consistent)
             count += error == 0 ? 1 : 0;
             failures += error == 0 ? 0 : 1;
         }
-        REQUIRE(vector_index_count(vectors) == count);
+        REQUIRE(vectors->vector_count == count);
         REQUIRE(vector_index_memory(vectors) == allocated);
     }
     allocations_left = SIZE_MAX;
