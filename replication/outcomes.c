@@ -264,15 +264,6 @@ int outcomes_note(struct outcomes **outcomes, const struct write_name *write_nam
     return TORC_OK;
 }
 
-size_t outcomes_count(const struct outcomes *outcomes)
-{
-    size_t count = 0;
-    for (size_t i = 0; outcomes != NULL && i < outcomes->list_count; i++) {
-        count += outcomes->lists[i].end - outcomes->lists[i].start;
-    }
-    return count;
-}
-
 void outcomes_age(struct outcomes *outcomes)
 {
     if (outcomes == NULL) {

@@ -70,7 +70,6 @@ bool outcomes_full(const struct outcomes *outcomes, const struct write_name *wri
  * TORC_ENOMEM. */
 int outcomes_note(struct outcomes **outcomes, const struct write_name *write_name,
                   struct bytes reply) TORC_MUST_USE;
-size_t outcomes_count(const struct outcomes *outcomes); /* `outcomes` may be NULL */
 /* Forgets the outcomes that already existed at the previous call. So the interval between calls
  * must be longer than any sender keeps retrying. */
 void outcomes_age(struct outcomes *outcomes);

@@ -269,8 +269,3 @@ const struct gossip_counters *gossip_counters(const struct gossip *gossip)
 {
     return &gossip->counters;
 }
-
-unsigned gossip_local_health(const struct gossip *gossip)
-{
-    return gossip->health;
-}

@@ -161,7 +161,5 @@ size_t gossip_member_count(const struct gossip *gossip);
 const struct gossip_member *gossip_member_at(const struct gossip *gossip, size_t index);
 const struct gossip_member *gossip_find(const struct gossip *gossip, const struct node_id *id);
 const struct gossip_counters *gossip_counters(const struct gossip *gossip);
-/* Returns Lifeguard's local health multiplier: 0 (healthy) .. 8. */
-unsigned gossip_local_health(const struct gossip *gossip);
 
 #endif

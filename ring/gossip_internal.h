@@ -1,6 +1,6 @@
 /*
- * The inside of gossip: its struct, and the functions that its files share. Only ring/gossip*.c may
- * include this header.
+ * The inside of gossip: its struct, and the functions that its files share. Only ring/gossip*.c and
+ * tests may include this header.
  *
  *   gossip.c         creation, the public functions, receipt of datagrams
  *   gossip_probe.c   probing: ping, ping-request through helpers, relays, timers

@@ -332,7 +332,6 @@ int keyspace_restore(struct keyspace *keys, struct bytes key, uint64_t hash, str
  * Digests, to compare copies. They are equal for equal keys with equal values and expiries, however
  * the values are stored and whatever a set or hash held before. Source: docs/internals/protocol.md.
  */
-uint64_t object_digest(const struct object *object, uint64_t expire_at_ms);
 struct keyspace_digest {
     uint64_t count; /* keys */
     uint64_t sum;   /* of their digests, modulo 2^64 */

@@ -8,6 +8,7 @@
 #include "node/store/rdb/rdb_read.h"
 #include "node/store/rdb/rdb_record.h"
 #include "node/store/types/bloom/bloom.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <assert.h>
 

@@ -13,6 +13,7 @@
 #include "rdb/rdb_functions.h"
 #include "rdb/rdb_type.h"
 #include "rdb/rdb_value.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <assert.h>
 

@@ -8,6 +8,7 @@
 #include "node/store/types/json/json_cbor.h"
 #include "node/store/types/json/json_edits.h"
 #include "node/store/value_type.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <assert.h>
 

@@ -7,6 +7,7 @@
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_streams.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* Death is found out in bounded time, and nobody is thought dead who is not. */
+#include "ring/gossip_internal.h"
 #include "tests/sim/gossip_network.h"
 #include "tests/sim/gossip_suite.h"
 
@@ -190,12 +191,12 @@ START_TEST(a_cut_off_member_blames_itself_first)
     }
     network_run(network, 5000);
     /* It hears nothing: Lifeguard's multiplier slows it down. Nobody else is at fault. */
-    network_check(network, gossip_local_health(network->nodes[4].gossip) >= 2);
-    network_check(network, gossip_local_health(network->nodes[5].gossip) <= 2);
+    network_check(network, network->nodes[4].gossip->health >= 2);
+    network_check(network, network->nodes[5].gossip->health <= 2);
     network_heal(network);
     network_run(network, 60000);
     network_check(network, network_is_converged(network));
-    network_check(network, gossip_local_health(network->nodes[4].gossip) == 0);
+    network_check(network, network->nodes[4].gossip->health == 0);
     network_destroy(network);
 }
 END_TEST

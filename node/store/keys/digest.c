@@ -24,8 +24,6 @@ static void put_u64(char *out, uint64_t number)
 
 /* ---- of a value ---- */
 
-static const struct digest_part WHOLE;
-
 void digest_add_number(struct digest_part *part, uint64_t number)
 {
     char bytes[sizeof(number)];
@@ -88,11 +86,6 @@ static uint64_t digest_hashed(const struct object *object, uint64_t hash, uint64
     put_u64(parts + 1, expire_at_ms);
     put_u64(parts + 1 + sizeof(uint64_t), value_digest(object, part));
     return digest_bytes((struct bytes){parts, sizeof(parts)}, hash);
-}
-
-uint64_t object_digest(const struct object *object, uint64_t expire_at_ms)
-{
-    return digest_hashed(object, key_hash(object_key(object)), expire_at_ms, WHOLE);
 }
 
 /* ---- of a range of places ---- */

@@ -9,6 +9,7 @@
 #include "node/store/keys/databases.h"
 #include "node/store/keys/snapshot.h"
 #include "tests/unit/seeds.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -1,6 +1,7 @@
 /* What became of writes with a name is kept with every copy, however the copy came to be. */
 #include "base/codec.h"
 #include "base/error.h"
+#include "tests/unit/replication/outcomes_count.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
+#include "tests/unit/replication/outcomes_count.h"
 
 #include <check.h>
 #include <inttypes.h>
@@ -356,7 +357,8 @@ START_TEST(test_each_is_visited_once)
     }
     note(1, 30, 12, "y");
     outcomes_each(outcomes, see, &seen);
-    ck_assert_uint_eq(seen.count, outcomes_count(outcomes));
+    ck_assert_uint_eq(seen.count, 17); /* 20 and 1, less 2, 5, 8 and 11 */
+    ;
     ck_assert_uint_eq(seen.origins, 3);
 }
 END_TEST

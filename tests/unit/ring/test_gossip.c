@@ -2,6 +2,7 @@
 #include "ring/gossip.h"
 
 #include "base/error.h"
+#include "ring/gossip_internal.h"
 #include "ring/gossip_message.h"
 
 #include <check.h>
@@ -276,7 +277,7 @@ START_TEST(slander_is_denied_at_once)
     const struct gossip_update *update = find_update(&answer, 1);
     ck_assert(update != NULL && update->status == GOSSIP_ALIVE && update->refutation == 1);
     ck_assert_uint_eq(gossip_counters(gossip)->refutations, 1);
-    ck_assert_uint_eq(gossip_local_health(gossip), 1);
+    ck_assert_uint_eq(gossip->health, 1);
     hear(ill(GOSSIP_SUSPECT, 1, 10, 0), 11); /* old news */
     ck_assert_uint_eq(member(1)->refutation, 1);
     hear(ill(GOSSIP_DEAD, 1, 10, 7), 12);
@@ -355,7 +356,7 @@ START_TEST(a_silent_member_is_asked_after_suspected_and_dead)
     ck_assert_uint_ge(requests, 3);
     tick_until(60000);
     ck_assert_uint_eq(gossip_counters(gossip)->deaths, 4);
-    ck_assert_uint_ge(gossip_local_health(gossip), 4);
+    ck_assert_uint_ge(gossip->health, 4);
     for (uint8_t i = 2; i < 6; i++) {
         ck_assert_int_eq(member(i)->status, GOSSIP_DEAD);
     }
@@ -376,7 +377,7 @@ START_TEST(a_process_that_was_stopped_accuses_nobody)
     gossip_tick(gossip, 100000);
     expect_no_event();
     ck_assert_int_eq(member(2)->status, GOSSIP_SUSPECT);
-    ck_assert_uint_ge(gossip_local_health(gossip), 1);
+    ck_assert_uint_ge(gossip->health, 1);
     tick_until(130000); /* from here on its time runs again */
     ck_assert_int_eq(member(2)->status, GOSSIP_DEAD);
 }

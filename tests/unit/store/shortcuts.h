@@ -4,7 +4,9 @@
 #define TORC_TESTS_UNIT_STORE_SHORTCUTS_H
 
 #include "node/store/keys/databases.h"
+#include "node/store/keys/digest.h"
 #include "node/store/types/hash/hash.h"
+#include "node/store/value_type.h"
 
 /* As keyspace_hash_put, for a field that never expires. */
 static inline int keyspace_hash_set(struct keyspace *keys, struct bytes key, uint64_t hash,
@@ -21,6 +23,21 @@ static inline size_t databases_expiry_count(struct keyspace *all)
         count += keyspace_expiry_count(keys);
     }
     return count;
+}
+
+/* What one key adds to a digest of its keyspace, by the format in docs/internals/protocol.md. */
+static inline uint64_t object_digest(const struct object *object, uint64_t expire_at_ms)
+{
+    struct digest_part whole = {0};
+    const size_t savepoint = object_begin_read(object);
+    value_type_of(object)->digest(object, &whole);
+    object_end_read(savepoint);
+    char parts[17] = {(char)object_type(object)};
+    for (unsigned i = 0; i < 8; i++) {
+        parts[1 + i] = (char)(expire_at_ms >> (8 * i));
+        parts[9 + i] = (char)(whole.digest >> (8 * i));
+    }
+    return digest_bytes((struct bytes){parts, sizeof(parts)}, key_hash(object_key(object)));
 }
 
 #endif

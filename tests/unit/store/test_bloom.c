@@ -2,6 +2,7 @@
 #include "node/store/freeing.h"
 #include "node/store/keys/piece.h"
 #include "node/store/types/bloom/bloom.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <math.h>

@@ -3,6 +3,7 @@
 #include "node/store/compression/kinds.h"
 #include "node/store/keys/compress.h"
 #include "node/store/types/hash/hash.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <string.h>

@@ -31,7 +31,12 @@ static void teardown(void)
 
 static uint64_t digest_of(struct keyspace *keys, const struct object *object)
 {
-    return object_digest(object, keyspace_expire_at_ms(keys, object));
+    const uint64_t place = table_cursor(key_hash(object_key(object)));
+    struct keyspace_digest digest;
+    keyspace_digest_range(keys, (struct digest_place){place, 0},
+                          (struct digest_place){place + 1, 0}, &digest);
+    ck_assert_uint_eq(digest.count, 1);
+    return digest.sum;
 }
 
 static uint64_t digest_text(const char *key, const char *value, uint64_t expire_at_ms)

@@ -13,6 +13,7 @@
 #include "node/store/types/json/json.h"
 #include "node/store/types/json/json_cbor.h"
 #include "node/store/types/json/json_edits.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <malloc.h>

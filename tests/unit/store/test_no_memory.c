@@ -10,6 +10,7 @@
 #include "tests/unit/store/list_model.h"
 #include "tests/unit/store/members_model.h"
 #include "tests/unit/store/set_type.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 #include "tests/unit/store/zset_model.h"
 

@@ -4,6 +4,7 @@
 #include "node/store/types/stream/stream_blocks.h"
 #include "node/store/types/stream/stream_form.h"
 #include "tests/unit/seeds.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;

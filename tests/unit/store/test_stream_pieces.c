@@ -5,6 +5,7 @@
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/stream/stream_groups.h"
 #include "node/store/types/stream/stream_messages.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <stdio.h>

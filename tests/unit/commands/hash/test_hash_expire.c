@@ -7,6 +7,7 @@
 #include "node/commands/expired_fields.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/piece.h"
+#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

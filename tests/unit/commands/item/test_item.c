@@ -4,6 +4,7 @@
 #include "node/store/keys/item.h"
 #include "node/store/keys/piece.h"
 #include "tests/unit/commands/support/harness.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -1,6 +1,7 @@
 /* XADD IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD. Replies are those of Redis 8.8. */
 #include "node/store/types/stream/stream_producers.h"
 #include "tests/unit/commands/support/harness.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -13,6 +13,7 @@
 #include "node/search/handlers.h"
 #include "node/store/keys/databases.h"
 #include "ring/slot.h"
+#include "tests/unit/store/shortcuts.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -1,0 +1,23 @@
+/* Counts the outcomes that a slot keeps. */
+#ifndef TORC_TESTS_UNIT_REPLICATION_OUTCOMES_COUNT_H
+#define TORC_TESTS_UNIT_REPLICATION_OUTCOMES_COUNT_H
+
+#include "replication/outcomes.h"
+
+static inline void count_outcome(void *context, const struct write_name *write_name,
+                                 struct bytes reply)
+{
+    (void)write_name;
+    (void)reply;
+    ++*(size_t *)context;
+}
+
+/* `outcomes` may be NULL. */
+static inline size_t outcomes_count(const struct outcomes *outcomes)
+{
+    size_t count = 0;
+    outcomes_each(outcomes, count_outcome, &count);
+    return count;
+}
+
+#endif
