@@ -225,16 +225,20 @@ static bool is_free(const struct node *node, int64_t working)
     return working <= helpers_divide(node->helpers, (int64_t)headroom_free_bytes(node));
 }
 
-/* Work that cannot wait also ends if eviction does not keep up with it. */
-static bool work_fits(struct node *node, int64_t bytes, bool may_wait)
+static bool is_allowed(struct node *node, int64_t bytes)
 {
     const struct books books = ledger_books(node);
-    return budget_work_fits(&books, bytes) && (may_wait || !headroom_is_used_up(node, 0));
+    return budget_work_fits(&books, bytes);
+}
+
+bool headroom_work_fits(struct node *node, int64_t bytes, uint64_t grown)
+{
+    return is_allowed(node, bytes) && !headroom_is_used_up(node, grown);
 }
 
 bool headroom_may_hold(struct node *node, uint64_t bytes)
 {
-    return is_free(node, (int64_t)bytes) || work_fits(node, (int64_t)bytes, false);
+    return is_free(node, (int64_t)bytes) || headroom_work_fits(node, (int64_t)bytes, 0);
 }
 
 bool headroom_count_step(struct node *node, struct slot *slot, const struct bytes *argv,
@@ -248,7 +252,7 @@ bool headroom_count_step(struct node *node, struct slot *slot, const struct byte
     const int64_t all = atomic_fetch_add(&node->ledger.uncommitted, bytes) + bytes;
     ledger_enter(node, ACCOUNT_WORK, bytes);
     ledger_grow(node, (uint64_t)bytes);
-    return is_free(node, all) || work_fits(node, 0, false);
+    return is_free(node, all) || headroom_work_fits(node, 0, 0);
 }
 
 void headroom_end_steps(struct node *node, struct slot *slot)
@@ -293,7 +297,9 @@ static bool allow(struct worker *helper, enum meter_need need, struct need room,
     if (is_free(helper->node, wanted - work->entitled)) {
         return !may_wait || room.is_work || await_room(helper, room);
     }
-    const bool fits = work_fits(helper->node, wanted - work->entitled - work->working, may_wait);
+    const int64_t more = wanted - work->entitled - work->working;
+    const bool fits =
+        may_wait ? is_allowed(helper->node, more) : headroom_work_fits(helper->node, more, 0);
     return refuse_unless(helper, fits, WORKING_MEMORY_ERROR) &&
            (!may_wait || await_room(helper, room));
 }

@@ -97,6 +97,9 @@ bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MU
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
 /* The working memory that each request gets without asking. */
 uint64_t headroom_free_bytes(const struct node *node);
+/* For work that cannot wait. False: so many more bytes exceed the allowance of working memory, or
+ * eviction does not keep up. `grown`: the part of them that the ledger does not expect yet. */
+bool headroom_work_fits(struct node *node, int64_t bytes, uint64_t grown);
 /* For a worker that has collected so many bytes for one request, and cannot wait or hand it over.
  * False: they exceed the allowance of working memory. */
 bool headroom_may_hold(struct node *node, uint64_t bytes);

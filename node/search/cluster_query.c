@@ -206,8 +206,7 @@ static bool admit_state(struct meter *meter, enum meter_need need, uint64_t comi
     if (more <= PARSED_BYTES_FREE) {
         return true;
     }
-    const struct books books = ledger_books(node);
-    if (!budget_work_fits(&books, more) || headroom_is_used_up(node, (uint64_t)more)) {
+    if (!headroom_work_fits(node, more, (uint64_t)more)) {
         return false;
     }
     ledger_enter(node, ACCOUNT_WORK, more);
