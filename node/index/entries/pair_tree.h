@@ -2,7 +2,7 @@
  * An ordered set of pairs of integers: a key, and the number of something that has this key. An
  * index finds entries by name, number, point and expiry through such sets.
  *
- * It is a counted B+tree, like that of sorted sets (zset/order.h). That tree points to objects,
+ * It is a counted B+tree, like that of sorted sets (zset_order.h). That tree points to objects,
  * which costs an allocation for each item and a cache miss for each comparison. Here the pairs lie
  * in the leaves, and take 12 bytes each.
  *
