@@ -1,4 +1,4 @@
-add_library(torc_base STATIC buf.c chains.c codec.c error.c histogram.c log.c prng.c sha1.c consume.c
+add_library(torc_base STATIC buf.c chains.c codec.c error.c histogram.c log.c prng.c consume.c
             new_file.c text.c whole_file.c)
 
 # Apart from the rest, so that only those who use TLS link OpenSSL.

@@ -42,7 +42,7 @@ add_room(requests torc_memcached torc_memory torc_hotkeys PkgConfig::HIREDIS Pkg
 add_room(access torc_requests PkgConfig::OPENSSL PkgConfig::XXHASH)
 add_room(tracking torc_access)
 add_room(pubsub torc_access PkgConfig::XXHASH)
-add_room(scripts torc_access Lua PkgConfig::XXHASH m)
+add_room(scripts torc_access Lua PkgConfig::OPENSSL PkgConfig::XXHASH m)
 add_room(transactions torc_scripts)
 add_room(observe torc_requests)
 add_room(groups torc_requests)

@@ -1,5 +1,5 @@
-#include "base/sha1.h"
 #include "node/scripts/engine_state.h"
+#include "node/scripts/sha1.h"
 
 #include <assert.h>
 #include <stdlib.h>

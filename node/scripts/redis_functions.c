@@ -1,9 +1,9 @@
 /* The table `redis` of scripts. */
 #include "base/limits.h"
-#include "base/sha1.h"
 #include "node/config/version.h"
 #include "node/resp/number.h"
 #include "node/scripts/lua_layout.h"
+#include "node/scripts/sha1.h"
 
 #include <stdlib.h>
 #include <string.h>

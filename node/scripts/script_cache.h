@@ -12,7 +12,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "base/sha1.h"
+#include "node/scripts/sha1.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

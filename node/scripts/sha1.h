@@ -1,6 +1,6 @@
-/* SHA-1 as hexadecimal text: the name of a script. Source: RFC 3174. */
-#ifndef TORC_BASE_SHA1_H
-#define TORC_BASE_SHA1_H
+/* SHA-1 as hexadecimal text: the name of a script. Pure. */
+#ifndef TORC_NODE_SCRIPTS_SHA1_H
+#define TORC_NODE_SCRIPTS_SHA1_H
 
 #include "base/bytes.h"
 
