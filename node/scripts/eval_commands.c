@@ -58,19 +58,24 @@ static void release(struct rewrite *rewrite)
     free(eval);
 }
 
-/* Allocates a command with `count` arguments, plus the caller. */
-static struct eval *create(struct call *call, const char *name, size_t count)
+/* Allocates a command with `count` arguments, plus the caller. Takes the reference to `known` over,
+ * which may be NULL. */
+static struct eval *create(struct call *call, const char *name, size_t count,
+                           struct known_script *known)
 {
     const size_t argc = count + 1;
     struct eval *eval = malloc(sizeof(*eval) + argc * sizeof(struct bytes));
     if (eval == NULL) {
+        if (known != NULL) {
+            script_cache_release(known);
+        }
         reply_error(call->reply, "ERR out of memory");
         return NULL;
     }
     eval->argv[0] = bytes_of(name);
     eval->argv[count] = script_access_write_caller(
         eval->caller, script_access_caller(call->session), call->session);
-    eval->script = NULL;
+    eval->script = known;
     eval->rewrite =
         (struct rewrite){.command = command_find(call->worker->node->commands, eval->argv[0]),
                          .argv = eval->argv,
@@ -115,14 +120,11 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
                           struct known_script *known, const struct bytes *key)
 {
     const size_t keys = request->key_count + (key != NULL);
-    struct eval *eval = create(call, name_of_row(request), KEYS_AT + keys + request->value_count);
+    struct eval *eval =
+        create(call, name_of_row(request), KEYS_AT + keys + request->value_count, known);
     if (eval == NULL) {
-        if (known != NULL) {
-            script_cache_release(known);
-        }
         return;
     }
-    eval->script = known;
     eval->argv[1] = request->text;
     eval->argv[2] = key != NULL ? bytes_of("0") : call->argv[2];
     eval->argv[3] = key != NULL ? bytes_of("1") : call->argv[2];
@@ -191,14 +193,10 @@ static void begin_long(struct call *call, const struct script_request *request,
                        struct known_script *known)
 {
     struct eval *eval = create(call, request->is_function ? "torc.fcall.local" : "torc.eval.local",
-                               KEYS_AT + request->value_count);
+                               KEYS_AT + request->value_count, known);
     if (eval == NULL) {
-        if (known != NULL) {
-            script_cache_release(known);
-        }
         return;
     }
-    eval->script = known;
     eval->argv[1] = request->text;
     eval->argv[2] = bytes_of(request->readonly ? "1" : "0");
     eval->argv[3] = bytes_of("0");
@@ -400,7 +398,7 @@ static const struct asker text_asker = {.deliver = deliver_text};
 /* Asks the other nodes for the text. */
 static void ask_others(struct call *call, bool readonly)
 {
-    struct eval *eval = create(call, "torc.script.find", call->argc + 1);
+    struct eval *eval = create(call, "torc.script.find", call->argc + 1, NULL);
     if (eval != NULL) {
         eval->argv[1] = call->argv[1];
         eval->argv[2] = bytes_of(readonly ? "1" : "0");
