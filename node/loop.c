@@ -753,7 +753,7 @@ void worker_destroy(struct worker *worker)
     call_tally_deinit(&worker->tally);
     buf_deinit(&worker->messages);
     answer_deinit(&worker->new_events);
-    answer_deinit(&worker->chunk);
+    answer_deinit(&worker->reply_buffer);
     buf_deinit(&worker->early_reply);
     command_stats_deinit(&worker->command_stats);
     transports_deinit(&worker->transports);

@@ -32,16 +32,16 @@
 
 #include <stdlib.h>
 
-void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
+void copy_note_outcome(struct outcomes **outcomes, const struct request_id *request_id,
                        struct bytes reply)
 {
-    if (outcomes_note(outcomes, write_name, reply) != TORC_OK) {
+    if (outcomes_note(outcomes, request_id, reply) != TORC_OK) {
         abort(); /* a retried write would be applied twice */
     }
 }
 
 struct outcome {
-    struct write_name write_name;
+    struct request_id request_id;
     struct bytes reply;
 };
 
@@ -49,7 +49,7 @@ struct outcome {
 static bool take_outcome(struct bytes *payload, struct outcome *out)
 {
     struct reader reader;
-    if (write_name_decode(payload, &out->write_name) != TORC_OK) {
+    if (request_id_decode(payload, &out->request_id) != TORC_OK) {
         return false;
     }
     reader_init(&reader, *payload);
@@ -105,7 +105,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         return COPY_SKIPPED;
     }
     if (named) {
-        copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
+        copy_note_outcome(&copy->outcomes, &outcome.request_id, outcome.reply);
     }
     copy_sink(copy, host, op, NULL);
     if (TORC_UNLIKELY(copy->checkpoint != NULL)) {
@@ -306,7 +306,7 @@ enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_hos
         if (!take_outcome(&payload, &outcome) || payload.size != 0) {
             return COPY_BROKEN;
         }
-        copy_note_outcome(&copy->incoming, &outcome.write_name, outcome.reply);
+        copy_note_outcome(&copy->incoming, &outcome.request_id, outcome.reply);
         return COPY_APPLIED;
     }
     if (op->kind == OP_REFILL_STEP) {

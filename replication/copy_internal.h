@@ -51,7 +51,7 @@ uint8_t copy_serving_stage(const struct copy *copy);
 
 /* Records the outcome of a write; creates *outcomes if it is NULL. Without memory it stops the
  * process, because a retried write would be applied twice. */
-void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
+void copy_note_outcome(struct outcomes **outcomes, const struct request_id *request_id,
                        struct bytes reply);
 
 /* NULL if the peer is not a member. */
@@ -142,9 +142,9 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
                        const struct effects *effects);
 /* Records the outcome of a named write, and appends it to `payload` if the effect has readers. */
 void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                      const struct write_name *write_name, struct bytes reply);
+                      const struct request_id *request_id, struct bytes reply);
 /* Without memory it stops the process. */
-void copy_encode_outcome(struct buf *out, const struct write_name *write_name, struct bytes reply);
+void copy_encode_outcome(struct buf *out, const struct request_id *request_id, struct bytes reply);
 /* Sends the copy's prepared and decided transactions, at the end of a refill. */
 void copy_refill_steps(const struct copy *copy, const struct copy_host *host,
                        struct copy_member *member);

@@ -276,20 +276,20 @@ static void send_changed(const struct copy_host *host, const struct copy *copy,
     buf_deinit(&feed.payload);
 }
 
-void copy_encode_outcome(struct buf *out, const struct write_name *write_name, struct bytes reply)
+void copy_encode_outcome(struct buf *out, const struct request_id *request_id, struct bytes reply)
 {
-    write_name_encode(out, write_name);
+    request_id_encode(out, request_id);
     write_bytes32(out, reply.size > OUTCOME_REPLY_SIZE_MAX ? (struct bytes){NULL, 0} : reply);
     if (out->failed) {
         abort(); /* the copies would differ */
     }
 }
 
-static void send_outcome(void *context, const struct write_name *write_name, struct bytes reply)
+static void send_outcome(void *context, const struct request_id *request_id, struct bytes reply)
 {
     struct feed *feed = context;
     buf_reset(&feed->payload, SIZE_MAX);
-    copy_encode_outcome(&feed->payload, write_name, reply);
+    copy_encode_outcome(&feed->payload, request_id, reply);
     copy_append(feed->host, feed->copy, feed->member,
                 (struct op){.kind = OP_REFILL_OUTCOME, .payload = buf_bytes(&feed->payload)});
 }

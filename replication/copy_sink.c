@@ -22,14 +22,14 @@ void copy_sink(struct copy *copy, const struct copy_host *host, const struct op 
 }
 
 void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                      const struct write_name *write_name, struct bytes reply)
+                      const struct request_id *request_id, struct bytes reply)
 {
-    if (write_name == NULL) {
+    if (request_id == NULL) {
         return;
     }
-    copy_note_outcome(&copy->outcomes, write_name, reply);
+    copy_note_outcome(&copy->outcomes, request_id, reply);
     if (copy_has_readers(copy)) {
-        copy_encode_outcome(payload, write_name, reply);
+        copy_encode_outcome(payload, request_id, reply);
         op->flags |= OP_FLAG_ONCE;
     }
 }
@@ -45,7 +45,7 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
         op.more[2] = (struct bytes){text.data + at, text.size - at};
     }
     struct buf payload = {0};
-    copy_add_outcome(copy, &op, &payload, effects->write_name, effects->reply);
+    copy_add_outcome(copy, &op, &payload, effects->request_id, effects->reply);
     op.payload = buf_bytes(&payload);
     copy_number(copy, host, &op);
     copy_sink(copy, host, &op, effects);

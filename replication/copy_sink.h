@@ -26,9 +26,9 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
 
 /* The fast path of copy_publish, for an unnamed write in a slot without readers. False: it does not
  * apply, and nothing was done. */
-static inline bool copy_publish_unread(struct copy *copy, const struct write_name *write_name)
+static inline bool copy_publish_unread(struct copy *copy, const struct request_id *request_id)
 {
-    if (copy_has_readers(copy) || write_name != NULL) {
+    if (copy_has_readers(copy) || request_id != NULL) {
         return false;
     }
     copy->sequence++;

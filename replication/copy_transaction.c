@@ -253,7 +253,7 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
 
 bool copy_decide(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name, uint64_t hold, struct bytes prepared,
-                 const struct write_name *write_name, struct bytes reply)
+                 const struct request_id *request_id, struct bytes reply)
 {
     if (!copy_is_held(copy, name, hold)) {
         return false;
@@ -277,7 +277,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);
-        copy_add_outcome(copy, &op, &payload, write_name, reply);
+        copy_add_outcome(copy, &op, &payload, request_id, reply);
         send_step(copy, host, &payload, op, &effects);
         buf_deinit(&payload);
         if (prepared.size > 0) {

@@ -60,7 +60,7 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
  * False: the lock is lost, and nothing is decided. */
 bool copy_decide(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name, uint64_t hold, struct bytes prepared,
-                 const struct write_name *write_name, struct bytes reply) TORC_MUST_USE;
+                 const struct request_id *request_id, struct bytes reply) TORC_MUST_USE;
 
 /* The state of a transaction according to its home slot. Before it is sent, it needs
  * acknowledgements and the lease, as a vote does: see copy_prepare. */

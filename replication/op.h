@@ -31,7 +31,7 @@ enum op_kind {
                               every effect from here on */
     OP_REFILL_DROP = 5,    /* payload: a key to delete from what the refill has sent */
     OP_CONFIRM = 6,        /* from here on the sender waits for the receiver's acknowledgements */
-    OP_REFILL_OUTCOME = 7, /* payload: write name (24 bytes), reply bytes32: see outcomes.h */
+    OP_REFILL_OUTCOME = 7, /* payload: request ID (24 bytes), reply bytes32: see outcomes.h */
     OP_REFILL_PIECE = 8,   /* payload: as OP_REFILL_KEY, with a piece of the value as its dump */
     OP_REFILL_EFFECT = 9,  /* payload: a command on a key whose pieces have come or are coming */
     OP_CHECK = 10,         /* payload: run and range; the receiver compares, and changes nothing */
@@ -76,7 +76,7 @@ enum op_step {
 /* A larger operation is sent in parts, so that operations of other slots can go in between. */
 #define OP_PART_SIZE (128u * 1024)
 
-struct write_name;
+struct request_id;
 
 #define DATABASE_ANY UINT16_MAX
 
@@ -90,7 +90,7 @@ struct effects {
     uint64_t hash;     /* XXH3 of the key, if exactly one has changed; 0 = not known */
     uint16_t database; /* of the keys; DATABASE_ANY = several */
     /* NULL = none; otherwise every copy stores it with `reply`. */
-    const struct write_name *write_name;
+    const struct request_id *request_id;
     struct bytes reply;
 };
 

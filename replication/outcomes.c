@@ -84,14 +84,14 @@ static void drop_reply(struct outcome *outcome)
     }
 }
 
-void write_name_encode(struct buf *out, const struct write_name *write_name)
+void request_id_encode(struct buf *out, const struct request_id *request_id)
 {
-    write_u64(out, write_name->origin);
-    write_u64(out, write_name->id);
-    write_u64(out, write_name->settled);
+    write_u64(out, request_id->origin);
+    write_u64(out, request_id->id);
+    write_u64(out, request_id->settled);
 }
 
-int write_name_decode(struct bytes *input, struct write_name *out)
+int request_id_decode(struct bytes *input, struct request_id *out)
 {
     struct reader reader;
     reader_init(&reader, *input);
@@ -101,8 +101,8 @@ int write_name_decode(struct bytes *input, struct write_name *out)
     if (reader.failed || out->id == 0) {
         return TORC_ECORRUPT;
     }
-    input->data += WRITE_NAME_SIZE;
-    input->size -= WRITE_NAME_SIZE;
+    input->data += REQUEST_ID_SIZE;
+    input->size -= REQUEST_ID_SIZE;
     return TORC_OK;
 }
 
@@ -148,29 +148,29 @@ static size_t lower_bound(const struct outcome_list *list, uint64_t id)
     return low;
 }
 
-struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_name *write_name)
+struct bytes outcomes_find(const struct outcomes *outcomes, const struct request_id *request_id)
 {
-    const struct outcome_list *list = find_list(outcomes, write_name->origin);
+    const struct outcome_list *list = find_list(outcomes, request_id->origin);
     if (list != NULL) {
-        size_t at = lower_bound(list, write_name->id);
-        if (at < list->end && items_of(list)[at].id == write_name->id) {
+        size_t at = lower_bound(list, request_id->id);
+        if (at < list->end && items_of(list)[at].id == request_id->id) {
             return reply_of(&items_of(list)[at]);
         }
     }
     return (struct bytes){NULL, 0};
 }
 
-bool outcomes_settled(const struct outcomes *outcomes, const struct write_name *write_name)
+bool outcomes_settled(const struct outcomes *outcomes, const struct request_id *request_id)
 {
-    const struct outcome_list *list = find_list(outcomes, write_name->origin);
-    return list != NULL && write_name->id < list->settled;
+    const struct outcome_list *list = find_list(outcomes, request_id->origin);
+    return list != NULL && request_id->id < list->settled;
 }
 
-bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name *write_name)
+bool outcomes_overtaken(const struct outcomes *outcomes, const struct request_id *request_id)
 {
-    const struct outcome_list *list = find_list(outcomes, write_name->origin);
+    const struct outcome_list *list = find_list(outcomes, request_id->origin);
     for (size_t at = list == NULL ? 0 : list->end;
-         list != NULL && at > list->start && items_of(list)[at - 1].id > write_name->id; at--) {
+         list != NULL && at > list->start && items_of(list)[at - 1].id > request_id->id; at--) {
         if (!bytes_equal(reply_of(&items_of(list)[at - 1]), OUTCOME_UNCHANGED)) {
             return true;
         }
@@ -180,14 +180,14 @@ bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name
 
 static bool is_client(uint64_t origin)
 {
-    return (origin & WRITE_NAME_OF_CLIENT) != 0;
+    return (origin & REQUEST_ID_OF_CLIENT) != 0;
 }
 
-bool outcomes_full(const struct outcomes *outcomes, const struct write_name *write_name)
+bool outcomes_full(const struct outcomes *outcomes, const struct request_id *request_id)
 {
-    return outcomes != NULL && is_client(write_name->origin) &&
+    return outcomes != NULL && is_client(request_id->origin) &&
            outcomes->client_count >= OUTCOME_CLIENTS_MAX &&
-           find_list(outcomes, write_name->origin) == NULL;
+           find_list(outcomes, request_id->origin) == NULL;
 }
 
 static struct outcome_list *add_list(struct outcomes **outcomes, uint64_t origin)
@@ -232,30 +232,30 @@ static bool make_room(struct outcome_list *list)
     return true;
 }
 
-int outcomes_note(struct outcomes **outcomes, const struct write_name *write_name,
+int outcomes_note(struct outcomes **outcomes, const struct request_id *request_id,
                   struct bytes reply)
 {
-    struct outcome_list *list = find_list(*outcomes, write_name->origin);
-    if (list == NULL && (list = add_list(outcomes, write_name->origin)) == NULL) {
+    struct outcome_list *list = find_list(*outcomes, request_id->origin);
+    if (list == NULL && (list = add_list(outcomes, request_id->origin)) == NULL) {
         return TORC_ENOMEM;
     }
-    list->settled = write_name->settled > list->settled ? write_name->settled : list->settled;
+    list->settled = request_id->settled > list->settled ? request_id->settled : list->settled;
     while (list->start < list->end && items_of(list)[list->start].id < list->settled) {
         drop_reply(&items_of(list)[list->start]);
         list->start++;
     }
-    if (write_name->id < list->settled) {
+    if (request_id->id < list->settled) {
         return TORC_OK;
     }
-    struct outcome noted = {.id = write_name->id};
+    struct outcome noted = {.id = request_id->id};
     if (!make_room(list) || !keep_reply(&noted, reply)) {
         return TORC_ENOMEM;
     }
-    size_t at = lower_bound(list, write_name->id);
+    size_t at = lower_bound(list, request_id->id);
     struct outcome *item = &items_of(list)[at];
     if (at == list->end) {
         list->end++;
-    } else if (item->id == write_name->id) {
+    } else if (item->id == request_id->id) {
         drop_reply(item); /* a refill has sent the outcome again */
     } else {
         memmove(item + 1, item, (list->end++ - at) * sizeof(*item));
@@ -297,9 +297,9 @@ void outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, voi
     for (size_t i = 0; outcomes != NULL && i < outcomes->list_count; i++) {
         const struct outcome_list *list = &outcomes->lists[i];
         for (size_t at = list->start; at < list->end; at++) {
-            struct write_name write_name = {
+            struct request_id request_id = {
                 .origin = list->origin, .id = items_of(list)[at].id, .settled = list->settled};
-            visit(context, &write_name, reply_of(&items_of(list)[at]));
+            visit(context, &request_id, reply_of(&items_of(list)[at]));
         }
     }
 }

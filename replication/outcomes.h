@@ -25,9 +25,9 @@
 /* Stored instead of a longer reply if the write has changed nothing. A retry may then execute the
  * write again. */
 #define OUTCOME_UNCHANGED BYTES_LITERAL("?")
-#define WRITE_NAME_SIZE 24 /* bytes of an encoded name */
+#define REQUEST_ID_SIZE 24 /* bytes of an encoded name */
 /* This bit is set in the origin of every client, and clear in that of every node. */
-#define WRITE_NAME_OF_CLIENT (UINT64_C(1) << 63)
+#define REQUEST_ID_OF_CLIENT (UINT64_C(1) << 63)
 /* A slot keeps the outcomes of at most so many clients, at about 150 bytes each. Nodes are few, and
  * have no such limit. */
 #ifdef TORC_TINY_LIMITS
@@ -37,17 +37,17 @@
 #endif
 
 /* The name of a write. */
-struct write_name {
+struct request_id {
     uint64_t origin;
     uint64_t id; /* 1 is the first */
     uint64_t settled;
 };
 
-void write_name_encode(struct buf *out,
-                       const struct write_name *write_name); /* appends WRITE_NAME_SIZE bytes */
+void request_id_encode(struct buf *out,
+                       const struct request_id *request_id); /* appends REQUEST_ID_SIZE bytes */
 /* Reads a name from the front of `input`, and moves `input` past it. 0 or TORC_ECORRUPT (cut short,
  * id 0). */
-int write_name_decode(struct bytes *input, struct write_name *out) TORC_MUST_USE;
+int request_id_decode(struct bytes *input, struct request_id *out) TORC_MUST_USE;
 
 struct outcomes;                 /* NULL = none; outcomes_note allocates and moves it */
 #define OUTCOMES_USUAL_BYTES 136 /* with two origins; so much is worth a prefetch */
@@ -56,25 +56,25 @@ void outcomes_destroy(struct outcomes *outcomes); /* NULL is allowed */
 /* Returns the reply to the write of that name, borrowed until the next change. data NULL: the write
  * was not made here. Size 0: it was made, and its reply was too long to keep. `outcomes` may be
  * NULL. */
-struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_name *write_name);
+struct bytes outcomes_find(const struct outcomes *outcomes, const struct request_id *request_id);
 /* True if a later write of the same origin has declared this write settled. The request is then a
  * stale duplicate, delayed on another connection, and must not be executed. */
-bool outcomes_settled(const struct outcomes *outcomes, const struct write_name *write_name);
+bool outcomes_settled(const struct outcomes *outcomes, const struct request_id *request_id);
 /* True if the slot has executed a later write of the same origin, and will not execute that one
  * again. Executing this write now would reverse their order. */
-bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name *write_name);
+bool outcomes_overtaken(const struct outcomes *outcomes, const struct request_id *request_id);
 /* True if the origin is a client that has no outcomes here, and there is no room for another client
  * until some outcomes have aged. Only a primary asks this: a replica keeps whatever it is sent. */
-bool outcomes_full(const struct outcomes *outcomes, const struct write_name *write_name);
-/* Records the reply to a write, and forgets the origin's writes below write_name->settled. 0 or
+bool outcomes_full(const struct outcomes *outcomes, const struct request_id *request_id);
+/* Records the reply to a write, and forgets the origin's writes below request_id->settled. 0 or
  * TORC_ENOMEM. */
-int outcomes_note(struct outcomes **outcomes, const struct write_name *write_name,
+int outcomes_note(struct outcomes **outcomes, const struct request_id *request_id,
                   struct bytes reply) TORC_MUST_USE;
 /* Forgets the outcomes that already existed at the previous call. So the interval between calls
  * must be longer than any sender keeps retrying. */
 void outcomes_age(struct outcomes *outcomes);
 
-typedef void outcomes_visitor(void *context, const struct write_name *write_name,
+typedef void outcomes_visitor(void *context, const struct request_id *request_id,
                               struct bytes reply);
 /* Calls `visit` for each outcome; `outcomes` may be NULL. */
 void outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, void *context);

@@ -606,7 +606,7 @@ static void stop(const struct takeover_host *host, struct copy *copy)
     }
 }
 
-int takeover_serve(const struct takeover_host *host, uint16_t asker, uint64_t own_epoch,
+int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_t own_epoch,
                    struct bytes request, struct buf *answer)
 {
     struct reader reader;
@@ -637,9 +637,10 @@ int takeover_serve(const struct takeover_host *host, uint16_t asker, uint64_t ow
             break;
         }
         if (kind == REQUEST_SEND) {
-            write_u8(answer, copy_send_whole(copy, host->copies, asker) ? SEND_DONE : SEND_LATER);
+            write_u8(answer,
+                     copy_send_whole(copy, host->copies, requester) ? SEND_DONE : SEND_LATER);
         } else {
-            const bool stops = kind == REQUEST_STOP && copy->leader == asker;
+            const bool stops = kind == REQUEST_STOP && copy->leader == requester;
             if (stops && !host->break_go_on) {
                 stop(host, copy);
             }

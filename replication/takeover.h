@@ -75,10 +75,10 @@ void takeover_ask_again(struct takeover *takeover);
 /* Returns how many slots are not resolved yet. */
 size_t takeover_unresolved(const struct takeover *takeover);
 
-/* The answering side: appends the answer to a request of the peer `asker`. `own_epoch` is the epoch
- * of the view installed here. 0, TORC_ESTALE (the request is for another view), TORC_ECORRUPT,
- * TORC_ENOMEM. */
-int takeover_serve(const struct takeover_host *host, uint16_t asker, uint64_t own_epoch,
+/* The answering side: appends the answer to a request of the peer `requester`. `own_epoch` is the
+ * epoch of the view installed here. 0, TORC_ESTALE (the request is for another view),
+ * TORC_ECORRUPT, TORC_ENOMEM. */
+int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_t own_epoch,
                    struct bytes request, struct buf *answer) TORC_MUST_USE;
 
 #endif

@@ -444,7 +444,7 @@ static bool takes_groups(const struct quorum *quorum, const struct key_groups *g
 
 static int handle_proposal(struct quorum *quorum, const struct quorum_wire *wire)
 {
-    /* A view that the asker does not know yet may have granted it. */
+    /* A view that the requester does not know yet may have granted it. */
     if (!node_id_is_zero(&wire->prefer) && wire->epoch >= quorum->view->epoch) {
         quorum->asked_prefer = wire->prefer;
     }

@@ -156,7 +156,7 @@ int quorum_handle_request(struct quorum *quorum, const struct quorum_wire *wire)
     quorum->counters.lease_grants += grant;
     struct quorum_wire answer = quorum_wire_begin(quorum, QUORUM_LEASE_ANSWER);
     answer.asked_ms = wire->asked_ms;
-    answer.asker = wire->incarnation;
+    answer.requester = wire->incarnation;
     answer.granted = grant;
     if (node_id_equal(&wire->sender, &quorum->options.self)) {
         quorum_handle_answer(quorum, &answer);
@@ -176,7 +176,7 @@ void quorum_handle_answer(struct quorum *quorum, const struct quorum_wire *wire)
             quorum->answered_ms[i] = quorum->now_ms;
         }
     }
-    bool ours = wire->asker == quorum->options.incarnation; /* and not an earlier run's */
+    bool ours = wire->requester == quorum->options.incarnation; /* and not an earlier run's */
     if (wire->granted && ours && wire->asked_ms <= quorum->now_ms && !quorum->left) {
         uint64_t length_ms = quorum->view->lease_ms;
         if (quorum->options.break_trust_clocks) {

@@ -123,7 +123,7 @@ static void write_lease(struct buf *out, const struct quorum_wire *wire)
 {
     const bool holds_moved_slots = wire->has_capacity && wire->capacity.holds_moved_slots;
     write_u64(out, wire->asked_ms);
-    write_u64(out, wire->asker);
+    write_u64(out, wire->requester);
     write_u8(out,
              (uint8_t)((wire->leaving ? FLAG_LEAVING : 0) | (wire->farewell ? FLAG_FAREWELL : 0) |
                        (wire->granted ? FLAG_GRANTED : 0) | (wire->answered ? FLAG_ANSWERED : 0) |
@@ -141,7 +141,7 @@ static void write_lease(struct buf *out, const struct quorum_wire *wire)
 static int read_lease(struct reader *reader, struct quorum_wire *wire)
 {
     wire->asked_ms = read_u64(reader);
-    wire->asker = read_u64(reader);
+    wire->requester = read_u64(reader);
     const uint8_t flags = read_u8(reader);
     wire->leaving = (flags & FLAG_LEAVING) != 0;
     wire->farewell = (flags & FLAG_FAREWELL) != 0;

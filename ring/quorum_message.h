@@ -41,7 +41,7 @@ struct quorum_wire {
 
     /* lease request and answer */
     uint64_t asked_ms;       /* by the clock of the node that asks; the answer repeats it */
-    uint64_t asker;          /* answer: incarnation of the node that asked */
+    uint64_t requester;      /* answer: incarnation of the node that asked */
     bool answered;           /* request: the receiver has answered within the last lease */
     bool leaving;            /* request: the sender wants to leave */
     bool farewell;           /* request: the sender serves nothing any more */

@@ -11,8 +11,8 @@
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/requests/execute/rewrite.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/element.h"
 
@@ -131,10 +131,10 @@ static void deliver(struct request *request)
     buf_init(reply.out);
     combine(&parts, &reply);
     buf_deinit(&parts);
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
-static const struct asker hotkeys_asker = {.deliver = deliver};
+static const struct requester hotkeys_requester = {.deliver = deliver};
 
 static void ask_all_nodes(struct call *call)
 {
@@ -144,7 +144,7 @@ static void ask_all_nodes(struct call *call)
                                  "cluster run this release");
         return;
     }
-    struct bytes *argv = rewrite_begin(call, "torc.hotkeys", call->argc, &hotkeys_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.hotkeys", call->argc, &hotkeys_requester);
     if (argv == NULL) {
         call_reply_no_memory(call);
         return;

@@ -8,9 +8,9 @@
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/rewrite.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/element.h"
 #include "node/resp/info_text.h"
@@ -136,10 +136,10 @@ static void deliver(struct request *request)
         buf_deinit(&request->answer.bytes);
         request->answer.bytes = answer;
     }
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
-static const struct asker info_asker = {.deliver = deliver};
+static const struct requester info_requester = {.deliver = deliver};
 
 bool info_asks_others(struct call *call)
 {
@@ -152,7 +152,7 @@ bool info_asks_others(struct call *call)
         call->session->reply_mode != REPLY_ON || !node_may_use(node, FEATURE_TOTALS)) {
         return false;
     }
-    struct bytes *argv = rewrite_begin(call, "torc.totals", call->argc, &info_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.totals", call->argc, &info_requester);
     if (argv == NULL) {
         return false;
     }

@@ -91,7 +91,7 @@ struct listener {
 
 /* The request IDs that a worker gives to writes, all with one origin: see
  * replication/outcomes.h. */
-struct names {
+struct request_ids {
     uint64_t origin; /* 0 = not known yet */
     uint64_t last_id;
     struct request *first; /* unfinished requests with such an ID, oldest first */
@@ -231,16 +231,16 @@ struct worker {
                                        above are in use */
     const struct key_events *events; /* NULL: keyspace notifications are off; set by worker_begin */
     struct key_events all_events;
-    struct answer new_events; /* in its `messages`: events that are not in the event queue yet */
-    struct buf messages;      /* of the command that is being executed: see messages.h */
-    struct buf effects;       /* of the command that is being executed */
-    struct buf key_log;       /* of the command that is being executed */
-    struct buf used_keys;     /* keys that this command reads at a replica: see key_uses.h */
-    struct buf found_keys;    /* struct bytes each: see copy_host.find_keys */
-    struct call_tally tally;  /* of the commands inside a transaction or script */
-    bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
-    struct answer chunk;      /* replies of the batch under way */
-    struct buf early_reply;   /* of a filter or a refusal: see requests/replies/refuse.h */
+    struct answer new_events;   /* in its `messages`: events that are not in the event queue yet */
+    struct buf messages;        /* of the command that is being executed: see messages.h */
+    struct buf effects;         /* of the command that is being executed */
+    struct buf key_log;         /* of the command that is being executed */
+    struct buf used_keys;       /* keys that this command reads at a replica: see key_uses.h */
+    struct buf found_keys;      /* struct bytes each: see copy_host.find_keys */
+    struct call_tally tally;    /* of the commands inside a transaction or script */
+    bool serves_waiters;        /* it is serving blocked commands of a slot: see blocking.c */
+    struct answer reply_buffer; /* replies of the batch under way */
+    struct buf early_reply;     /* of a filter or a refusal: see requests/replies/refuse.h */
     struct worker_transactions transactions;
     struct script_worker *scripts;                /* see script_worker.h; NULL until needed */
     struct cross_script *cross_script;            /* whose handler is being called; or NULL */
@@ -285,11 +285,11 @@ struct worker {
     bool acks_arrived;                 /* look at waits.unacknowledged before sleeping */
     uint64_t senders_due, waiters_due; /* bits of the workers for worker_wake_due */
     struct wait_lists waits;
-    size_t lazy_count;  /* unacknowledged requests whose answers are `lazy` */
-    struct names names; /* request IDs of the writes that it forwards */
+    size_t lazy_count;        /* unacknowledged requests whose answers are `lazy` */
+    struct request_ids names; /* request IDs of the writes that it forwards */
     /* Request IDs of blocking commands. They have their own origin, since a command that waits
      * for long would keep later writes from being settled. */
-    struct names wait_names;
+    struct request_ids wait_names;
     uint64_t age_at_ms;             /* when to age outcomes next; monotonic clock */
     struct request *spare_requests; /* see request.h */
     size_t spare_bytes;

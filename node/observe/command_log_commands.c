@@ -5,8 +5,8 @@
 #include "node/core/worker.h"
 #include "node/observe/observe.h"
 #include "node/requests/execute/rewrite.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
@@ -101,10 +101,10 @@ static void deliver(struct request *request)
         command_log_merge((struct bytes){body.data + skipped, size - skipped}, count, &reply);
         buf_deinit(&joined);
     }
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
-static const struct asker merging_asker = {.deliver = deliver};
+static const struct requester merging_requester = {.deliver = deliver};
 
 /* COMMANDLOG GET count type, or SLOWLOG GET [count] */
 void commandlog_get_command(struct call *call)
@@ -124,8 +124,8 @@ void commandlog_get_command(struct call *call)
         buf_deinit(&entries);
         return;
     }
-    struct bytes *argv = has_type ? rewrite_begin(call, "torc.commandlog", 3, &merging_asker)
-                                  : rewrite_begin(call, "torc.slowlog", 2, &merging_asker);
+    struct bytes *argv = has_type ? rewrite_begin(call, "torc.commandlog", 3, &merging_requester)
+                                  : rewrite_begin(call, "torc.slowlog", 2, &merging_requester);
     if (argv == NULL) {
         call_reply_no_memory(call);
         return;

@@ -43,7 +43,7 @@ static bool has_files(const struct persistence_driver *driver)
            found->first <= found->last;
 }
 
-/* Fills in what this node holds. False: a slot is busy, and the asker has to ask again. */
+/* Fills in what this node holds. False: a slot is busy, and the requester has to ask again. */
 static bool find_own(struct persistence_driver *driver)
 {
     const struct persistence *persistence = &driver->view->persistence;

@@ -75,7 +75,7 @@ static struct request *end_publishing(struct publishing *publishing)
 
 static void on_published(struct publishing *publishing)
 {
-    client_asker.deliver(end_publishing(publishing));
+    client_requester.deliver(end_publishing(publishing));
 }
 
 static struct publishing *begin_publishing(struct request *request)

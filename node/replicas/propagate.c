@@ -22,7 +22,7 @@ void slot_publish(struct worker *worker, struct slot *slot, struct effects *effe
 }
 
 void slot_publish_unchanged(struct worker *worker, struct slot *slot,
-                            const struct write_name *write_name, struct bytes reply)
+                            const struct request_id *request_id, struct bytes reply)
 {
     if (!node_may_use(worker->node, FEATURE_UNCHANGED_OUTCOMES)) {
         return;
@@ -30,7 +30,7 @@ void slot_publish_unchanged(struct worker *worker, struct slot *slot,
     const bool fits = reply.size > 0 && reply.size <= OUTCOME_REPLY_SIZE_MAX;
     const struct bytes no_key = {NULL, 0};
     const struct effects effects = {
-        .keys = &no_key, .write_name = write_name, .reply = fits ? reply : OUTCOME_UNCHANGED};
+        .keys = &no_key, .request_id = request_id, .reply = fits ? reply : OUTCOME_UNCHANGED};
     copy_publish(&slot->copy, &worker->adapter->copies, &effects);
     stat_add(&worker->stats.effects_sent, slot->copy.member_count);
 }

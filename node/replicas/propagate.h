@@ -32,7 +32,7 @@ void slot_publish(struct worker *worker, struct slot *slot, struct effects *effe
  * reply has to wait for this, because a member that lacks the outcome also lacks those later
  * writes. */
 void slot_publish_unchanged(struct worker *worker, struct slot *slot,
-                            const struct write_name *write_name, struct bytes reply);
+                            const struct request_id *request_id, struct bytes reply);
 
 /* Adds to `acks` everything that a reply about this slot must wait for. */
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks);

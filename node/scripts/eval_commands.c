@@ -19,9 +19,9 @@
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
@@ -135,7 +135,7 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
     finish(call, eval, KEYS_AT + (key != NULL), request->keys);
 }
 
-static const struct asker local_asker;
+static const struct requester local_requester;
 
 /* Replaces the request's command with `argv`, and restarts the request. `argv` is NULL without
  * memory. */
@@ -154,7 +154,7 @@ static void become(struct request *request, size_t argc, const struct bytes *arg
     buf_deinit(&request->text);
     request->text = text;
     buf_reset(&request->answer.bytes, 0);
-    request->asker = request->slot == FRAME_NO_SLOT ? &local_asker : &client_asker;
+    request->requester = request->slot == FRAME_NO_SLOT ? &local_requester : &client_requester;
     request->state = STATE_NEW;
     failed ? request_fail(request, "ERR out of memory") : request_start(request);
 }
@@ -165,7 +165,7 @@ static void deliver_local(struct request *request)
 {
     const struct bytes wanted = buf_bytes(&request->answer.bytes);
     if (wanted.size == 0 || *wanted.data != WANTS_KEY || request->connection == NULL) {
-        client_asker.deliver(request);
+        client_requester.deliver(request);
         return;
     }
     size_t argc = 0;
@@ -186,7 +186,7 @@ static void deliver_local(struct request *request)
     free(next);
 }
 
-static const struct asker local_asker = {.deliver = deliver_local};
+static const struct requester local_requester = {.deliver = deliver_local};
 
 /* Has a helper run a script without keys, from the beginning. */
 static void begin_long(struct call *call, const struct script_request *request,
@@ -200,7 +200,7 @@ static void begin_long(struct call *call, const struct script_request *request,
     eval->argv[1] = request->text;
     eval->argv[2] = bytes_of(request->readonly ? "1" : "0");
     eval->argv[3] = bytes_of("0");
-    eval->rewrite.asker = &local_asker;
+    eval->rewrite.requester = &local_requester;
     finish(call, eval, KEYS_AT, request->values);
 }
 
@@ -374,7 +374,7 @@ static void deliver_text(struct request *request)
     if (request->connection == NULL || !reply_read_bulk(buf_bytes(&request->answer.bytes), &text)) {
         buf_reset(&request->answer.bytes, 0);
         reply_error(&reply, UNKNOWN_SCRIPT);
-        client_asker.deliver(request);
+        client_requester.deliver(request);
         return;
     }
     sha1_text(text, sha);
@@ -393,7 +393,7 @@ static void deliver_text(struct request *request)
     free(next);
 }
 
-static const struct asker text_asker = {.deliver = deliver_text};
+static const struct requester text_requester = {.deliver = deliver_text};
 
 /* Asks the other nodes for the text. */
 static void ask_others(struct call *call, bool readonly)
@@ -403,7 +403,7 @@ static void ask_others(struct call *call, bool readonly)
         eval->argv[1] = call->argv[1];
         eval->argv[2] = bytes_of(readonly ? "1" : "0");
         memcpy(eval->argv + 3, call->argv + 2, (call->argc - 2) * sizeof(struct bytes));
-        eval->rewrite.asker = &text_asker;
+        eval->rewrite.requester = &text_requester;
         rewrite_return(call, &eval->rewrite);
     }
 }

@@ -3,8 +3,8 @@
 #include "node/commands/common.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/rewrite.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/glob.h"
 #include "node/scripts/function_change.h"
@@ -251,16 +251,16 @@ static void deliver_stats(struct request *request)
         write_stats(&reply, set, running);
     }
     buf_deinit(&found);
-    request->asker = &client_asker;
-    request->asker->deliver(request);
+    request->requester = &client_requester;
+    request->requester->deliver(request);
 }
 
-static const struct asker stats_asker = {.deliver = deliver_stats};
+static const struct requester stats_requester = {.deliver = deliver_stats};
 
 void function_stats_command(struct call *call)
 {
     if (find_libraries(call) != NULL &&
-        rewrite_begin(call, "torc.running", 1, &stats_asker) == NULL) {
+        rewrite_begin(call, "torc.running", 1, &stats_requester) == NULL) {
         reply_error(call->reply, "ERR out of memory");
     }
 }

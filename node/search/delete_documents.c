@@ -9,8 +9,8 @@
 #include "node/requests/execute/slot_visit.h"
 #include "node/requests/execute/write_backlog.h"
 #include "node/requests/fanout/gather.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/search/catalog.h"
 #include "node/search/definition_change.h"
@@ -182,13 +182,13 @@ void torc_ft_delete_command(struct call *call)
 /* ---- the client's node ---- */
 
 struct deletion {
-    struct asker asker;
+    struct requester requester;
     struct shared_change *drop; /* posted when all nodes have deleted their keys */
 };
 
 static void on_deleted(struct request *request)
 {
-    struct deletion *self = (struct deletion *)(uintptr_t)request->asker;
+    struct deletion *self = (struct deletion *)(uintptr_t)request->requester;
     struct shared_change *drop = self->drop;
     const struct bytes reply = buf_bytes(&request->answer.bytes);
     char all_slots[16];
@@ -232,8 +232,8 @@ static void begin(struct call *call, const struct schema *schema)
     struct deletion *self = calloc(1, sizeof(*self));
     struct request *request = NULL;
     if (self != NULL) {
-        self->asker.deliver = on_deleted;
-        request = request_create(call->worker, &self->asker);
+        self->requester.deliver = on_deleted;
+        request = request_create(call->worker, &self->requester);
     }
     if (request == NULL) {
         call_reply_no_memory(call);

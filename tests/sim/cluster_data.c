@@ -510,9 +510,9 @@ static void write_value(struct sim_node *node, struct buf *effects, unsigned key
 }
 
 /* Each client names all its writes itself, and asks for one at a time. */
-static struct write_name name_of(const struct sim_request *asked)
+static struct request_id name_of(const struct sim_request *asked)
 {
-    return (struct write_name){(asked->client + 1) | WRITE_NAME_OF_CLIENT, asked->number,
+    return (struct request_id){(asked->client + 1) | REQUEST_ID_OF_CLIENT, asked->number,
                                asked->number};
 }
 
@@ -538,12 +538,12 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
             abort();
         }
         bool any = network_chance(&node->cluster->network, 0.02);
-        struct write_name write_name = name_of(asked);
+        struct request_id request_id = name_of(asked);
         struct bytes reply = {(char *)&result, sizeof(result)};
         const struct effects whole = {.text = buf_bytes(&effects),
                                       .keys = any ? NULL : keys,
                                       .key_count = asked->key_count,
-                                      .write_name = &write_name,
+                                      .request_id = &request_id,
                                       .reply = reply};
         copy_publish(copy, &node->host, &whole);
     }
@@ -554,9 +554,9 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
 /* True if an earlier attempt was executed. This attempt then gets the same answer. */
 static bool was_made(struct sim_node *node, const struct sim_request *asked)
 {
-    struct write_name write_name = name_of(asked);
+    struct request_id request_id = name_of(asked);
     struct bytes reply =
-        outcomes_find(node->copies[cluster_slot(asked->key)].outcomes, &write_name);
+        outcomes_find(node->copies[cluster_slot(asked->key)].outcomes, &request_id);
     int64_t result = 0;
     if (reply.data == NULL) {
         return false;

@@ -196,17 +196,17 @@ void torc_take_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    struct peer *asker =
+    struct peer *requester =
         node_id_parse(&id, call->argv[1]) == TORC_OK ? peers_find(node->peers, &id) : NULL;
     struct buf answer = {0};
     uint64_t epoch = atomic_load(&node->epoch);
-    int result = asker == NULL || atomic_load(&node->disk.is_recovering)
+    int result = requester == NULL || atomic_load(&node->disk.is_recovering)
                      ? TORC_ESTALE
-                     : takeover_serve(&worker->adapter->takeover, asker->index, epoch,
+                     : takeover_serve(&worker->adapter->takeover, requester->index, epoch,
                                       call->argv[2], &answer);
     switch (result) {
     case TORC_OK:
-        atomic_store(&asker->asked_epoch, epoch);
+        atomic_store(&requester->asked_epoch, epoch);
         reply_bulk(call->reply, buf_bytes(&answer));
         break;
     case TORC_ESTALE: reply_error(call->reply, "TRYAGAIN this node has another view"); break;

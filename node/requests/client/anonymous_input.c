@@ -12,7 +12,7 @@ void anonymous_input_check(struct connection *connection, size_t size)
     const bool many = parser->arguments_left > ANONYMOUS_INPUT_MAX / ARGUMENT_SIZE_MIN;
     const bool large = size > ANONYMOUS_INPUT_MAX || parser->bulk_size > ANONYMOUS_INPUT_MAX;
     if ((many || large) && !connection->session.halted && !connection->stalled) {
-        connection->worker->chunk.count++;
+        connection->worker->reply_buffer.count++;
         refuse_input(connection, many ? "Protocol error: unauthenticated multibulk length"
                                       : "Protocol error: unauthenticated bulk length");
     }

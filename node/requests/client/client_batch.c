@@ -108,7 +108,7 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
 {
     struct connection *connection = input->connection;
     connection->stalled = false;
-    /* A large request is a fence: it cannot be put back into the input, and so waits until the
+    /* A large request is a barrier: it cannot be put back into the input, and so waits until the
      * queue is empty. */
     connection->order.stalled =
         TORC_UNLIKELY(connection->order.stalled || request_is_large(input->size)) &&
@@ -183,17 +183,17 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
             break;
         }
         if (prepared->request.count == 0) {
-            worker->chunk.count++;
+            worker->reply_buffer.count++;
             refuse_input(connection, prepared->request.error);
         } else if (TORC_UNLIKELY(!dispatch(connection, prepared))) {
             connection->order.stalled = true;
             break;
         }
         done++;
-        if (TORC_UNLIKELY(buf_size(&worker->chunk.bytes) >= REPLIES_SENT_MIN)) {
-            worker->made += buf_size(&worker->chunk.bytes);
-            ledger_grow(worker->node, buf_size(&worker->chunk.bytes));
-            replies_seal(connection); /* so that the chunk does not grow with the batch */
+        if (TORC_UNLIKELY(buf_size(&worker->reply_buffer.bytes) >= REPLIES_SENT_MIN)) {
+            worker->made += buf_size(&worker->reply_buffer.bytes);
+            ledger_grow(worker->node, buf_size(&worker->reply_buffer.bytes));
+            replies_seal(connection); /* so that the reply buffer does not grow with the batch */
             if (must_stop(connection)) {
                 break;
             }
@@ -242,7 +242,7 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     worker->has_large_request = false;
     large_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
-    order_fence(connection, FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
+    order_barrier(connection, FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     bool taken = connection->large_request.size == 0;
     connection->large_request = (struct bytes){NULL, 0};
     return taken;

@@ -105,7 +105,7 @@ void client_queue_drop_begun(struct connection *connection)
             return;
         }
         overload_note_impatience(overload);
-        if (at->asker == &client_asker && at->command != NULL &&
+        if (at->requester == &client_requester && at->command != NULL &&
             command_is_plain_read(at->command)) {
             request_abandon(at);
         }

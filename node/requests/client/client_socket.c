@@ -160,7 +160,7 @@ static void forget_requests(struct connection *connection)
         }
         is_behind = is_behind || request->state != STATE_COMMITTED;
         if (request->state == STATE_COMMITTED) {
-            client_asker.deliver(request); /* its messages are still published */
+            client_requester.deliver(request); /* its messages are still published */
         } else if (request->wait == WAIT_ORDER) {
             request_destroy(request);
         } else if (request->blocked != NULL) {
@@ -227,10 +227,10 @@ bool connection_end_waiting(struct connection *connection)
 static void abandon_reads(const struct connection *connection)
 {
     for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
-        /* Other askers change the session, which those writes may depend on: WATCH, and an EXEC
-         * with SELECT. A script without keys has another asker too, but changes nothing. */
-        const bool is_plain =
-            at->asker == &client_asker || (at->wait == WAIT_HELPER && at->slot == FRAME_NO_SLOT);
+        /* Other requesters change the session, which those writes may depend on: WATCH, and an EXEC
+         * with SELECT. A script without keys has another requester too, but changes nothing. */
+        const bool is_plain = at->requester == &client_requester ||
+                              (at->wait == WAIT_HELPER && at->slot == FRAME_NO_SLOT);
         if (is_plain && at != connection->blocked) {
             request_abandon(at);
         }

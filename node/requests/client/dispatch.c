@@ -89,8 +89,9 @@ static bool is_direct(const struct connection *connection, const struct executio
 static struct request *make_empty_request(struct connection *connection,
                                           const struct execution *execution)
 {
-    struct request *request = request_create(
-        connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
+    struct request *request =
+        request_create(connection->worker,
+                       execution->requester != NULL ? execution->requester : &client_requester);
     if (request != NULL) {
         request->command = execution->command;
         request->slot = execution->slot;
@@ -104,14 +105,14 @@ static struct request *make_empty_request(struct connection *connection,
         request->writer = session_writer(&connection->session);
         request->no_touch =
             atomic_load_explicit(&connection->session.no_touch, memory_order_relaxed);
-        if (execution->write_name != NULL) {
-            request_set_name(request, execution->write_name, execution->write_name_age_ms);
+        if (execution->request_id != NULL) {
+            request_set_name(request, execution->request_id, execution->request_id_age_ms);
             request->switches_seen = key_check_switches_seen(request->groups, false);
         }
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
             request_edit_rare(request)->script = rewritten_script(execution);
-            request->reroute = execution->asker != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
+            request->reroute = execution->requester != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
         } else if (TORC_UNLIKELY(execution->routed_by != NULL)) {
             request->is_routed = execution->routed_by == request->groups;
         }
@@ -127,7 +128,7 @@ static struct request *make_request(struct connection *connection,
     if (request == NULL) {
         return NULL;
     }
-    if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
+    if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->request_id == NULL &&
                       !execution->is_rewritten)) {
         connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
@@ -144,7 +145,7 @@ static struct request *make_request(struct connection *connection,
 static void refuse_execution(struct connection *connection, const struct execution *execution,
                              const char *error)
 {
-    refuse_with(connection, execution->command, &connection->worker->chunk.bytes, error);
+    refuse_with(connection, execution->command, &connection->worker->reply_buffer.bytes, error);
 }
 
 static void refuse_without_memory(struct connection *connection, const struct execution *execution)
@@ -163,7 +164,8 @@ static struct request *begin_parent(struct connection *connection,
     }
     request->slot = FRAME_NO_SLOT;
     large_logs_remember(request, execution->sent);
-    if (execution->asker != NULL) { /* the asker may need the command as well as the reply */
+    if (execution->requester !=
+        NULL) { /* the requester may need the command as well as the reply */
         request_append(&request->text, execution->argc, execution->argv);
     }
     replies_push(connection, request);
@@ -175,7 +177,7 @@ static struct request *begin_parent(struct connection *connection,
 static inline void note_executed(struct connection *connection, const struct execution *execution,
                                  uint16_t slot)
 {
-    if (connection->worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
+    if (connection->worker->reply_buffer.acks.count != 0 && execution->rank != RANK_READ) {
         order_note_executed(&connection->order,
                             (struct place){.rank = execution->rank, .slot = slot});
     }
@@ -187,7 +189,7 @@ static void carry_out_by_slot(struct connection *connection, const struct execut
     struct gather *gather = gather_execute(connection, execution);
     if (gather == NULL) {
         refuse_without_memory(connection, execution);
-    } else if (execution->asker == NULL && gather_reply_at_once(gather, execution)) {
+    } else if (execution->requester == NULL && gather_reply_at_once(gather, execution)) {
         note_executed(connection, execution, FRAME_NO_SLOT);
     } else {
         struct request *request = begin_parent(connection, execution);
@@ -204,7 +206,7 @@ static void begin_request(struct connection *connection, const struct execution 
     struct reply_writer writer = early_reply_writer(connection);
     if (why == EXECUTE_ELSEWHERE && is_direct(connection, execution) &&
         redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
-        refuse(connection, execution->command, &worker->chunk.bytes);
+        refuse(connection, execution->command, &worker->reply_buffer.bytes);
         return;
     }
     struct request *request = make_request(connection, execution);
@@ -220,8 +222,8 @@ static void begin_request(struct connection *connection, const struct execution 
     replies_push(connection, request);
     order_note_if_read(connection, request, execution);
     if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
-        order_fence(connection,
-                    FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
+        order_barrier(connection,
+                      FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     }
     request_start(request);
 }
@@ -299,7 +301,7 @@ static void refuse_invalid(struct connection *connection, const struct prepared 
     } else {
         reply_error(&writer, CALL_NOT_JOINED);
     }
-    refuse(connection, command, &connection->worker->chunk.bytes);
+    refuse(connection, command, &connection->worker->reply_buffer.bytes);
 }
 
 /* True if the request can be forwarded without locking the slot to check its role. */
@@ -395,7 +397,7 @@ static void carry_out_large(struct connection *connection, const struct executio
 static bool has_many_keys(const struct connection *connection, const struct execution *execution)
 {
     return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->is_rewritten &&
-           execution->write_name == NULL &&
+           execution->request_id == NULL &&
            large_route_is_due(
                connection->worker,
                command_keys_end(execution->command, execution->argv, execution->argc));
@@ -490,7 +492,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         !keys_in_one_slot(connection->worker->groups.now, execution->command, execution->argv,
                           execution->argc, execution->slot)) {
         if (route == ROUTE_SPLIT && connection->session.access == ACCESS_ANY &&
-            execution->write_name == NULL) {
+            execution->request_id == NULL) {
             carry_out_by_slot(connection, execution);
         } else {
             carry_out_together(connection, execution);
@@ -498,7 +500,8 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     enum executed executed = EXECUTE_ELSEWHERE;
-    if (execution->asker == NULL && !execution->deferred && !is_forwarded(connection, execution)) {
+    if (execution->requester == NULL && !execution->deferred &&
+        !is_forwarded(connection, execution)) {
         executed = execute_at_once(worker, execution, connection->first == NULL);
     }
     if (executed != EXECUTED) {
@@ -508,22 +511,24 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
 }
 
-/* Chooses the asker for a rewritten command. While keys move, a fence needs one: it may use keys
- * that it does not name, so its reply must be checked before the client gets it. See
+/* Chooses the requester for a rewritten command. While keys move, a barrier needs one: it may use
+ * keys that it does not name, so its reply must be checked before the client gets it. See
  * moving_keys.h. */
-static const struct asker *asker_for(const struct connection *connection,
-                                     const struct execution *execution, const struct asker *wanted)
+static const struct requester *requester_for(const struct connection *connection,
+                                             const struct execution *execution,
+                                             const struct requester *wanted)
 {
-    return wanted == NULL && execution->rank == RANK_FENCE && connection->worker->groups.is_changing
-               ? &client_asker
+    return wanted == NULL && execution->rank == RANK_BARRIER &&
+                   connection->worker->groups.is_changing
+               ? &client_requester
                : wanted;
 }
 
-/* Carries out a command that has turned out to be a fence. */
-static void carry_out_as_fence(struct connection *connection, struct execution *execution)
+/* Carries out a command that has turned out to be a barrier. */
+static void carry_out_as_barrier(struct connection *connection, struct execution *execution)
 {
     carry_out(connection, execution);
-    order_fence(connection, FRAME_NO_SLOT);
+    order_barrier(connection, FRAME_NO_SLOT);
 }
 
 /* Runs a command with keys in several slots as a transaction. The primary of the first key's slot
@@ -548,9 +553,9 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.command = command_find(worker->node->commands, argv[0]);
     next.argv = argv;
     next.argc = execution->argc + 2;
-    next.asker = asker_for(connection, execution, execution->asker);
+    next.requester = requester_for(connection, execution, execution->requester);
     next.is_rewritten = true;
-    carry_out_as_fence(connection, &next);
+    carry_out_as_barrier(connection, &next);
     free(argv);
 }
 
@@ -562,9 +567,9 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     next.command = rewrite->command;
     next.argv = rewrite->argv;
     next.argc = rewrite->argc;
-    next.asker = (next.command->flags & COMMAND_BATCH) != 0
-                     ? asker_for(connection, execution, rewrite->asker)
-                     : rewrite->asker;
+    next.requester = (next.command->flags & COMMAND_BATCH) != 0
+                         ? requester_for(connection, execution, rewrite->requester)
+                         : rewrite->requester;
     next.is_rewritten = true;
     if (TORC_UNLIKELY(rewrite->complete != NULL)) {
         carry_out_large(connection, &next, rewrite);
@@ -577,10 +582,10 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     }
     if (rewrite->any_slot) {
         carry_out_together(connection, &next);
-    } else if (next.asker != NULL) {
-        carry_out_as_fence(connection, &next);
+    } else if (next.requester != NULL) {
+        carry_out_as_barrier(connection, &next);
     } else {
-        const struct buf *replies = &connection->worker->chunk.bytes;
+        const struct buf *replies = &connection->worker->reply_buffer.bytes;
         const size_t before = buf_size(replies);
         carry_out(connection, &next);
         if (buf_size(replies) > before && buf_head(replies)[before] == '-' &&
@@ -614,7 +619,7 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
     request->is_routed = false;
     request->is_direct = false; /* no client could route it */
     replies_push(connection, request);
-    order_fence(connection, FRAME_NO_SLOT);
+    order_barrier(connection, FRAME_NO_SLOT);
     request_start(request);
     return true;
 }
@@ -626,19 +631,19 @@ static inline __attribute__((always_inline)) void carry_out_valid(struct connect
                                                                   bool plain)
 {
     struct session *session = &connection->session;
-    struct write_name write_name;
+    struct request_id request_id;
     if (TORC_UNLIKELY(!plain)) {
         execution->database = atomic_load_explicit(&session->database, memory_order_relaxed);
     }
     if (TORC_UNLIKELY(prepared->named)) {
-        named_write_read(prepared, &write_name, &execution->write_name_age_ms);
-        execution->write_name = &write_name;
+        named_write_read(prepared, &request_id, &execution->request_id_age_ms);
+        execution->request_id = &request_id;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
     if (TORC_LIKELY(!prepared->named) || !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }
-    execution->write_name = NULL;
+    execution->request_id = NULL;
 }
 
 void dispatch_late(struct connection *connection, const struct prepared *prepared)
@@ -650,8 +655,8 @@ void dispatch_late(struct connection *connection, const struct prepared *prepare
                                   .slot = FRAME_NO_SLOT,
                                   .session = &connection->session,
                                   .protocol = connection->session.protocol,
-                                  .answer = &connection->worker->chunk,
-                                  .rank = RANK_FENCE};
+                                  .answer = &connection->worker->reply_buffer,
+                                  .rank = RANK_BARRIER};
     execution.answer->count++;
     carry_out_valid(connection, prepared, &execution, false);
 }
@@ -662,10 +667,10 @@ static void take_filtered(struct connection *connection, const struct execution 
 {
     struct worker *worker = connection->worker;
     if (is_error && rewrite == NULL) {
-        refuse(connection, execution->command, &worker->chunk.bytes);
+        refuse(connection, execution->command, &worker->reply_buffer.bytes);
         return;
     }
-    take_early_reply(worker, &worker->chunk.bytes);
+    take_early_reply(worker, &worker->reply_buffer.bytes);
     if (rewrite != NULL) {
         carry_out_rewrite(connection, execution, rewrite);
     }
@@ -686,7 +691,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     if (TORC_UNLIKELY(turn == TURN_STALLED)) {
         return false;
     }
-    struct answer *chunk = &connection->worker->chunk;
+    struct answer *reply_buffer = &connection->worker->reply_buffer;
     struct session *session = &connection->session;
     struct execution execution = {.command = prepared->command,
                                   .argv = prepared->argv,
@@ -696,7 +701,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
                                   .routed_by = connection->worker->groups.steady,
                                   .session = session,
                                   .protocol = session->protocol,
-                                  .answer = chunk,
+                                  .answer = reply_buffer,
                                   .sent = prepared,
                                   .rank = place.rank,
                                   .deferred = turn == TURN_DEFERRED};
@@ -708,19 +713,19 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
                         prepared->request.consumed)) {
         large_logs_add_request(connection, prepared);
     }
-    if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
+    if (TORC_UNLIKELY(!plain)) { /* a filter may seal the reply buffer */
         struct reply_writer answer = early_reply_writer(connection);
         filtered =
             filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
     }
-    const size_t before = buf_size(&chunk->bytes);
+    const size_t before = buf_size(&reply_buffer->bytes);
     const struct request *last = connection->last;
     if (session->reply_mode == REPLY_SKIP_NEXT) {
         session->reply_mode = REPLY_SKIP_THIS;
     }
-    chunk->count++;
+    reply_buffer->count++;
     if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
         take_filtered(connection, &execution, is_error, rewrite);
     } else if (TORC_UNLIKELY(!is_valid(connection, prepared))) {
@@ -732,20 +737,21 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     } else {
         carry_out_valid(connection, prepared, &execution, plain);
     }
-    if (TORC_UNLIKELY(place.rank == RANK_FENCE)) {
-        order_fence(connection, place.slot);
+    if (TORC_UNLIKELY(place.rank == RANK_BARRIER)) {
+        order_barrier(connection, place.slot);
     }
     if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
-        if (connection->last == last && buf_size(&chunk->bytes) >= before &&
-            !is_confirmation(prepared->command, &chunk->bytes, before)) {
-            chunk->bytes.end = chunk->bytes.start + before;
-            chunk->count--;
+        if (connection->last == last && buf_size(&reply_buffer->bytes) >= before &&
+            !is_confirmation(prepared->command, &reply_buffer->bytes, before)) {
+            reply_buffer->bytes.end = reply_buffer->bytes.start + before;
+            reply_buffer->count--;
         }
         if (session->reply_mode == REPLY_SKIP_THIS) {
             session->reply_mode = REPLY_ON;
         }
     }
-    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, buf_size(&chunk->bytes))) {
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY,
+                        buf_size(&reply_buffer->bytes))) {
         large_logs_add_reply(connection, prepared, before);
     }
     return true;

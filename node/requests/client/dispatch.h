@@ -14,7 +14,7 @@ struct worker;
 
 /* Finds the command and the slot. */
 void dispatch_prepare(struct worker *worker, struct prepared *prepared);
-/* Executes or forwards the request. Replies go to the worker's chunk or to the connection's
+/* Executes or forwards the request. Replies go to the worker's reply buffer or to the connection's
  * queue. False: its turn has not come (order.h), and nothing was done. */
 bool dispatch(struct connection *connection, const struct prepared *prepared);
 /* As dispatch, for a command without keys that runs after its transaction has committed: see

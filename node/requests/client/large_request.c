@@ -257,8 +257,8 @@ static void reply_refusal(struct connection *connection, const char *error)
     struct worker *worker = connection->worker;
     struct session *session = &connection->session;
     const bool replies = session->reply_mode == REPLY_ON;
-    worker->chunk.count += replies;
-    refuse_with(connection, NULL, replies ? &worker->chunk.bytes : NULL, error);
+    worker->reply_buffer.count += replies;
+    refuse_with(connection, NULL, replies ? &worker->reply_buffer.bytes : NULL, error);
     if (session->reply_mode == REPLY_SKIP_NEXT) {
         session->reply_mode = REPLY_ON;
     }

@@ -46,7 +46,7 @@ call_collect_acks(const struct slot *slot, const struct execution *execution,
     const unsigned flags = execution->command->flags;
     struct ack_set *acks = &execution->answer->acks;
     if (call->changes > 0 || (flags & (COMMAND_READONLY | OTHER_KEYS)) != COMMAND_READONLY ||
-        TORC_UNLIKELY(call->paused || execution->write_name != NULL)) {
+        TORC_UNLIKELY(call->paused || execution->request_id != NULL)) {
         const bool needs_all = TORC_LIKELY(call->worker->node->config.acks != ACKS_PRIMARY) ||
                                (flags & COMMAND_ALL_ACKS) != 0;
         needs_all ? slot_collect_all_acks(slot, acks) : slot_collect_acks(call->worker, slot, acks);

@@ -9,7 +9,7 @@
 static inline void count_errors(struct worker *worker, const struct call *call, size_t before)
 {
     const bool goes_to_client =
-        call->reply->out == &worker->chunk.bytes && call->session->access != ACCESS_BUS;
+        call->reply->out == &worker->reply_buffer.bytes && call->session->access != ACCESS_BUS;
     (goes_to_client ? worker_count_errors : worker_count_lasting_errors)(
         worker, call_reply_from(call, before), call->reply->errors);
 }

@@ -9,14 +9,14 @@
 #include <stdint.h>
 
 struct answer;
-struct asker;
+struct requester;
 struct command;
 struct key_groups;
 struct prepared;
 struct reservation;
 struct read_keys;
 struct session;
-struct write_name;
+struct request_id;
 
 /* What to execute, for whom, and where the reply goes. */
 struct execution {
@@ -34,15 +34,15 @@ struct execution {
     bool is_rewritten; /* differs from what the client sent: see rewrite.h */
 
     /* Usually zero. These fields are adjacent, so that few instructions clear them. */
-    const struct write_name *write_name; /* the request ID of a write; NULL = none */
+    const struct request_id *request_id; /* the request ID of a write; NULL = none */
     union {                              /* of a retry: when the first attempt was sent */
-        uint64_t write_name_age_ms;      /* from a client: the time since then */
+        uint64_t request_id_age_ms;      /* from a client: the time since then */
         uint64_t repeat_epoch;           /* from a peer: the epoch then */
     };
-    struct reservation *intake; /* on a helper: released when the command begins; or NULL */
-    uint64_t writer;            /* id of the client that writes; 0 = that of the session */
-    const struct asker *asker;  /* gets the reply instead of the client; or NULL */
-    struct read_keys *reads;    /* gets the keys that were read; may be NULL */
+    struct reservation *intake;        /* on a helper: released when the command begins; or NULL */
+    uint64_t writer;                   /* id of the client that writes; 0 = that of the session */
+    const struct requester *requester; /* gets the reply instead of the client; or NULL */
+    struct read_keys *reads;           /* gets the keys that were read; may be NULL */
     uint16_t database;
     uint16_t switches_seen; /* see key_check_switches_seen */
     uint8_t rank;           /* of a client's request: see order.h */

@@ -60,7 +60,7 @@ static inline __attribute__((always_inline)) bool answer_known(struct node *node
 {
     return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
             fingerprint_refuse(node, execution, writer)) ||
-           (TORC_UNLIKELY(execution->write_name != NULL) &&
+           (TORC_UNLIKELY(execution->request_id != NULL) &&
             outcome_answer_again(slot, execution, writer));
 }
 
@@ -69,7 +69,7 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
 {
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
-    return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
+    return execution->request_id != NULL && answer_known(node, slot, execution, &writer);
 }
 
 /* A refused EXEC gets the same error prefix as in Redis. */
@@ -156,11 +156,11 @@ static struct bytes *changed_keys(struct worker *worker, const struct call *call
  * held. */
 static void send_effects(struct worker *worker, struct slot *slot,
                          const struct execution *execution, const struct call *call,
-                         const struct write_name *write_name, size_t before)
+                         const struct request_id *request_id, size_t before)
 {
     const struct large_value value = call->large != NULL ? *call->large : (struct large_value){0};
     struct effects effects = {
-        .write_name = write_name,
+        .request_id = request_id,
         .value = value.effect,
         .value_at = value.effect_at,
         .database = call->changes_databases ? DATABASE_ANY : (uint16_t)keyspace_number(call->keys)};
@@ -180,7 +180,7 @@ static void send_effects(struct worker *worker, struct slot *slot,
     }
     /* Only nodes give request IDs to scripts and transactions, so this answer has no other
      * replies. */
-    if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
+    if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && request_id != NULL) {
         struct buf storage = {0};
         effects.reply = outcome_of_write(worker->node, reply,
                                          buf_bytes(&execution->answer->messages), &storage);
@@ -228,10 +228,10 @@ static void report_keys(struct worker *worker, struct slot *slot, const struct e
 /* Numbers the effects of the call, and sends them to the members. Slot lock held. */
 static inline void publish(struct worker *worker, struct slot *slot,
                            const struct execution *execution, const struct call *call,
-                           const struct write_name *write_name, size_t before)
+                           const struct request_id *request_id, size_t before)
 {
-    if (!TORC_LIKELY(copy_publish_unread(&slot->copy, write_name))) {
-        send_effects(worker, slot, execution, call, write_name, before);
+    if (!TORC_LIKELY(copy_publish_unread(&slot->copy, request_id))) {
+        send_effects(worker, slot, execution, call, request_id, before);
         return;
     }
     stat_add(&worker->stats.changes, 1);
@@ -420,7 +420,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
         }
     }
     const bool refused = is_new && refuse_write(slot, call, run.no_memory);
-    if (TORC_UNLIKELY(refused) && execution->write_name != NULL && call->outcome == CALL_REPLIED) {
+    if (TORC_UNLIKELY(refused) && execution->request_id != NULL && call->outcome == CALL_REPLIED) {
         outcome_publish_unchanged(slot, execution, call, before);
     }
     return !refused;
@@ -461,7 +461,7 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
         return;
     }
     if (call->changes > 0) {
-        publish(worker, slot, execution, call, replied ? execution->write_name : NULL, before);
+        publish(worker, slot, execution, call, replied ? execution->request_id : NULL, before);
     }
     if (TORC_UNLIKELY(call->log.buffer != NULL)) {
         report_keys(worker, slot, execution, call);
@@ -522,7 +522,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     }
     end_call(slot, execution, &call, run.mode, before);
     if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
-        if (TORC_UNLIKELY(execution->write_name != NULL) && call.changes == 0 &&
+        if (TORC_UNLIKELY(execution->request_id != NULL) && call.changes == 0 &&
             run.mode != RUN_STEP) {
             outcome_publish_unchanged(slot, execution, &call, before);
         }

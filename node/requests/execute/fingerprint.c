@@ -18,20 +18,20 @@ static uint64_t hash_number(uint64_t hash, uint64_t number)
 
 bool fingerprint_is_wanted(const struct execution *execution)
 {
-    return execution->write_name != NULL ||
+    return execution->request_id != NULL ||
            (execution->argc > 0 && execution->command->first_key > 0 &&
             execution->session->access == ACCESS_DIRECT);
 }
 
-uint64_t fingerprint_of_name(const struct write_name *name)
+uint64_t fingerprint_of_name(const struct request_id *name)
 {
     return hash_number(name->origin, name->id) | 1;
 }
 
 uint64_t fingerprint_of(const struct execution *execution)
 {
-    if (execution->write_name != NULL) {
-        return fingerprint_of_name(execution->write_name);
+    if (execution->request_id != NULL) {
+        return fingerprint_of_name(execution->request_id);
     }
     uint64_t hash = hash_number(execution->database, execution->argc);
     for (size_t i = 0; i < execution->argc && i < ARGUMENTS_MAX; i++) {

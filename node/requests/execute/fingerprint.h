@@ -24,7 +24,7 @@
 bool fingerprint_is_wanted(const struct execution *execution);
 /* A hash of the request ID, or else of the arguments. Never 0. Async-signal-safe. */
 uint64_t fingerprint_of(const struct execution *execution);
-uint64_t fingerprint_of_name(const struct write_name *name);
+uint64_t fingerprint_of_name(const struct request_id *name);
 
 void fingerprint_ban(struct node *node, uint64_t fingerprint);
 /* Cheap enough for every request. */

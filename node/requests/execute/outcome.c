@@ -8,14 +8,14 @@
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)
 {
-    if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->write_name))) {
+    if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->request_id))) {
         /* The sender has settled this ID, so nobody waits for the reply. */
         reply_error(writer, "UNCERTAIN the write has been answered before");
         return true;
     }
-    struct bytes reply = outcomes_find(slot->copy.outcomes, execution->write_name);
+    struct bytes reply = outcomes_find(slot->copy.outcomes, execution->request_id);
     if (reply.data == NULL) {
-        if (TORC_LIKELY(!outcomes_full(slot->copy.outcomes, execution->write_name))) {
+        if (TORC_LIKELY(!outcomes_full(slot->copy.outcomes, execution->request_id))) {
             return false;
         }
         reply_error(writer, "ONCEFULL slot %u keeps the outcomes of %u clients already",
@@ -23,7 +23,7 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
         return true;
     }
     const bool unchanged = bytes_equal(reply, OUTCOME_UNCHANGED);
-    if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->write_name)) {
+    if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->request_id)) {
         return false;
     }
     if (reply.size == 0 || unchanged) {
@@ -100,7 +100,7 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     struct bytes reply = call_reply_from(call, before);
     /* After such an error a client retries with the same request ID. A node does not retry. */
     const bool is_retried =
-        (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
+        (execution->request_id->origin & REQUEST_ID_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
     /* No later command can overtake a blocking one. */
     if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
         return;
@@ -108,7 +108,7 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
      * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
     if (call->lacks_replicas && atomic_load(&call->worker->node->disk.limits_writes)) {
-        (void)!outcomes_note(&slot->copy.outcomes, execution->write_name, reply);
+        (void)!outcomes_note(&slot->copy.outcomes, execution->request_id, reply);
         return;
     }
     struct buf storage = {0};
@@ -118,6 +118,6 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
         reply = outcome_of_write(call->worker->node, reply, buf_bytes(&execution->answer->messages),
                                  &storage);
     }
-    slot_publish_unchanged(call->worker, slot, execution->write_name, reply);
+    slot_publish_unchanged(call->worker, slot, execution->request_id, reply);
     buf_deinit(&storage);
 }

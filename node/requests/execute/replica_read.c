@@ -26,7 +26,7 @@ bool replica_may_read(const struct worker *worker, const struct slot *slot,
     const struct node *node = worker->node;
     if (!slot->copy.readable || !is_turned_on(node) || !worker->may_execute || worker->is_helper ||
         execution->session->access != ACCESS_ANY || !command_suits_replica(execution->command) ||
-        execution->write_name != NULL || !worker_is_current(worker)) {
+        execution->request_id != NULL || !worker_is_current(worker)) {
         return false;
     }
     /* With BCAST, which reaches every node, a client may read on any of its connections. */

@@ -16,7 +16,7 @@ static void release(struct rewrite *rewrite)
 }
 
 struct rewrite *rewrite_create(struct worker *worker, const char *name, size_t argc,
-                               const struct asker *asker, struct bytes **argv)
+                               const struct requester *requester, struct bytes **argv)
 {
     struct with_arguments *made = malloc(sizeof(*made) + argc * sizeof(struct bytes));
     if (made == NULL) {
@@ -26,7 +26,7 @@ struct rewrite *rewrite_create(struct worker *worker, const char *name, size_t a
     made->rewrite = (struct rewrite){.command = command_find(worker->node->commands, made->argv[0]),
                                      .argv = made->argv,
                                      .argc = argc,
-                                     .asker = asker,
+                                     .requester = requester,
                                      .release = release};
     *argv = made->argv;
     return &made->rewrite;
@@ -44,11 +44,11 @@ void rewrite_return(struct call *call, struct rewrite *rewrite)
 }
 
 struct bytes *rewrite_begin(struct call *call, const char *name, size_t argc,
-                            const struct asker *asker)
+                            const struct requester *requester)
 {
     struct bytes *argv = NULL;
     struct rewrite *rewrite =
-        call->sequel == NULL ? NULL : rewrite_create(call->worker, name, argc, asker, &argv);
+        call->sequel == NULL ? NULL : rewrite_create(call->worker, name, argc, requester, &argv);
     if (rewrite != NULL) {
         rewrite_return(call, rewrite);
     }

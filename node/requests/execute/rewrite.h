@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct asker;
+struct requester;
 struct call;
 struct worker;
 
@@ -19,9 +19,9 @@ struct rewrite {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
-    const struct asker *asker; /* gets the reply instead of the client; or NULL */
-    bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
-    bool owns_arguments;       /* nobody else uses the arguments, so copying may consume them */
+    const struct requester *requester; /* gets the reply instead of the client; or NULL */
+    bool any_slot;                     /* it contains a command with COMMAND_ANY_SLOT */
+    bool owns_arguments; /* nobody else uses the arguments, so copying may consume them */
     /* Fills in the arguments on a helper, if there are very many (large_route.h); otherwise NULL.
      * Returns false if there is no memory. */
     bool (*complete)(struct rewrite *rewrite);
@@ -31,12 +31,13 @@ struct rewrite {
 /* Creates a rewrite with `argc` arguments. The caller fills in *argv after the command's name. NULL
  * without memory. */
 struct rewrite *rewrite_create(struct worker *worker, const char *name, size_t argc,
-                               const struct asker *asker, struct bytes **argv) TORC_MUST_USE;
+                               const struct requester *requester,
+                               struct bytes **argv) TORC_MUST_USE;
 /* Makes the rewrite the outcome of the call, and takes ownership of it. */
 void rewrite_return(struct call *call, struct rewrite *rewrite);
 /* rewrite_create and rewrite_return in one. Returns the arguments to fill in; NULL without
  * memory. */
 struct bytes *rewrite_begin(struct call *call, const char *name, size_t argc,
-                            const struct asker *asker) TORC_MUST_USE;
+                            const struct requester *requester) TORC_MUST_USE;
 
 #endif

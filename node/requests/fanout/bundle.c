@@ -69,7 +69,7 @@ static struct request *make_child(const struct bundle *bundle, size_t at)
     child->groups = sent->groups;
     child->origin = sent->origin;
     child->missed_user_changes = sent->missed_user_changes;
-    child->write_name = sent->write_name;
+    child->request_id = sent->request_id;
     child->named_ms = sent->named_ms;
     child->target_sent = sent->target_sent;
     child->link_request.id = bundle_part_id(sent->link_request.id, at);

@@ -20,7 +20,6 @@
 #include "node/requests/execute/outcome.h"
 #include "node/requests/execute/write_backlog.h"
 #include "node/requests/machine/admit.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/claim_timer.h"
 #include "node/requests/machine/connection.h"
@@ -29,6 +28,7 @@
 #include "node/requests/machine/overtaking.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/redirect.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/machine/shared_read.h"
 
 #include <assert.h>
@@ -234,8 +234,8 @@ static bool end_empty(struct request *request)
 {
     struct command_stats *stats = &request->worker->command_stats;
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-    if (request->asker->nothing_came != NULL) {
-        request->asker->nothing_came(request);
+    if (request->requester->nothing_came != NULL) {
+        request->requester->nothing_came(request);
         return false;
     }
     command_stats_called(stats, request->command);
@@ -284,7 +284,7 @@ static bool coordinate(struct request *request)
 {
     /* On the direct port, a command on all keys means the keys of the client's node, not of this
      * one. */
-    if (TORC_UNLIKELY(request->is_direct) && asker_is_peer(request->asker)) {
+    if (TORC_UNLIKELY(request->is_direct) && requester_is_peer(request->requester)) {
         return fail(request, "TRYAGAIN the slot is changing its primary; nothing was executed");
     }
     request_wait(request, WAIT_TRANSACTION);
@@ -401,8 +401,8 @@ static bool find_leader(struct request *request)
                                             : WAIT_LEADER;
         return wait_for(request, reason);
     }
-    if (asker_is_peer(request->asker)) {
-        request->asker->refuse(request);
+    if (requester_is_peer(request->requester)) {
+        request->requester->refuse(request);
         return false;
     }
     struct peer *leader = peers_get(worker->node->peers, owner);
@@ -485,7 +485,7 @@ static bool route(struct request *request)
     if (TORC_UNLIKELY(request->crosses) && request->blocked != NULL) {
         return coordinate(request);
     }
-    if (!asker_is_peer(request->asker)) {
+    if (!requester_is_peer(request->requester)) {
         if (!worker_is_current(worker)) {
             /* Without the cluster's settings it leads no slot. */
             return wait_for(request, WAIT_LEADER);
@@ -650,7 +650,7 @@ static void advance(struct request *request)
         return;
     }
     assert(request->state == STATE_COMMITTED);
-    request->asker->deliver(request);
+    request->requester->deliver(request);
 }
 
 /* Advances the request if the step that an event has run returned true. */
@@ -676,7 +676,7 @@ void request_finish(struct request *request)
 
 void request_finish_untracked(struct request *request)
 {
-    if (asker_is_peer(request->asker)) {
+    if (requester_is_peer(request->requester)) {
         request->tracked = false; /* the response says so, and the peer tells its client */
     } else if (TORC_UNLIKELY(request->tracked) && request->slot != FRAME_NO_SLOT) {
         forward_settle_read(request, false);
@@ -722,11 +722,11 @@ static bool nothing_came(struct request *request)
 static bool send_again(struct request *request, bool unknown)
 {
     const bool readonly =
-        (request->command->flags & COMMAND_WRITE) == 0 && !request->asker->at_most_once;
+        (request->command->flags & COMMAND_WRITE) == 0 && !request->requester->at_most_once;
     const uint64_t now_ms = clock_monotonic_ms();
     request->uncertain = request->uncertain || (unknown && !readonly);
     const bool may_repeat =
-        request->write_name.id != 0 && now_ms < request->named_ms + REQUEST_REPEAT_LIMIT_MS;
+        request->request_id.id != 0 && now_ms < request->named_ms + REQUEST_REPEAT_LIMIT_MS;
     return now_ms >= request->deadline_ms || (request->uncertain && !may_repeat) ? give_up(request)
                                                                                  : recall(request);
 }
@@ -758,7 +758,7 @@ static inline bool take_response(struct request *request, int result, const stru
         link_cancel(link, &request->link_request); /* or the peer would keep values for it */
     }
     if (link_crashed_peer(link, &request->link_request)) {
-        request->uncertain = false; /* the asker must see this error, and not try again */
+        request->uncertain = false; /* the requester must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
     }
     if (status == RESPONSE_UNCERTAIN && has_timed_out_twice(request)) {
@@ -931,7 +931,7 @@ void blocking_executed_in_slots(struct request *request)
     }
     (void)wait_for_value(request);
     if (buf_size(&request->answer.bytes) > 0 || request->answer.bytes.failed) {
-        request->asker->deliver(request);
+        request->requester->deliver(request);
     }
 }
 
@@ -949,12 +949,12 @@ void blocking_collect(struct worker *worker)
              * reply. */
             blocked->collected = true;
             blocked->outdated = blocked->served == NULL;
-            request->asker->deliver(request);
+            request->requester->deliver(request);
             continue;
         }
         end_wait_for_value(request);
         if (blocked->superseded) {
-            request->asker->drop(request); /* its request id is no longer in use */
+            request->requester->drop(request); /* its request id is no longer in use */
         } else if (blocked->served == NULL) {
             blocked_forget_call(blocked);
             request_start(request);

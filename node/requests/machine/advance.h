@@ -1,7 +1,7 @@
 /*
  * The state machine of requests; request.h has the states and the reasons to wait. Each function
  * here is an event: it ends the request's wait, and advances the request until it has to wait again
- * or the asker has the reply. The request may be freed by then, so the caller must not touch it
+ * or the requester has the reply. The request may be freed by then, so the caller must not touch it
  * afterwards. One thread: the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_ADVANCE_H
@@ -41,10 +41,10 @@ void blocking_end_early(struct request *request, enum unblock_reason reason);
  * seniority in the queues. */
 void blocking_recall(struct request *request);
 /* Call it after a node request (blocking.h) was executed in this node's slots. The reply may be
- * delivered while the request still waits in some of them. The asker must then call
+ * delivered while the request still waits in some of them. The requester must then call
  * blocking_abandon. */
 void blocking_executed_in_slots(struct request *request);
-/* Cancels a blocking command whose asker is gone. */
+/* Cancels a blocking command whose requester is gone. */
 void blocking_abandon(struct request *request);
 /* Resumes the worker's blocking commands that were served, or were removed from their queues. */
 void blocking_collect(struct worker *worker);

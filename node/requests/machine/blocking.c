@@ -9,8 +9,8 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/store/keys/databases.h"
 #include "node/store/types/list/list.h"
 #include "node/store/types/zset/zset.h"
@@ -199,7 +199,7 @@ struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms,
 
 /* ---- under the slot's lock ---- */
 
-static bool same_request_id(const struct write_name *a, const struct write_name *b)
+static bool same_request_id(const struct request_id *a, const struct request_id *b)
 {
     return a->id != 0 && a->id == b->id && a->origin == b->origin;
 }
@@ -240,13 +240,13 @@ static void take_out(struct slot *slot, struct queued_command *queued, struct bl
 static void remove_duplicate(struct slot *slot, const struct blocking_state *blocked,
                              const struct bytes *keys)
 {
-    const struct write_name *name = &blocked->request->write_name;
+    const struct request_id *name = &blocked->request->request_id;
     struct waiter_place *place =
         waiters_first(slot->waiters, blocked->request->database, keys[0], key_hash(keys[0]));
     for (; place != NULL; place = place->next) {
         struct blocking_state *other = queued_at(place)->blocked;
-        if (asker_is_peer(other->request->asker) &&
-            same_request_id(&other->request->write_name, name)) {
+        if (requester_is_peer(other->request->requester) &&
+            same_request_id(&other->request->request_id, name)) {
             struct blocking_state *out = NULL;
             other->superseded = true;
             take_out(slot, queued_at(place), &out);
@@ -286,7 +286,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
                                           offsetof(struct blocking_state, execution));
     const struct request *request = blocked->request;
     const struct bytes *keys = execution->argv + wait->first;
-    if (asker_is_peer(request->asker) && blocked->again && request->write_name.id != 0) {
+    if (requester_is_peer(request->requester) && blocked->again && request->request_id.id != 0) {
         remove_duplicate(slot, blocked, keys);
     }
     assert(blocked->queued_count < (blocked->slots == NULL ? 1 : blocked->slot_count));

@@ -2,7 +2,7 @@
  * One client's connection. client_socket.h moves its bytes, client_batch.h executes its requests,
  * and replies.h keeps their replies in order. One thread: its worker.
  *
- *      socket ─► in ─► batch of requests ─► executed ─► chunk ─┬─► out ─► socket
+ *      socket ─► in ─► batch of requests ─► executed ─► reply ─┬─► out ─► socket
  *                                   └─► requests, in order ──┘
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_CONNECTION_H
@@ -41,16 +41,16 @@ struct large_request {
 };
 
 /* Summarizes a connection's unfinished requests, to decide when the next one may start.
- * `unfinished`, `data` and `chunk_data` are sets of slots: see order.h. */
+ * `unfinished`, `data` and `reply_buffer_data` are sets of slots: see order.h. */
 struct order {
-    uint16_t unfinished;     /* slots of all requests since the queue was empty */
-    uint16_t data;           /* slots of RANK_DATA writes, some of which may be done */
-    uint16_t chunk_data;     /* those of `data` whose replies are in the worker's chunk */
-    bool fenced;             /* the last request is a fence */
-    bool stalled;            /* the next request waits in the input until the queue is empty */
-    bool listed;             /* in waits.deferring */
-    uint32_t deferred_count; /* deferred requests in the queue */
-    uint8_t *deferred_slots; /* bitmap of their slots; may be NULL if there are none */
+    uint16_t unfinished;        /* slots of all requests since the queue was empty */
+    uint16_t data;              /* slots of RANK_DATA writes, some of which may be done */
+    uint16_t reply_buffer_data; /* those of `data` whose replies are in the worker's reply buffer */
+    bool has_barrier;           /* the last request is a barrier */
+    bool stalled;               /* the next request waits in the input until the queue is empty */
+    bool listed;                /* in waits.deferring */
+    uint32_t deferred_count;    /* deferred requests in the queue */
+    uint8_t *deferred_slots;    /* bitmap of their slots; may be NULL if there are none */
     /* Sequence numbers of reads in the queue, some of which may be answered already; 0 = none. */
     uint64_t last_read;
     uint64_t unlisted_read;   /* the last read that `reads` had no memory to record */

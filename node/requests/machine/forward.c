@@ -8,9 +8,9 @@
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/fingerprint.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/connection.h"
+#include "node/requests/machine/requester.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -29,12 +29,12 @@ static uint64_t make_origin(const struct request *request)
     origin.id = worker->node->id;
     origin.worker = worker->index + (request->blocked != NULL ? 1u << 31 : 0);
     origin.incarnation = worker->node->incarnation;
-    return XXH3_64bits(&origin, sizeof(origin)) & ~WRITE_NAME_OF_CLIENT;
+    return XXH3_64bits(&origin, sizeof(origin)) & ~REQUEST_ID_OF_CLIENT;
 }
 
 static bool needs_name(const struct request *request)
 {
-    return request->write_name.id == 0 && !asker_is_peer(request->asker) &&
+    return request->request_id.id == 0 && !requester_is_peer(request->requester) &&
            (request->slot != FRAME_NO_SLOT || request->command->route == ROUTE_SPLIT) &&
            (request->command->flags & COMMAND_WRITE) != 0;
 }
@@ -43,27 +43,27 @@ static bool needs_name(const struct request *request)
 static void name_write(struct request *request)
 {
     struct worker *worker = request->worker;
-    struct names *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
+    struct request_ids *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
     if (needs_name(request)) {
         if (names->origin == 0) {
             names->origin = make_origin(request);
         }
-        request->write_name = (struct write_name){.origin = names->origin, .id = ++names->last_id};
+        request->request_id = (struct request_id){.origin = names->origin, .id = ++names->last_id};
         request->named_ms = clock_monotonic_ms();
         request->named_epoch = worker->view_epoch;
         request->listed = true;
         LIST_APPEND(names->first, request, named_next, named_previous);
     }
     if (request->listed) {
-        request->write_name.settled = names->first->write_name.id;
+        request->request_id.settled = names->first->request_id.id;
     }
 }
 
-void request_set_name(struct request *request, const struct write_name *write_name, uint64_t age_ms)
+void request_set_name(struct request *request, const struct request_id *request_id, uint64_t age_ms)
 {
     const uint64_t now_ms = clock_monotonic_ms();
-    request->write_name = *write_name;
-    request->origin = (struct request_origin){.id = fingerprint_of_name(write_name)};
+    request->request_id = *request_id;
+    request->origin = (struct request_origin){.id = fingerprint_of_name(request_id)};
     request->named_ms = now_ms > age_ms ? now_ms - age_ms : 0;
     request->is_repeated = age_ms > 0;
     /* A client sends an age, not an epoch. All that matters is whether the last outage came after
@@ -126,8 +126,8 @@ static uint8_t write_head(struct request *request, const struct link *link, stru
     struct worker *worker = request->worker;
     uint8_t flags = request->protocol == 3 ? FRAME_FLAG_RESP3 : 0;
     name_write(request);
-    if (request->write_name.id != 0) {
-        write_name_encode(before, &request->write_name);
+    if (request->request_id.id != 0) {
+        request_id_encode(before, &request->request_id);
         flags |= FRAME_FLAG_NAMED;
     }
     if (request->blocked != NULL) {
@@ -211,7 +211,7 @@ bool forward_send_bundle(struct request *request, struct request *parent,
                          const struct bundle_table *table, struct peer *peer)
 {
     name_write(parent);
-    request->write_name = parent->write_name;
+    request->request_id = parent->request_id;
     request->named_ms = parent->named_ms;
     return send_to(request, table, peer);
 }

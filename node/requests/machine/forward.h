@@ -1,6 +1,6 @@
 /*
  * Forwards a request to another node, and takes the response. A write gets a request ID (struct
- * write_name), so that it is applied once however often it is sent. One thread: the request's
+ * request_id), so that it is applied once however often it is sent. One thread: the request's
  * worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_FORWARD_H
@@ -21,7 +21,7 @@ struct peer;
 
 /* Sets the request ID that a client chose for a write first sent `age_ms` ago. Call it before
  * request_start. */
-void request_set_name(struct request *request, const struct write_name *write_name,
+void request_set_name(struct request *request, const struct request_id *request_id,
                       uint64_t age_ms);
 
 /* Sends the request; link_request.done is called with the response. False: the peer is NULL, or

@@ -3,8 +3,8 @@
 #include "base/linked_list.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 
 #include <assert.h>
 
@@ -45,16 +45,16 @@ static struct session *session_of(const struct request *child)
     return child->tracked ? request_session(child->parent) : NULL;
 }
 
-static const struct asker child_asker = {.deliver = deliver, .session = session_of};
-static const struct asker at_most_once_asker = {
+static const struct requester child_requester = {.deliver = deliver, .session = session_of};
+static const struct requester at_most_once_requester = {
     .deliver = deliver, .session = session_of, .at_most_once = true};
 
 struct request *join_add(struct join *join, size_t index)
 {
     assert(!join->worker->is_helper);
     assert(!join->waiting || join->children != NULL);
-    struct request *child =
-        request_create(join->worker, join->at_most_once ? &at_most_once_asker : &child_asker);
+    struct request *child = request_create(
+        join->worker, join->at_most_once ? &at_most_once_requester : &child_requester);
     if (child != NULL) {
         child->join = join;
         child->part = index;

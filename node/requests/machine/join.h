@@ -26,7 +26,7 @@ struct join {
     void (*take_reply)(void *owner, struct request *child);
     /* All children have replied, or `has_result` is set. May free the join. */
     void (*done)(void *owner);
-    bool at_most_once; /* see struct asker */
+    bool at_most_once; /* see struct requester */
     bool has_result;   /* the parent needs no more replies: the other children are cancelled */
 
     struct request *children; /* those that have not replied; the parent may read the list */

@@ -17,7 +17,7 @@ struct long_command {
     void (*done)(struct request *request, enum long_result result);
     struct session session; /* a copy for the handler, since the client may disconnect */
     enum executed executed;
-    int64_t reply_size; /* in the ledger, until the asker has the reply */
+    int64_t reply_size; /* in the ledger, until the requester has the reply */
 };
 
 /* Waits for the scripts that hold slots now, before a command that locks one slot after the other.
@@ -115,15 +115,15 @@ bool long_command_begin(struct request *request,
     if (command == NULL) {
         return false;
     }
-    const struct session *asker = request_session(request);
-    if (asker != &request->worker->peer_session) {
-        command->session.access = asker->access;
-        command->session.is_sentinel = asker->is_sentinel;
-        command->session.readonly = asker->readonly;
-        command->session.no_touch = asker->no_touch;
-        command->session.protocol = asker->protocol;
-        memcpy(command->session.address, asker->address, sizeof(asker->address));
-        memcpy(command->session.name, asker->name, sizeof(asker->name));
+    const struct session *requester = request_session(request);
+    if (requester != &request->worker->peer_session) {
+        command->session.access = requester->access;
+        command->session.is_sentinel = requester->is_sentinel;
+        command->session.readonly = requester->readonly;
+        command->session.no_touch = requester->no_touch;
+        command->session.protocol = requester->protocol;
+        memcpy(command->session.address, requester->address, sizeof(requester->address));
+        memcpy(command->session.name, requester->name, sizeof(requester->name));
     }
     command->done = done;
     command->executed = EXECUTE_ELSEWHERE;

@@ -27,14 +27,14 @@ static bool is_hexadecimal(struct bytes text)
 
 /* Reads the request ID; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that a
  * client's weak random digits do no harm. */
-static bool read_name(const struct bytes *argv, struct write_name *out, uint64_t *age_ms)
+static bool read_name(const struct bytes *argv, struct request_id *out, uint64_t *age_ms)
 {
     if (argv[1].size != ORIGIN_DIGITS || !is_hexadecimal(argv[1]) ||
         !parse_uint64(argv[2], &out->id) || !parse_uint64(argv[3], &out->settled) ||
         !parse_uint64(argv[4], age_ms)) {
         return false;
     }
-    out->origin = XXH3_64bits(argv[1].data, argv[1].size) | WRITE_NAME_OF_CLIENT;
+    out->origin = XXH3_64bits(argv[1].data, argv[1].size) | REQUEST_ID_OF_CLIENT;
     return out->id > 0 && out->settled <= out->id;
 }
 
@@ -46,10 +46,10 @@ static bool may_be_named(const struct command *command)
 
 void named_write_unwrap(const struct command_table *commands, struct prepared *prepared)
 {
-    struct write_name write_name;
+    struct request_id request_id;
     uint64_t age_ms;
     if (prepared->request.count <= NAMED_WRITE_ARGUMENTS ||
-        !read_name(prepared->argv, &write_name, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
+        !read_name(prepared->argv, &request_id, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
         return;
     }
     const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
@@ -66,7 +66,7 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
     }
 }
 
-void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms)
+void named_write_read(const struct prepared *prepared, struct request_id *out, uint64_t *age_ms)
 {
     const bool valid = read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, out, age_ms);
     assert(valid); /* named_write_unwrap has checked it */
@@ -74,10 +74,10 @@ void named_write_read(const struct prepared *prepared, struct write_name *out, u
 
 bool named_write_is_repeated(const struct prepared *prepared)
 {
-    struct write_name write_name;
+    struct request_id request_id;
     uint64_t age_ms = 0;
     return prepared->named &&
-           read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, &write_name, &age_ms) && age_ms > 0;
+           read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, &request_id, &age_ms) && age_ms > 0;
 }
 
 /* Called only for what named_write_unwrap has refused: replies what is wrong. The number of
@@ -85,9 +85,9 @@ bool named_write_is_repeated(const struct prepared *prepared)
 void torc_once_command(struct call *call)
 {
     const struct bytes *argv = call->argv;
-    struct write_name write_name;
+    struct request_id request_id;
     uint64_t age_ms;
-    if (!read_name(argv, &write_name, &age_ms)) {
+    if (!read_name(argv, &request_id, &age_ms)) {
         reply_error(call->reply,
                     "ERR TORC.ONCE: a request ID is an origin of 32 hexadecimal digits, an id "
                     "above 0, settled up to the id, and an age in milliseconds");

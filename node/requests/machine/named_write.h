@@ -25,7 +25,7 @@
  * Otherwise leaves TORC.ONCE as it is: its own handler then replies what is wrong. */
 void named_write_unwrap(const struct command_table *commands, struct prepared *prepared);
 /* Reads the request ID and the age. prepared->named must be set. */
-void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms);
+void named_write_read(const struct prepared *prepared, struct request_id *out, uint64_t *age_ms);
 
 /* True for a TORC.ONCE that the client has sent before. */
 bool named_write_is_repeated(const struct prepared *prepared);

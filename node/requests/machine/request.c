@@ -4,9 +4,9 @@
 #include "node/core/sessions/client_label.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking_state.h"
 #include "node/requests/machine/connection.h"
+#include "node/requests/machine/requester.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -51,7 +51,7 @@ static struct request *take_spare(struct worker *worker)
     if (next != NULL) {
         __builtin_prefetch(next->text.data, 1);
         __builtin_prefetch(next, 1);
-        __builtin_prefetch(&next->write_name, 1);
+        __builtin_prefetch(&next->request_id, 1);
         request_prefetch(next->next);
     }
     /* request_destroy has already emptied the fields from `text` on. */
@@ -115,13 +115,13 @@ void requests_free_spare(struct worker *worker)
 
 /* ---- creation and destruction ---- */
 
-struct request *request_create(struct worker *worker, const struct asker *asker)
+struct request *request_create(struct worker *worker, const struct requester *requester)
 {
     assert(!worker->is_helper);
     struct request *request = take_spare(worker);
     if (request != NULL) {
         request->worker = worker;
-        request->asker = asker;
+        request->requester = requester;
         request->groups = worker->groups.now;
         request->origin = worker->activity.origin;
         request->sequence = ++worker->last_sequence;
@@ -155,9 +155,9 @@ void request_forget_name(struct request *request)
         return; /* no request ID, or one that a peer or a client has chosen */
     }
     struct worker *worker = request->worker;
-    struct names *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
+    struct request_ids *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
     LIST_REMOVE(names->first, request, named_next, named_previous);
-    request->write_name = (struct write_name){0};
+    request->request_id = (struct request_id){0};
     request->named_ms = 0;
     request->listed = false;
 }
@@ -207,9 +207,9 @@ const struct bytes *request_arguments(struct request *request, struct worker *wo
 
 struct session *request_session(const struct request *request)
 {
-    /* If the asker is gone, use peer_session, for which no reads are tracked. */
-    const struct asker *asker = request->asker;
-    struct session *session = asker->session != NULL        ? asker->session(request)
+    /* If the requester is gone, use peer_session, for which no reads are tracked. */
+    const struct requester *requester = request->requester;
+    struct session *session = requester->session != NULL    ? requester->session(request)
                               : request->connection != NULL ? &request->connection->session
                                                             : NULL;
     return session != NULL ? session : &request->worker->peer_session;
@@ -241,8 +241,8 @@ struct execution request_execution(struct request *request, struct session *sess
                               .database = request->database,
                               .session = session,
                               .protocol = request->protocol,
-                              .write_name =
-                                  request->write_name.id != 0 ? &request->write_name : NULL,
+                              .request_id =
+                                  request->request_id.id != 0 ? &request->request_id : NULL,
                               .answer = &request->answer,
                               .writer = request->writer,
                               .switches_seen = request->switches_seen,

@@ -6,7 +6,7 @@
  * Only the worker that created a request touches it, except that a helper thread may use `text` and
  * `answer` while the request waits for that helper.
  *
- * The sender of a request, who also gets the reply, is its *asker* (asker.h):
+ * The sender of a request, who also gets the reply, is its *requester* (requester.h):
  *   a client   the request is in the connection's queue; replies go out in order
  *   a join     the request is one child of a command or of a transaction
  *   a peer     another node has forwarded the request; replies go out in any order
@@ -33,7 +33,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct asker;
+struct requester;
 struct blocking_state;
 struct bus_connection;
 struct connection;
@@ -50,7 +50,7 @@ enum request_state {
     STATE_READY,     /* to be admitted, and then executed here or handed on */
     STATE_UNDER_WAY, /* handed to a peer, helper or other module, which will return it */
     STATE_EXECUTED,  /* the reply exists, but a failover could still invalidate it */
-    STATE_COMMITTED, /* the reply is final, and has been handed to the asker */
+    STATE_COMMITTED, /* the reply is final, and has been handed to the requester */
 };
 
 /*
@@ -108,7 +108,7 @@ struct request_rare {
 /* A deep pipeline has more requests in flight than fit in the CPU's cache. So the fields that a
  * forwarded command uses lie together, from `worker` to the beginning of `answer`. */
 struct request {
-    /* an asker other than a client */
+    /* a requester other than a client */
     struct join *join;          /* the parent's join; NULL once cancelled */
     size_t part;                /* index among the children of the join */
     struct bus_connection *bus; /* a peer; NULL once the connection is gone */
@@ -128,7 +128,7 @@ struct request {
     uint64_t named_ms;    /* when the request ID was assigned; monotonic clock */
     uint64_t named_epoch; /* the view's epoch at that time, or a lower one */
     struct request *named_next, *named_previous; /* in the worker's list, by id */
-    struct write_name write_name;                /* the request ID; id 0 = none */
+    struct request_id request_id;                /* the request ID; id 0 = none */
 
     /* the state */
     struct worker *worker;
@@ -139,16 +139,16 @@ struct request {
     uint64_t began_ms;                         /* monotonic clock */
     uint64_t deadline_ms;                      /* monotonic clock */
 
-    /* the asker */
-    const struct asker *asker;
+    /* the requester */
+    const struct requester *requester;
     struct connection *connection; /* a client; NULL once it is gone */
     const struct request *parent;  /* the client's command of which this is a part; or NULL */
-    struct request *next;          /* in the asker's queue */
+    struct request *next;          /* in the requester's queue */
     struct request_origin origin;  /* blamed if the node crashes while executing the request */
     size_t following; /* bytes of connection->following that go right after this reply */
 
     /* the command */
-    const struct command *command;   /* NULL for a chunk of replies */
+    const struct command *command;   /* NULL for a buffer of replies */
     const struct key_groups *groups; /* the key groups used to route it and its parts */
     struct blocking_state *blocked;  /* for a blocking command; owned; NULL otherwise */
     uint64_t writer;                 /* id of the client if it uses CLIENT TRACKING NOLOOP; or 0 */
@@ -223,7 +223,7 @@ static inline struct request_rare *request_edit_rare(struct request *request)
 #define REQUEST_BUFFER_KEPT 2048 /* buffer bytes kept for reuse when a request ends */
 
 /* NULL if there is no memory. */
-struct request *request_create(struct worker *worker, const struct asker *asker);
+struct request *request_create(struct worker *worker, const struct requester *requester);
 void request_destroy(struct request *request);
 /* Frees the worker's pool of finished requests. The pool keeps them with their small buffers, so
  * that forwarding a request, or waiting for a replica, allocates nothing. */

@@ -1,9 +1,9 @@
 /*
- * An asker is whoever sent a request and gets its reply: a client (replies.c), the parent of a
+ * A requester is whoever sent a request and gets its reply: a client (replies.c), the parent of a
  * child request (join.c), or another node (bus_server.c). Each kind has one table of callbacks.
  */
-#ifndef TORC_NODE_REQUESTS_MACHINE_ASKER_H
-#define TORC_NODE_REQUESTS_MACHINE_ASKER_H
+#ifndef TORC_NODE_REQUESTS_MACHINE_REQUESTER_H
+#define TORC_NODE_REQUESTS_MACHINE_REQUESTER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,14 +11,14 @@
 struct request;
 struct session;
 
-struct asker {
+struct requester {
     /* The reply is complete and may be sent. Takes ownership of the request. */
     void (*deliver)(struct request *request);
     /* The session under which the request is executed. If it returns NULL, the request's reads are
      * not tracked. If the callback is NULL, the session of the request's connection is used. */
     struct session *(*session)(const struct request *request);
-    /* This asker's requests have side effects but no request ID. So a request that may have arrived
-     * is never sent again. */
+    /* This requester's requests have side effects but no request ID. So a request that may have
+     * arrived is never sent again. */
     bool at_most_once;
 
     /* Set only for peers, which find the slot's primary and assign request IDs themselves. All
@@ -28,9 +28,9 @@ struct asker {
     void (*drop)(struct request *request);         /* a retry replaces the request: do not reply */
 };
 
-static inline bool asker_is_peer(const struct asker *asker)
+static inline bool requester_is_peer(const struct requester *requester)
 {
-    return asker->refuse != NULL;
+    return requester->refuse != NULL;
 }
 
 #endif

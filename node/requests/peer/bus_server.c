@@ -19,10 +19,10 @@
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/peer/bus_greeting.h"
 #include "node/requests/peer/bus_prefetch.h"
 #include "node/requests/peer/bus_working.h"
@@ -164,7 +164,7 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     return true;
 }
 
-/* ---- peers as askers ---- */
+/* ---- peers as requesters ---- */
 
 /* Replies that this node does not lead the slot. The peer's other requests for the slot that are in
  * flight are refused too, even if a new view comes meanwhile, so that none of them overtakes this
@@ -233,11 +233,11 @@ static void nothing_came(struct request *request)
     destroy(request);
 }
 
-static const struct asker peer_asker = {.deliver = deliver,
-                                        .session = session_of,
-                                        .refuse = refuse_request,
-                                        .nothing_came = nothing_came,
-                                        .drop = destroy};
+static const struct requester peer_requester = {.deliver = deliver,
+                                                .session = session_of,
+                                                .refuse = refuse_request,
+                                                .nothing_came = nothing_came,
+                                                .drop = destroy};
 
 /* True if too much output is unsent to execute more requests. Small replies count `times` times. */
 static bool has_too_much_output(const struct bus_connection *bus, size_t times)
@@ -304,7 +304,7 @@ static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
 static struct request *add_request(struct bus_connection *bus, const struct frame *frame,
                                    const struct execution *execution)
 {
-    struct request *request = request_create(bus->worker, &peer_asker);
+    struct request *request = request_create(bus->worker, &peer_requester);
     if (request == NULL) {
         bus_respond(bus, frame->id, RESPONSE_DONE, BYTES_LITERAL("-ERR out of memory\r\n"));
         return NULL;
@@ -320,8 +320,8 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     request->writer = execution->writer;
     request->no_touch = execution->no_touch;
     request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
-    if (execution->write_name != NULL) {
-        request->write_name = *execution->write_name;
+    if (execution->request_id != NULL) {
+        request->request_id = *execution->request_id;
         request->named_epoch = execution->repeat_epoch;
         request->switches_seen = execution->switches_seen;
         request->is_repeated = execution->repeat_epoch != 0;
@@ -495,8 +495,8 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         .switches_seen = fields->keys.switches_seen,
         .session = &bus->session,
         .protocol = bus->session.protocol,
-        .write_name = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->write_name : NULL,
-        .answer = &worker->chunk,
+        .request_id = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->request_id : NULL,
+        .answer = &worker->reply_buffer,
         .writer = fields->writer,
         .tracked = is_tracked(bus, frame, command)};
     worker->activity.client_label = fields->keys.client_label; /* take_request clears it */

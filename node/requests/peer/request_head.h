@@ -8,7 +8,7 @@
 
 /* The fields before the command. The frame's flags say which of them are present. */
 struct request_head {
-    struct write_name write_name;
+    struct request_id request_id;
     struct wait_terms terms;
     uint64_t writer;
     uint64_t epoch;
@@ -21,7 +21,7 @@ static inline bool request_head_take(struct frame *frame, struct request_head *o
     struct bytes *payload = &frame->payload;
     const unsigned flags = frame->flags;
     return ((flags & FRAME_FLAG_NAMED) == 0 ||
-            write_name_decode(payload, &out->write_name) == TORC_OK) &&
+            request_id_decode(payload, &out->request_id) == TORC_OK) &&
            ((flags & FRAME_FLAG_WAIT) == 0 || wait_terms_decode(payload, &out->terms) == TORC_OK) &&
            ((flags & FRAME_FLAG_WRITER) == 0 ||
             frame_number_decode(payload, &out->writer) == TORC_OK) &&

@@ -18,7 +18,7 @@ struct request *async_request_begin(struct call *call)
     if (call->sequel == NULL) {
         return NULL;
     }
-    struct request *request = request_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_requester);
     if (request != NULL) {
         request->protocol = call->reply->protocol;
         call->outcome = CALL_REPLIES_LATER;
@@ -53,7 +53,7 @@ void async_reply_push(struct connection *connection, struct request *request)
     if (request->state == STATE_NEW) {
         request_finish(request); /* it waits only for replicas, or for its turn to publish */
     } else if (request->state == STATE_COMMITTED) {
-        client_asker.deliver(request); /* its message is already published */
+        client_requester.deliver(request); /* its message is already published */
     }
 }
 

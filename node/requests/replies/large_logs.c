@@ -44,7 +44,7 @@ void large_logs_add_request(struct connection *connection, const struct prepared
 
 void large_logs_add_reply(struct connection *connection, const struct prepared *sent, size_t at)
 {
-    const size_t end = buf_size(&connection->worker->chunk.bytes);
+    const size_t end = buf_size(&connection->worker->reply_buffer.bytes);
     /* A large request's arguments may be consumed by now. Any large reply to it comes from a
      * helper, and is logged later. */
     if (end > at && large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, end - at) &&

@@ -24,7 +24,7 @@ static inline bool large_logs_want(const struct worker *worker, enum command_log
 
 /* Call it before the filters run: the filter of MULTI takes the arguments over. */
 void large_logs_add_request(struct connection *connection, const struct prepared *sent);
-/* Call it after dispatching. The reply, if there is one yet, begins at offset `at` of the chunk. */
+/* Call it after dispatching. The reply, if any, begins at offset `at` of the reply buffer. */
 void large_logs_add_reply(struct connection *connection, const struct prepared *sent, size_t at);
 /* Saves the client's words for the log, if the request's text will not have them: the text is
  * empty, rewritten, or so large that execution consumes it. */

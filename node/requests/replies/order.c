@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a fence over all slots */
+#define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a barrier over all slots */
 
 #define NOWHERE SLOT_COUNT /* the slot of a request that uses no key */
 
-static const struct place everywhere = {.rank = RANK_FENCE, .slot = FRAME_NO_SLOT};
+static const struct place everywhere = {.rank = RANK_BARRIER, .slot = FRAME_NO_SLOT};
 static const struct place nowhere = {.rank = RANK_READ, .slot = NOWHERE};
 
 static bool has_deferred(const struct order *order, uint16_t slot)
@@ -46,10 +46,10 @@ static struct place place_of_script(struct worker *worker, const struct prepared
     }
     const bool confined = worker->node->script_is_confined(worker, prepared->command,
                                                            prepared->argv, prepared->request.count);
-    return (struct place){.rank = confined ? RANK_REFERENCE : RANK_FENCE, .slot = slot};
+    return (struct place){.rank = confined ? RANK_REFERENCE : RANK_BARRIER, .slot = slot};
 }
 
-/* In the result, FRAME_NO_SLOT means any slot for a fence, and otherwise a command split by
+/* In the result, FRAME_NO_SLOT means any slot for a barrier, and otherwise a command split by
  * slot. */
 static struct place place_of(struct connection *connection, const struct prepared *prepared)
 {
@@ -68,7 +68,7 @@ static struct place place_of(struct connection *connection, const struct prepare
             return place;
         }
     }
-    if (argc > ARGUMENTS_LOOKED_AT && command->rank == RANK_FENCE) {
+    if (argc > ARGUMENTS_LOOKED_AT && command->rank == RANK_BARRIER) {
         return everywhere;
     }
     if ((command->flags & COMMAND_SCRIPT) != 0) {
@@ -76,10 +76,10 @@ static struct place place_of(struct connection *connection, const struct prepare
                                                   : place_of_script(connection->worker, prepared);
     }
     if (command->first_key == 0 || command->rank == RANK_MESSAGE) {
-        return command->rank == RANK_FENCE ? everywhere : nowhere;
+        return command->rank == RANK_BARRIER ? everywhere : nowhere;
     }
     if (command->route == ROUTE_SPLIT && !prepared->named && session->access == ACCESS_ANY &&
-        command->rank != RANK_FENCE && argc > (size_t)(command->first_key + command->key_step)) {
+        command->rank != RANK_BARRIER && argc > (size_t)(command->first_key + command->key_step)) {
         return (struct place){.rank = command->rank, .slot = FRAME_NO_SLOT};
     }
     const bool in_one_slot = !command_leaves_slot(command->flags, connection->worker->groups.now) &&
@@ -210,7 +210,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
                          struct place place)
 {
     struct order *order = &connection->order;
-    if (place.rank == RANK_FENCE) {
+    if (place.rank == RANK_BARRIER) {
         const bool joins = place.slot != FRAME_NO_SLOT &&
                            order->unfinished == slots_of(place.slot) && order->deferred_count == 0;
         return joins && read_before(connection, prepared, place) == 0 ? TURN_NOW : TURN_STALLED;
@@ -219,7 +219,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
         return TURN_NOW;
     }
     const bool is_split = place.slot == FRAME_NO_SLOT;
-    if (order->fenced || (is_split && passes_deferred(connection, prepared))) {
+    if (order->has_barrier || (is_split && passes_deferred(connection, prepared))) {
         return TURN_STALLED;
     }
     order->awaited_read = read_before(connection, prepared, place);
@@ -247,9 +247,9 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
         *place = everywhere;
         return TURN_NOW;
     }
-    /* Such a fence may change the session, so the next command cannot even be classified yet. */
+    /* Such a barrier may change the session, so the next command cannot even be classified yet. */
     if (order->unfinished != SLOTS_NONE &&
-        ((order->fenced && order->unfinished == SLOTS_SEVERAL) ||
+        ((order->has_barrier && order->unfinished == SLOTS_SEVERAL) ||
          session_order_is_strict(connection->worker->node, &connection->session))) {
         return TURN_STALLED;
     }
@@ -257,17 +257,18 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
     return order->unfinished == SLOTS_NONE ? TURN_NOW : turn_of(connection, prepared, *place);
 }
 
-static bool chunk_is_unfinished(const struct answer *chunk)
+static bool reply_buffer_is_unfinished(const struct answer *reply_buffer)
 {
-    return chunk->acks.count != 0 || buf_size(&chunk->messages) > 0;
+    return reply_buffer->acks.count != 0 || buf_size(&reply_buffer->messages) > 0;
 }
 
-void order_fence(struct connection *connection, uint16_t slot)
+void order_barrier(struct connection *connection, uint16_t slot)
 {
     struct order *order = &connection->order;
-    if (connection->first != NULL || chunk_is_unfinished(&connection->worker->chunk)) {
+    if (connection->first != NULL ||
+        reply_buffer_is_unfinished(&connection->worker->reply_buffer)) {
         order->unfinished = slots_union(order->unfinished, slots_of(slot));
-        order->fenced = true;
+        order->has_barrier = true;
     }
 }
 
@@ -311,10 +312,11 @@ void order_note_progress(struct connection *connection)
     struct order *order = &connection->order;
     if (order->deferred_count > 0) {
         want_release(connection);
-    } else if (connection->first == NULL && !chunk_is_unfinished(&connection->worker->chunk)) {
+    } else if (connection->first == NULL &&
+               !reply_buffer_is_unfinished(&connection->worker->reply_buffer)) {
         order->unfinished = order->data = SLOTS_NONE;
         connection->session.queued_slots = 0;
-        order->fenced = false;
+        order->has_barrier = false;
         if (order->last_read != 0) {
             forget_reads(order);
         }
@@ -370,7 +372,8 @@ void order_release(struct worker *worker)
     while (worker->waits.deferring != NULL) {
         struct connection *connection = worker->waits.deferring;
         leave_list(connection);
-        assert(connection->order.deferred_count > 0 && connection->order.chunk_data == SLOTS_NONE);
+        assert(connection->order.deferred_count > 0 &&
+               connection->order.reply_buffer_data == SLOTS_NONE);
         struct request *next;
         for (struct request *at = find_due(connection); at != NULL; at = next) {
             next = at->previous;

@@ -7,9 +7,9 @@
  * earlier commands (replies.h). This module adds two ways to wait:
  * - A write that may refer to data is *deferred* until earlier data in other slots is written, and
  *   so are later requests for its slot. It waits in the connection's queue, and others pass it.
- * - A *fence* is a command that nothing may pass. It *stalls* the connection: it stays in the input
- *   until all earlier commands are done, and later ones stay there until the fence is done. A fence
- *   with all keys in one slot need not wait for requests that use only that slot.
+ * - A *barrier* is a command that nothing may pass. It *stalls* the connection: it stays in the
+ * input until all earlier commands are done, and later ones stay there until the barrier is done. A
+ * barrier with all keys in one slot need not wait for requests that use only that slot.
  *
  * A write also waits, in one of these two ways, for unanswered reads of its keys: a read whose
  * reply is lost is executed again, and must not see the later write. Reads that are executed at
@@ -70,28 +70,30 @@ static inline enum turn order_turn(struct connection *connection, const struct p
 {
     const struct command *command = prepared->command;
     const struct order *order = &connection->order;
-    *place = (struct place){.rank = command != NULL ? command->rank : RANK_FENCE,
+    *place = (struct place){.rank = command != NULL ? command->rank : RANK_BARRIER,
                             .slot = prepared->slot};
-    if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_FENCE)) {
+    if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_BARRIER)) {
         return TURN_NOW;
     }
     /* The common case while other requests are in flight. */
-    if (place->rank < RANK_REFERENCE && command->first_key == command->last_key && !order->fenced &&
-        order->deferred_count == 0 && (order->last_read == 0 || place->rank == RANK_READ) &&
+    if (place->rank < RANK_REFERENCE && command->first_key == command->last_key &&
+        !order->has_barrier && order->deferred_count == 0 &&
+        (order->last_read == 0 || place->rank == RANK_READ) &&
         !session_order_is_strict(connection->worker->node, &connection->session)) {
         return TURN_NOW;
     }
     return order_decide(connection, prepared, place);
 }
 
-/* A write was executed at once. Its reply is in the worker's chunk, which waits for replicas. */
+/* A write was executed at once. Its reply is in the worker's reply buffer, which waits for
+ * replicas. */
 static inline void order_note_executed(struct order *order, struct place place)
 {
     const uint16_t slots = slots_of(place.slot);
     order->unfinished = slots_union(order->unfinished, slots);
     if (place.rank == RANK_DATA) {
         order->data = slots_union(order->data, slots);
-        order->chunk_data = slots_union(order->chunk_data, slots);
+        order->reply_buffer_data = slots_union(order->reply_buffer_data, slots);
     }
 }
 
@@ -142,9 +144,9 @@ static inline void order_note_if_read(struct connection *connection, struct requ
     }
 }
 
-/* Marks the request that has just begun as a fence. `slot`: of all its keys; or FRAME_NO_SLOT. */
-void order_fence(struct connection *connection, uint16_t slot);
-/* Call it when a reply was completed, or the chunk was sealed. */
+/* Marks the request that has just begun as a barrier. `slot`: of all its keys; or FRAME_NO_SLOT. */
+void order_barrier(struct connection *connection, uint16_t slot);
+/* Call it when a reply was completed, or the reply buffer was sealed. */
 void order_note_progress(struct connection *connection);
 /* True if the next request is stalled, and earlier requests are still unfinished. */
 static inline bool order_stalls(const struct connection *connection)

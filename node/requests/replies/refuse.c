@@ -54,7 +54,7 @@ void refuse_input(struct connection *connection, const char *error)
     struct worker *worker = connection->worker;
     struct reply_writer writer = early_reply_writer(connection);
     reply_error(&writer, "ERR %s", error);
-    refuse(connection, NULL, &worker->chunk.bytes);
+    refuse(connection, NULL, &worker->reply_buffer.bytes);
     stat_add(&worker->stats.protocol_errors, 1);
     session_end(&connection->session);
     connection->refused = true;

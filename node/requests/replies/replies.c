@@ -14,17 +14,17 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define PUSHES_IN_TURN 32        /* clients that get messages in one round of the loop */
-#define CHUNK_KEPT (256u * 1024) /* capacity that the worker's chunk keeps */
+#define PUSHES_IN_TURN 32               /* clients that get messages in one round of the loop */
+#define REPLY_BUFFER_KEPT (256u * 1024) /* capacity that the worker's reply buffer keeps */
 
-/* ---- clients as askers ---- */
+/* ---- clients as requesters ---- */
 
 /* Call it once this reply and all earlier ones are complete. True: the reply must wait until its
  * messages are published. */
 static bool await_messages(struct request *request)
 {
     if (TORC_UNLIKELY(buf_size(&request->answer.messages) > 0) && request->wait == WAIT_NOTHING) {
-        request->asker = &client_asker;
+        request->requester = &client_requester;
         request_renew_deadline(request);
         request_wait(request, WAIT_PUBLISH);
     }
@@ -65,11 +65,11 @@ static void deliver(struct request *request)
     }
 }
 
-const struct asker client_asker = {.deliver = deliver};
+const struct requester client_requester = {.deliver = deliver};
 
 void replies_publish_unasked(struct worker *worker, struct buf *messages)
 {
-    struct request *request = request_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_requester);
     if (request == NULL) {
         log_error(&worker->node->log, "out of memory for messages: stopping");
         abort();
@@ -131,12 +131,12 @@ static void take_following(struct connection *connection, size_t size)
     }
 }
 
-/* Moves the replies of the chunk to the output. If nothing is in front of them, a large chunk is
- * sent directly, without copying. If sending fails, writing the rest will show it. */
+/* Moves the replies of the reply buffer to the output. If nothing is in front of them, a large
+ * buffer is sent directly, without copying. If sending fails, writing the rest will show it. */
 static void take_chunk(struct connection *connection)
 {
-    struct answer *chunk = &connection->worker->chunk;
-    struct buf *bytes = &chunk->bytes;
+    struct answer *reply_buffer = &connection->worker->reply_buffer;
+    struct buf *bytes = &reply_buffer->bytes;
     if (buf_size(bytes) >= REPLIES_SENT_MIN && buf_size(&connection->out) == 0 && !bytes->failed) {
         size_t sent = transport_send_now(&connection->transport, buf_bytes(bytes));
         connection_count_sent(connection, sent);
@@ -146,41 +146,43 @@ static void take_chunk(struct connection *connection)
     if (TORC_UNLIKELY(buf_size(bytes) >= REPLIES_SENT_MIN)) {
         unread_count(connection);
     }
-    answer_reset(chunk, CHUNK_KEPT);
+    answer_reset(reply_buffer, REPLY_BUFFER_KEPT);
 }
 
 static void seal_chunk(struct connection *connection)
 {
     struct worker *worker = connection->worker;
-    struct answer *chunk = &worker->chunk;
-    const bool is_plain = buf_size(&chunk->messages) == 0 && !answer_is_incomplete(chunk);
-    if (buf_size(&chunk->bytes) == 0 && is_plain && chunk->acks.count == 0) {
-        answer_reset(chunk, CHUNK_KEPT); /* for instance if the client wants no replies */
+    struct answer *reply_buffer = &worker->reply_buffer;
+    const bool is_plain =
+        buf_size(&reply_buffer->messages) == 0 && !answer_is_incomplete(reply_buffer);
+    if (buf_size(&reply_buffer->bytes) == 0 && is_plain && reply_buffer->acks.count == 0) {
+        answer_reset(reply_buffer,
+                     REPLY_BUFFER_KEPT); /* for instance if the client wants no replies */
         return;
     }
     struct request *last = connection->last;
-    if (last == NULL && is_plain && answer_state(chunk, worker, false) == ACKS_DONE) {
+    if (last == NULL && is_plain && answer_state(reply_buffer, worker, false) == ACKS_DONE) {
         take_chunk(connection);
         return;
     }
     /* Short replies between forwarded ones need no request of their own. Longer replies must count
      * as pending. */
     if (last != NULL && is_plain && !connection_completes_exec(connection) &&
-        last->following + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
-        answer_state(chunk, worker, false) == ACKS_DONE) {
-        append_following(connection, last, &chunk->bytes);
-        answer_reset(chunk, CHUNK_KEPT);
+        last->following + buf_size(&reply_buffer->bytes) <= REQUEST_BUFFER_KEPT &&
+        answer_state(reply_buffer, worker, false) == ACKS_DONE) {
+        append_following(connection, last, &reply_buffer->bytes);
+        answer_reset(reply_buffer, REPLY_BUFFER_KEPT);
         return;
     }
-    struct request *request = request_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_requester);
     if (request == NULL) {
         connection->out.failed = true; /* replies would be missing: close the connection */
-        answer_reset(chunk, 0);
+        answer_reset(reply_buffer, 0);
         return;
     }
-    answer_move(&request->answer, chunk);
+    answer_move(&request->answer, reply_buffer);
     request->errors_counted = true;
-    request->data_slots = connection->order.chunk_data;
+    request->data_slots = connection->order.reply_buffer_data;
     append_request(connection, request);
     request_finish(request);
 }
@@ -189,7 +191,7 @@ void replies_seal(struct connection *connection)
 {
     seal_chunk(connection);
     if (connection->order.unfinished != SLOTS_NONE) {
-        connection->order.chunk_data = SLOTS_NONE;
+        connection->order.reply_buffer_data = SLOTS_NONE;
         if (connection->first == NULL) {
             order_note_progress(connection);
         }
@@ -198,8 +200,8 @@ void replies_seal(struct connection *connection)
 
 void replies_push(struct connection *connection, struct request *request)
 {
-    /* The request was counted as part of the chunk, but its reply is not in there. */
-    connection->worker->chunk.count--;
+    /* The request was counted as part of the reply buffer, but its reply is not in there. */
+    connection->worker->reply_buffer.count--;
     replies_seal(connection);
     append_request(connection, request);
     order_note_queued(connection, request);
@@ -208,8 +210,8 @@ void replies_push(struct connection *connection, struct request *request)
 bool replies_may_publish(const struct connection *connection)
 {
     const struct worker *worker = connection->worker;
-    return connection->unfinished == NULL && buf_size(&worker->chunk.messages) == 0 &&
-           worker->chunk.acks.count == 0 && worker->waits.publishers == NULL;
+    return connection->unfinished == NULL && buf_size(&worker->reply_buffer.messages) == 0 &&
+           worker->reply_buffer.acks.count == 0 && worker->waits.publishers == NULL;
 }
 
 /* The last awaited reply, not counting that of a blocked command. NULL if there is none. */

@@ -1,6 +1,6 @@
 /*
  * Keeps the replies to one client in the order of its requests. Replies that are ready at once are
- * collected in one buffer, the worker's *chunk*. A reply that must wait is a request in the
+ * collected in one buffer, the worker's *reply buffer*. A reply that must wait is a request in the
  * connection's queue, and all later replies wait behind it.
  *
  * The messages that a client publishes keep the same order. When a reply and all earlier ones are
@@ -11,7 +11,7 @@
 #define TORC_NODE_REQUESTS_REPLIES_REPLIES_H
 
 #include "base/buf.h"
-#include "node/requests/machine/asker.h"
+#include "node/requests/machine/requester.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,13 +21,14 @@ struct connection;
 struct request;
 struct worker;
 
-extern const struct asker client_asker;
+extern const struct requester client_requester;
 
 #define REPLIES_SENT_MIN (16u * 1024) /* chunks of this size are sent without copying */
 
-/* Ends the present chunk: moves its replies to the output, or to the queue if they must wait. */
+/* Ends the present reply buffer: moves its replies to the output, or to the queue if they must
+ * wait. */
 void replies_seal(struct connection *connection);
-/* Seals the chunk, then queues a request whose reply comes next. */
+/* Seals the reply buffer, then queues a request whose reply comes next. */
 void replies_push(struct connection *connection, struct request *request);
 /* True if the running command may publish a message now, without overtaking an earlier message. */
 bool replies_may_publish(const struct connection *connection);

@@ -7,9 +7,9 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
@@ -285,7 +285,7 @@ static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_li
         }
         /* Two nodes whose views differ must not pass a node request back and forth. */
         const struct peer *peer = peers_get(node->peers, id);
-        if (peer != NULL && !asker_is_peer(request->asker) &&
+        if (peer != NULL && !requester_is_peer(request->requester) &&
             node_may_use(node, FEATURE_NODE_REQUESTS)) {
             ask_peer(query, peer, list);
             return;
@@ -396,7 +396,7 @@ void slot_query_start(struct slot_query *query, const struct bytes *argv, size_t
     if (list.slots == NULL) {
         take(query, 0, NO_MEMORY);
     } else {
-        ask_leaders(query, list, asker_is_peer(query->parent->request->asker));
+        ask_leaders(query, list, requester_is_peer(query->parent->request->requester));
     }
     free(list.slots);
     join_wait(&query->parent->join);

@@ -162,8 +162,8 @@ static inline struct execution execution_of(const struct coordinator *self)
     struct request *request = self->request;
     return (struct execution){.slot = self->head.slot,
                               .protocol = request->protocol,
-                              .write_name =
-                                  request->write_name.id != 0 ? &request->write_name : NULL,
+                              .request_id =
+                                  request->request_id.id != 0 ? &request->request_id : NULL,
                               .repeat_epoch = request_repeat_epoch(request),
                               .answer = &request->answer};
 }

@@ -166,7 +166,7 @@ void decision_make(struct coordinator *self, struct worker *thread)
     const struct bytes outcome = outcome_of_write(thread->node, buf_bytes(plan_reply(self->plan)),
                                                   buf_bytes(plan_messages(self->plan)), &storage);
     const struct decision decision = {.prepared = buf_bytes(prepared),
-                                      .write_name = execution_of(self).write_name,
+                                      .request_id = execution_of(self).request_id,
                                       .reply = outcome,
                                       .writer = self->request->writer};
     const uint64_t sequence = slot->copy.sequence;
@@ -175,8 +175,8 @@ void decision_make(struct coordinator *self, struct worker *thread)
     self->decided =
         !prepared->failed && !straddles && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
-    if (self->decided && slot->copy.sequence == sequence && decision.write_name != NULL) {
-        slot_publish_unchanged(thread, slot, decision.write_name, outcome);
+    if (self->decided && slot->copy.sequence == sequence && decision.request_id != NULL) {
+        slot_publish_unchanged(thread, slot, decision.request_id, outcome);
     }
     buf_deinit(&storage);
     if (self->decided) {

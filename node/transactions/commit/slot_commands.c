@@ -624,7 +624,7 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     struct key_log log = {.buffer = &changes};
     log_changes(worker, slot, &head->name, &log);
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
-                                     decision->prepared, decision->write_name, decision->reply);
+                                     decision->prepared, decision->request_id, decision->reply);
     if (decided) {
         stat_add(&worker->stats.changes, 1);
         note_turnover(slot);

@@ -39,7 +39,7 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
 /* The arguments of copy_decide. */
 struct decision {
     struct bytes prepared;               /* the slots that have prepared, u16 each */
-    const struct write_name *write_name; /* NULL = none */
+    const struct request_id *request_id; /* NULL = none */
     struct bytes reply;
     uint64_t writer; /* see struct request */
 };

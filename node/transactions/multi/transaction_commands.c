@@ -12,10 +12,10 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/refuse.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/number.h"
@@ -164,7 +164,7 @@ static void deliver_script(struct request *request)
             sha1_text(text, sha);
             (void)script_cache_add(node->scripts, text, sha, true);
         }
-        request->connection->session.transaction->is_fence = true;
+        request->connection->session.transaction->is_barrier = true;
         size_t argc = 0;
         const struct bytes *argv = request_arguments(request, request->worker, &argc);
         const char *fault = queue(request->worker, &request->connection->session,
@@ -177,10 +177,10 @@ static void deliver_script(struct request *request)
             reply_queued(&writer, NULL);
         }
     }
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
-static const struct asker script_asker = {.deliver = deliver_script};
+static const struct requester script_requester = {.deliver = deliver_script};
 
 static struct rewrite *find_script(struct connection *connection, const struct prepared *prepared,
                                    struct reply_writer *writer)
@@ -188,7 +188,7 @@ static struct rewrite *find_script(struct connection *connection, const struct p
     const size_t argc = prepared->request.count + 2;
     struct bytes *argv = NULL;
     struct rewrite *rewrite =
-        rewrite_create(connection->worker, "torc.script.find", argc, &script_asker, &argv);
+        rewrite_create(connection->worker, "torc.script.find", argc, &script_requester, &argv);
     if (rewrite == NULL) {
         reply_queued(writer, "ERR out of memory");
         return NULL;
@@ -243,8 +243,8 @@ static const char *queue_request(struct connection *connection, const struct pre
         ledger_release(worker->node, &connection->large.intake); /* the queue is counted instead */
     }
     const size_t argc = prepared->request.count;
-    session->transaction->is_fence =
-        session->transaction->is_fence || command->rank == RANK_MESSAGE ||
+    session->transaction->is_barrier =
+        session->transaction->is_barrier || command->rank == RANK_MESSAGE ||
         ((command->flags & COMMAND_SCRIPT) != 0 &&
          (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
@@ -317,7 +317,7 @@ static bool place_exec(const struct worker *worker, const struct session *sessio
         key_groups_hold_keys(groups) && transaction_names_moving_key(transaction, groups);
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction, groups);
     place->rank =
-        transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
+        transaction->is_barrier || place->slot == FRAME_NO_SLOT ? RANK_BARRIER : RANK_REFERENCE;
     const unsigned flags = transaction->flags | transaction->local_flags;
     place->only_reads = (flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
     place->spreads = (flags & COMMAND_SPREADS) != 0;
@@ -403,7 +403,7 @@ static void deliver_completed(struct request *request)
     } else if (request->connection != NULL) {
         late_commands_drop(&request->connection->session);
     }
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
 static void deliver_selecting(struct request *request)
@@ -415,8 +415,8 @@ static void deliver_selecting(struct request *request)
     deliver_completed(request);
 }
 
-static const struct asker completing_asker = {.deliver = deliver_completed};
-static const struct asker selecting_asker = {.deliver = deliver_selecting};
+static const struct requester completing_requester = {.deliver = deliver_completed};
+static const struct requester selecting_requester = {.deliver = deliver_selecting};
 
 /* Hands the local commands (local_commands.h) to the session, which executes them when the batch
  * has replied. False: there is no memory. */
@@ -427,7 +427,7 @@ static bool keep_local_commands(struct session *session, struct exec *exec)
     if (buf_size(list) == 0 && buf_size(&exec->transaction->counts) == 0) {
         return true;
     }
-    exec->rewrite.asker = &completing_asker;
+    exec->rewrite.requester = &completing_requester;
     return late_commands_keep(session, list, &exec->transaction->counts);
 }
 
@@ -541,7 +541,7 @@ void exec_command(struct call *call)
         session_select(call->session, transaction->database);
     } else if (transaction->selects) {
         call->session->next_database = transaction->database;
-        exec->rewrite.asker = &selecting_asker;
+        exec->rewrite.requester = &selecting_requester;
     }
     rewrite_return(call, &exec->rewrite);
 }
@@ -586,10 +586,10 @@ static void deliver_states(struct request *request)
             buf_append_text(reply, is_taken ? "+OK\r\n" : "-ERR out of memory\r\n");
         }
     }
-    client_asker.deliver(request);
+    client_requester.deliver(request);
 }
 
-static const struct asker watch_asker = {.deliver = deliver_states};
+static const struct requester watch_requester = {.deliver = deliver_states};
 
 void watch_command(struct call *call)
 {
@@ -614,7 +614,7 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
         return;
     }
-    struct bytes *argv = rewrite_begin(call, "torc.state", call->argc, &watch_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.state", call->argc, &watch_requester);
     if (argv == NULL) {
         reply_error(call->reply, "ERR out of memory");
         return;

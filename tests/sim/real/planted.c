@@ -208,8 +208,8 @@ REPLACE(bool, blocking_has_moved_slot, const struct request *request)
 void __real_request_take_response(struct request *request, int result, const struct frame *frame);
 REPLACE(void, request_take_response, struct request *request, int result, const struct frame *frame)
 {
-    if (is_planted(PART_RENAMED) && request->write_name.id != 0) {
-        request->write_name.id += 1000;
+    if (is_planted(PART_RENAMED) && request->request_id.id != 0) {
+        request->request_id.id += 1000;
     }
     __real_request_take_response(request, result, frame);
 }
@@ -477,17 +477,17 @@ REPLACE(bool, copy_fix_hold, struct copy *copy, const struct transaction_name *n
 
 bool __real_copy_decide(struct copy *copy, const struct copy_host *host,
                         const struct transaction_name *name, uint64_t hold, struct bytes prepared,
-                        const struct write_name *write_name, struct bytes reply);
+                        const struct request_id *request_id, struct bytes reply);
 REPLACE(bool, copy_decide, struct copy *copy, const struct copy_host *host,
         const struct transaction_name *name, uint64_t hold, struct bytes prepared,
-        const struct write_name *write_name, struct bytes reply)
+        const struct request_id *request_id, struct bytes reply)
 {
     if (is_planted(DECIDE_UNHELD) && !copy_is_held(copy, name, hold)) {
         struct lock_request request = {.name = *name, .mode = LOCK_EXCLUSIVE};
         struct lock_grant grant;
         hold = __real_copy_hold(copy, host, &request, &grant) == HOLD_GRANTED ? grant.number : hold;
     }
-    return __real_copy_decide(copy, host, name, hold, prepared, write_name, reply);
+    return __real_copy_decide(copy, host, name, hold, prepared, request_id, reply);
 }
 
 void __real_torc_transaction_prepare_early_command(struct call *call);

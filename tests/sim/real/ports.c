@@ -248,18 +248,18 @@ static void check_sentinel(struct client *client)
     if (!scenario.has_sentinels) {
         return;
     }
-    struct client asker = {.name = "checker", .port = SENTINEL_PORT, .is_steady = true};
+    struct client requester = {.name = "checker", .port = SENTINEL_PORT, .is_steady = true};
     const struct host *known = sentinel.master;
     ledgers_check(client);
     for (unsigned i = 0; i < scenario.node_count; i++) {
         const struct host *master =
-            client_connect_to(&asker, host_at(i)) ? ask_for_master(&asker) : NULL;
+            client_connect_to(&requester, host_at(i)) ? ask_for_master(&requester) : NULL;
         if (master == NULL || (known != NULL && master != known)) {
             fail("ports", "%s names no master, or another than clients know", host_at(i)->name);
         }
         known = master;
     }
-    client_close(&asker);
+    client_close(&requester);
 }
 
 const struct workload sentinel_workload = {"Sentinel port", 1, start_sentinel, check_sentinel};

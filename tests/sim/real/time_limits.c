@@ -100,31 +100,32 @@ void time_limit_of_commands_on_all_nodes(struct client *client)
         {"CLIENT LIST", false, false},    {"SLOWLOG GET", false, false},
         {"SCRIPT FLUSH", false, false},   {"SCRIPT EXISTS 0", false, false},
         {"FUNCTION STATS", false, false}, {"HOTKEYS GET", false, false}};
-    struct client askers[COUNT_OF(commands)];
+    struct client requesters[COUNT_OF(commands)];
     struct host *victim = choose_victim(client);
     must(client, client_call(client, "CONFIG RESETSTAT"));
     const uint64_t began = fail_node(victim);
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
-        askers[i] = (struct client){.name = "asker", .is_steady = true};
-        client_connect_to(&askers[i], client->host);
+        requesters[i] = (struct client){.name = "asker", .is_steady = true};
+        client_connect_to(&requesters[i], client->host);
         if (commands[i].in_multi) {
-            client_queue(&askers[i], "MULTI");
+            client_queue(&requesters[i], "MULTI");
         }
-        client_queue(&askers[i], "%s", commands[i].text);
+        client_queue(&requesters[i], "%s", commands[i].text);
         if (commands[i].in_multi) {
-            client_queue(&askers[i], "EXEC");
+            client_queue(&requesters[i], "EXEC");
         }
-        client_send(&askers[i]);
+        client_send(&requesters[i]);
     }
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
-        struct client *asker = &askers[i];
+        struct client *requester = &requesters[i];
         const struct reply *reply =
-            must(asker, commands[i].in_multi ? client_read_exec(asker, 1) : client_read(asker));
+            must(requester,
+                 commands[i].in_multi ? client_read_exec(requester, 1) : client_read(requester));
         expect_within(began, FAILOVER_TIME, commands[i].text);
         if (commands[i].counts_keys && count_keys(reply) != KEYS) {
             fail("time limits", "%s finds %zu keys", commands[i].text, count_keys(reply));
         }
-        client_close(asker);
+        client_close(requester);
     }
     const char *errors = must(client, client_call(client, "INFO errorstats"))->text;
     if (strstr(errors, "errorstat_") != NULL) {

@@ -77,8 +77,8 @@ static const char *take_as(struct bytes who)
 static const char *take(void)
 {
     char id[NODE_ID_TEXT_SIZE];
-    struct node_id asker = fake_id(1);
-    node_id_format(&asker, id);
+    struct node_id requester = fake_id(1);
+    node_id_format(&requester, id);
     return take_as(bytes_of(id));
 }
 

@@ -4,10 +4,10 @@
 
 #include "replication/outcomes.h"
 
-static inline void count_outcome(void *context, const struct write_name *write_name,
+static inline void count_outcome(void *context, const struct request_id *request_id,
                                  struct bytes reply)
 {
-    (void)write_name;
+    (void)request_id;
     (void)reply;
     ++*(size_t *)context;
 }

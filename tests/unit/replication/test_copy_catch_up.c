@@ -128,7 +128,7 @@ START_TEST(effects_are_kept_while_there_is_no_member)
     copy_limit_history(copy_of(0), ample);
     ck_assert(copy_has_readers(copy_of(0)));
     ck_assert(!copy_publish_unread(copy_of(0), NULL));
-    const struct write_name name = {.origin = 7, .id = 1};
+    const struct request_id name = {.origin = 7, .id = 1};
     fake_write_once(&cluster, 0, slot, "c3", &name, bytes_of("+OK"));
     change(2, NODE_SYNCING);
     fake_join(&cluster, 0, slot);

@@ -44,14 +44,14 @@ static void begin_serving(void)
 
 static void write_once(uint64_t id, const char *effect, const char *reply)
 {
-    struct write_name write_name = {.origin = ORIGIN, .id = id, .settled = 1};
-    fake_write_once(&cluster, 0, slot, effect, &write_name, bytes_of(reply));
+    struct request_id request_id = {.origin = ORIGIN, .id = id, .settled = 1};
+    fake_write_once(&cluster, 0, slot, effect, &request_id, bytes_of(reply));
 }
 
 static struct bytes find(uint16_t node, uint64_t id)
 {
-    struct write_name write_name = {.origin = ORIGIN, .id = id};
-    return outcomes_find(copy_at(node)->outcomes, &write_name);
+    struct request_id request_id = {.origin = ORIGIN, .id = id};
+    return outcomes_find(copy_at(node)->outcomes, &request_id);
 }
 
 static void expect(uint16_t node, uint64_t id, const char *reply)
@@ -97,8 +97,8 @@ START_TEST(what_is_settled_is_forgotten_by_both)
     for (uint64_t id = 1; id <= 5; id++) {
         write_once(id, "a1", ":1\r\n");
     }
-    struct write_name write_name = {.origin = ORIGIN, .id = 6, .settled = 5};
-    fake_write_once(&cluster, 0, slot, "a2", &write_name, BYTES_LITERAL(":6\r\n"));
+    struct request_id request_id = {.origin = ORIGIN, .id = 6, .settled = 5};
+    fake_write_once(&cluster, 0, slot, "a2", &request_id, BYTES_LITERAL(":6\r\n"));
     fake_deliver_all(&cluster);
     for (uint16_t node = 0; node < 2; node++) {
         ck_assert_uint_eq(outcomes_count(copy_at(node)->outcomes), 2);
@@ -114,8 +114,8 @@ START_TEST(a_long_reply_is_told_as_none)
     char *reply = malloc(OUTCOME_REPLY_SIZE_MAX + 1);
     memset(reply, 'x', OUTCOME_REPLY_SIZE_MAX + 1);
     for (uint64_t id = 1; id <= 2; id++) {
-        struct write_name write_name = {.origin = ORIGIN, .id = id};
-        fake_write_once(&cluster, 0, slot, "a1", &write_name,
+        struct request_id request_id = {.origin = ORIGIN, .id = id};
+        fake_write_once(&cluster, 0, slot, "a1", &request_id,
                         (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX - 1 + id});
     }
     fake_deliver_all(&cluster);
@@ -204,7 +204,7 @@ START_TEST(a_refill_replaces_what_was_there)
     begin_serving();
     write_once(1, "a1", ":1\r\n");
     fake_deliver_all(&cluster);
-    struct write_name stray = {.origin = ORIGIN, .id = 9};
+    struct request_id stray = {.origin = ORIGIN, .id = 9};
     ck_assert_int_eq(outcomes_note(&copy_at(1)->outcomes, &stray, BYTES_LITERAL("x")), TORC_OK);
     fake_break_stream(&cluster, 0, 1);
     write_once(2, "b2", ":2\r\n");
@@ -343,9 +343,9 @@ static enum copy_verdict receive(struct op op)
 /* Name, size of the reply as it is said to be, and `size` bytes of it with what follows. */
 static void make_payload(struct buf *out, uint64_t id, uint32_t said, const char *rest, size_t size)
 {
-    struct write_name write_name = {.origin = ORIGIN, .id = id};
+    struct request_id request_id = {.origin = ORIGIN, .id = id};
     buf_reset(out, SIZE_MAX);
-    write_name_encode(out, &write_name);
+    request_id_encode(out, &request_id);
     write_u32(out, said);
     buf_append(out, rest, size);
 }

@@ -162,7 +162,7 @@ END_TEST
 
 START_TEST(a_value_may_lie_apart_from_its_effect)
 {
-    const struct write_name names[] = {{.origin = 1, .id = 1}, {.origin = 1, .id = 2}};
+    const struct request_id names[] = {{.origin = 1, .id = 1}, {.origin = 1, .id = 2}};
     begin_joining();
     copy_step(primary(), host(), 2 * FAKE_SCAN_KEY_BYTES);
     ck_assert_int_eq(fake_member(&cluster, 0, slot, 1)->stage, MEMBER_REFILLING);

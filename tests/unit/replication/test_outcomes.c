@@ -24,14 +24,14 @@ static void teardown(void)
 
 static void note(uint64_t origin, uint64_t id, uint64_t settled, const char *reply)
 {
-    struct write_name write_name = {origin, id, settled};
-    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, bytes_of(reply)), TORC_OK);
+    struct request_id request_id = {origin, id, settled};
+    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, bytes_of(reply)), TORC_OK);
 }
 
 static struct bytes find(uint64_t origin, uint64_t id)
 {
-    struct write_name write_name = {.origin = origin, .id = id};
-    return outcomes_find(outcomes, &write_name);
+    struct request_id request_id = {.origin = origin, .id = id};
+    return outcomes_find(outcomes, &request_id);
 }
 
 static void expect(uint64_t origin, uint64_t id, const char *reply)
@@ -49,48 +49,48 @@ static void expect_none(uint64_t origin, uint64_t id)
 
 START_TEST(test_name_bytes)
 {
-    static const uint8_t wire[WRITE_NAME_SIZE + 2] = {
+    static const uint8_t wire[REQUEST_ID_SIZE + 2] = {
         0x01, 0x02, 0x03, 0x04, 0x05, 0x06, 0x07, 0x08, 0x11, 0x12, 0x13, 0x14, 0x15,
         0x16, 0x17, 0x18, 0x21, 0x22, 0x23, 0x24, 0x25, 0x26, 0x27, 0x28, '*',  '1',
     };
-    struct write_name write_name = {0x0807060504030201, 0x1817161514131211, 0x2827262524232221};
+    struct request_id request_id = {0x0807060504030201, 0x1817161514131211, 0x2827262524232221};
     struct buf out = {0};
-    write_name_encode(&out, &write_name);
-    ck_assert(bytes_equal(buf_bytes(&out), (struct bytes){(const char *)wire, WRITE_NAME_SIZE}));
+    request_id_encode(&out, &request_id);
+    ck_assert(bytes_equal(buf_bytes(&out), (struct bytes){(const char *)wire, REQUEST_ID_SIZE}));
     buf_deinit(&out);
 
     struct bytes input = {(const char *)wire, sizeof(wire)};
-    struct write_name decoded = {0};
-    ck_assert_int_eq(write_name_decode(&input, &decoded), TORC_OK);
-    ck_assert_uint_eq(decoded.origin, write_name.origin);
-    ck_assert_uint_eq(decoded.id, write_name.id);
-    ck_assert_uint_eq(decoded.settled, write_name.settled);
+    struct request_id decoded = {0};
+    ck_assert_int_eq(request_id_decode(&input, &decoded), TORC_OK);
+    ck_assert_uint_eq(decoded.origin, request_id.origin);
+    ck_assert_uint_eq(decoded.id, request_id.id);
+    ck_assert_uint_eq(decoded.settled, request_id.settled);
     ck_assert(bytes_equal(input, BYTES_LITERAL("*1"))); /* moved on */
 }
 END_TEST
 
 START_TEST(test_names_that_are_refused)
 {
-    struct write_name write_name = {7, 1, 1};
-    struct write_name decoded;
+    struct request_id request_id = {7, 1, 1};
+    struct request_id decoded;
     struct buf out = {0};
-    write_name_encode(&out, &write_name);
-    for (size_t size = 0; size < WRITE_NAME_SIZE;
+    request_id_encode(&out, &request_id);
+    for (size_t size = 0; size < REQUEST_ID_SIZE;
          size++) { /* of its own, so that ASan sees more read */
         char *cut = malloc(size + 1);
         memcpy(cut, buf_head(&out), size);
         struct bytes input = {realloc(cut, size == 0 ? 1 : size), size};
         const char *data = input.data;
-        ck_assert_int_eq(write_name_decode(&input, &decoded), TORC_ECORRUPT);
+        ck_assert_int_eq(request_id_decode(&input, &decoded), TORC_ECORRUPT);
         ck_assert_ptr_eq(input.data, data); /* and stays where it was */
         ck_assert_uint_eq(input.size, size);
         free((char *)data);
     }
     buf_reset(&out, 0);
-    write_name.id = 0;
-    write_name_encode(&out, &write_name);
+    request_id.id = 0;
+    request_id_encode(&out, &request_id);
     struct bytes input = buf_bytes(&out);
-    ck_assert_int_eq(write_name_decode(&input, &decoded), TORC_ECORRUPT);
+    ck_assert_int_eq(request_id_decode(&input, &decoded), TORC_ECORRUPT);
     buf_deinit(&out);
 }
 END_TEST
@@ -99,8 +99,8 @@ END_TEST
 
 START_TEST(test_nothing_noted)
 {
-    struct write_name write_name = {1, 1, 0};
-    ck_assert_ptr_null(outcomes_find(NULL, &write_name).data);
+    struct request_id request_id = {1, 1, 0};
+    ck_assert_ptr_null(outcomes_find(NULL, &request_id).data);
     ck_assert_uint_eq(outcomes_count(NULL), 0);
     outcomes_each(NULL, NULL, NULL);
     outcomes_destroy(NULL);
@@ -193,20 +193,20 @@ END_TEST
 
 static bool settled(uint64_t origin, uint64_t id)
 {
-    struct write_name write_name = {.origin = origin, .id = id, .settled = id};
-    return outcomes_settled(outcomes, &write_name);
+    struct request_id request_id = {.origin = origin, .id = id, .settled = id};
+    return outcomes_settled(outcomes, &request_id);
 }
 
-static void note_elsewhere(void *context, const struct write_name *write_name, struct bytes reply)
+static void note_elsewhere(void *context, const struct request_id *request_id, struct bytes reply)
 {
-    ck_assert_int_eq(outcomes_note(context, write_name, reply), TORC_OK);
+    ck_assert_int_eq(outcomes_note(context, request_id, reply), TORC_OK);
 }
 
 /* A request may come after the same one, sent again, was made, answered and forgotten. */
 START_TEST(test_settled_is_known_as_such)
 {
-    struct write_name write_name = {.origin = 1, .id = 7};
-    ck_assert(!outcomes_settled(NULL, &write_name));
+    struct request_id request_id = {.origin = 1, .id = 7};
+    ck_assert(!outcomes_settled(NULL, &request_id));
     ck_assert(!settled(1, 7));
     note(1, 7, 7, "x");
     note(1, 9, 8, "x");
@@ -218,7 +218,7 @@ START_TEST(test_settled_is_known_as_such)
     struct outcomes *copied = NULL;
     outcomes_each(outcomes, note_elsewhere, &copied); /* by a refill */
     ck_assert_uint_eq(outcomes_count(copied), 2);
-    ck_assert(outcomes_settled(copied, &write_name));
+    ck_assert(outcomes_settled(copied, &request_id));
     outcomes_destroy(copied);
 }
 END_TEST
@@ -258,19 +258,19 @@ START_TEST(test_replies_over_the_limit)
 {
     char *reply = malloc(OUTCOME_REPLY_SIZE_MAX + 2);
     memset(reply, 'x', OUTCOME_REPLY_SIZE_MAX + 1);
-    struct write_name write_name = {1, 1, 0};
+    struct request_id request_id = {1, 1, 0};
     ck_assert_int_eq(
-        outcomes_note(&outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
+        outcomes_note(&outcomes, &request_id, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
         TORC_OK);
     ck_assert_uint_eq(find(1, 1).size, OUTCOME_REPLY_SIZE_MAX);
-    write_name.id = 2;
+    request_id.id = 2;
     ck_assert_int_eq(
-        outcomes_note(&outcomes, &write_name, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
+        outcomes_note(&outcomes, &request_id, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
         TORC_OK);
     ck_assert_ptr_nonnull(find(1, 2).data); /* the write was made */
     ck_assert_uint_eq(find(1, 2).size, 0);
-    write_name.id = 3;
-    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, (struct bytes){NULL, 0}), TORC_OK);
+    request_id.id = 3;
+    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, (struct bytes){NULL, 0}), TORC_OK);
     ck_assert_ptr_nonnull(find(1, 3).data);
     ck_assert_uint_eq(find(1, 3).size, 0);
     free(reply);
@@ -311,41 +311,41 @@ struct seen {
     size_t origins;
 };
 
-static void see(void *context, const struct write_name *write_name, struct bytes reply)
+static void see(void *context, const struct request_id *request_id, struct bytes reply)
 {
     struct seen *seen = context;
-    ck_assert(bytes_equal(find(write_name->origin, write_name->id), reply));
-    if (seen->count > 0 && seen->last_origin == write_name->origin) {
-        ck_assert_uint_gt(write_name->id, seen->last_id);
+    ck_assert(bytes_equal(find(request_id->origin, request_id->id), reply));
+    if (seen->count > 0 && seen->last_origin == request_id->origin) {
+        ck_assert_uint_gt(request_id->id, seen->last_id);
     } else {
         seen->origins++;
     }
-    ck_assert_uint_le(write_name->settled,
-                      write_name->id); /* else noting it elsewhere would forget it */
-    seen->last_origin = write_name->origin;
-    seen->last_id = write_name->id;
+    ck_assert_uint_le(request_id->settled,
+                      request_id->id); /* else noting it elsewhere would forget it */
+    seen->last_origin = request_id->origin;
+    seen->last_id = request_id->id;
     seen->count++;
 }
 
 START_TEST(test_there_is_room_for_so_many_clients)
 {
-    struct write_name write_name = {.id = 1, .settled = 1};
-    ck_assert(!outcomes_full(NULL, &write_name));
+    struct request_id request_id = {.id = 1, .settled = 1};
+    ck_assert(!outcomes_full(NULL, &request_id));
     for (uint64_t i = 0; i < OUTCOME_CLIENTS_MAX; i++) {
-        write_name.origin = i | WRITE_NAME_OF_CLIENT;
-        ck_assert(!outcomes_full(outcomes, &write_name));
-        ck_assert_int_eq(outcomes_note(&outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
-        ck_assert_int_eq(outcomes_note(&outcomes, &write_name, BYTES_LITERAL(":1\r\n")), 0);
+        request_id.origin = i | REQUEST_ID_OF_CLIENT;
+        ck_assert(!outcomes_full(outcomes, &request_id));
+        ck_assert_int_eq(outcomes_note(&outcomes, &request_id, BYTES_LITERAL(":1\r\n")), 0);
+        ck_assert_int_eq(outcomes_note(&outcomes, &request_id, BYTES_LITERAL(":1\r\n")), 0);
     }
-    ck_assert(!outcomes_full(outcomes, &write_name)); /* it is kept already */
-    write_name.origin = OUTCOME_CLIENTS_MAX;
-    ck_assert(!outcomes_full(outcomes, &write_name)); /* a node's */
-    write_name.origin |= WRITE_NAME_OF_CLIENT;
-    ck_assert(outcomes_full(outcomes, &write_name));
+    ck_assert(!outcomes_full(outcomes, &request_id)); /* it is kept already */
+    request_id.origin = OUTCOME_CLIENTS_MAX;
+    ck_assert(!outcomes_full(outcomes, &request_id)); /* a node's */
+    request_id.origin |= REQUEST_ID_OF_CLIENT;
+    ck_assert(outcomes_full(outcomes, &request_id));
     outcomes_age(outcomes);
-    ck_assert(outcomes_full(outcomes, &write_name));
+    ck_assert(outcomes_full(outcomes, &request_id));
     outcomes_age(outcomes);
-    ck_assert(!outcomes_full(outcomes, &write_name));
+    ck_assert(!outcomes_full(outcomes, &request_id));
 }
 END_TEST
 
@@ -390,9 +390,9 @@ static void model_note(struct model *model, struct prng *prng)
         return;
     }
     uint32_t number = prng_below(prng, 8) == 0 ? 0 : (uint32_t)prng_below(prng, 1u << 30) + 1;
-    struct write_name write_name = {origin, id, first};
+    struct request_id request_id = {origin, id, first};
     int size = number == 0 ? (int)sizeof(text) : snprintf(text, sizeof(text), "%u", number);
-    ck_assert_int_eq(outcomes_note(&outcomes, &write_name, (struct bytes){text, (size_t)size}),
+    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, (struct bytes){text, (size_t)size}),
                      TORC_OK);
     model->items[origin][id].known = true;
     model->items[origin][id].aged = false;

@@ -84,12 +84,12 @@ struct asked {
 
 static void ask(const struct asked *asked)
 {
-    struct write_name write_name = {.origin = ORIGIN, .id = asked->name, .settled = 1};
+    struct request_id request_id = {.origin = ORIGIN, .id = asked->name, .settled = 1};
     struct buf payload = {0};
     uint8_t flags = 0;
     size_t count = 0;
     if (asked->name != 0) {
-        write_name_encode(&payload, &write_name);
+        request_id_encode(&payload, &request_id);
         flags |= FRAME_FLAG_NAMED;
     }
     if (asked->terms.limit_ms != 0) {
@@ -226,11 +226,11 @@ START_TEST(test_members_are_told_of_a_pop)
     ck_assert(fake_next_op(fake_stream(fake, 1), &op));
     ck_assert_ptr_nonnull(memmem(op.payload.data, op.payload.size, "RPUSH", 5));
     ck_assert(fake_next_op(fake_stream(fake, 1), &op));
-    struct write_name write_name;
+    struct request_id request_id;
     struct bytes payload = op.payload;
     ck_assert_uint_eq(op.flags, OP_FLAG_ONCE);
-    ck_assert_int_eq(write_name_decode(&payload, &write_name), TORC_OK);
-    ck_assert_uint_eq(write_name.id, 5);
+    ck_assert_int_eq(request_id_decode(&payload, &request_id), TORC_OK);
+    ck_assert_uint_eq(request_id.id, 5);
     ck_assert_ptr_nonnull(memmem(payload.data, payload.size, "LPOP", 4));
     ck_assert_ptr_null(memmem(payload.data, payload.size, "BLPOP", 5));
     ck_assert(!fake_next_op(fake_stream(fake, 1), &op));

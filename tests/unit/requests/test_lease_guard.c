@@ -528,7 +528,7 @@ START_TEST(test_asked_by_a_peer)
 END_TEST
 
 /* By another view this node leads other slots, so its part would not fit the others. */
-START_TEST(test_a_part_waits_for_the_view_of_its_asker)
+START_TEST(test_a_part_waits_for_the_view_of_its_requester)
 {
     lead(NODE_DOWN);
     struct bus_connection *bus = fake_bus_open(fake);
@@ -574,7 +574,7 @@ int main(void)
     tcase_add_test(tests, test_node_wide);
     tcase_add_test(tests, test_node_wide_waits_until_the_worker_has_the_view);
     tcase_add_test(tests, test_asked_by_a_peer);
-    tcase_add_test(tests, test_a_part_waits_for_the_view_of_its_asker);
+    tcase_add_test(tests, test_a_part_waits_for_the_view_of_its_requester);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

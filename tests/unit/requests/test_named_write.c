@@ -6,8 +6,8 @@
 #include "node/core/streams.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
@@ -73,10 +73,10 @@ static const char *value(void)
 static void ask_flagged(uint8_t flags, uint64_t id, uint64_t settled, const char *verb,
                         const char *argument)
 {
-    struct write_name write_name = {.origin = ORIGIN, .id = id, .settled = settled};
+    struct request_id request_id = {.origin = ORIGIN, .id = id, .settled = settled};
     struct buf payload = {0};
     if (id != 0) {
-        write_name_encode(&payload, &write_name);
+        request_id_encode(&payload, &request_id);
     }
     buf_append_format(&payload, "*%d\r\n$%zu\r\n%s\r\n$%zu\r\n%s\r\n", argument == NULL ? 2 : 3,
                       strlen(verb), verb, strlen(key), key);
@@ -180,11 +180,11 @@ START_TEST(test_one_effect_goes_to_the_members)
         ck_assert(fake_next_op(stream, &op));
         ck_assert_uint_eq(op.kind, OP_EFFECT);
         ck_assert_uint_eq(op.flags, OP_FLAG_ONCE);
-        struct write_name write_name;
+        struct request_id request_id;
         struct bytes payload = op.payload;
-        ck_assert_int_eq(write_name_decode(&payload, &write_name), TORC_OK);
-        ck_assert_uint_eq(write_name.origin, ORIGIN);
-        ck_assert_uint_eq(write_name.id, 1);
+        ck_assert_int_eq(request_id_decode(&payload, &request_id), TORC_OK);
+        ck_assert_uint_eq(request_id.origin, ORIGIN);
+        ck_assert_uint_eq(request_id.id, 1);
     }
     uint64_t appended = fake_stream(fake, 1)->stream.appended;
     ask(1, 1, "INCR", NULL);
@@ -235,7 +235,7 @@ START_TEST(test_members_hear_of_what_changed_nothing)
     expect(RESPONSE_DONE, ":0\r\n"); /* without waiting for them */
     ck_assert(fake_next_op(fake_stream(fake, 1), &op));
     ck_assert_uint_eq(op.flags, OP_FLAG_ONCE);
-    ck_assert_uint_eq(op.payload.size, WRITE_NAME_SIZE + sizeof(uint32_t) + strlen(":0\r\n"));
+    ck_assert_uint_eq(op.payload.size, REQUEST_ID_SIZE + sizeof(uint32_t) + strlen(":0\r\n"));
 }
 END_TEST
 
@@ -414,7 +414,7 @@ END_TEST
 /* A write of a client that is gone meanwhile. */
 static struct request *begin_write(void)
 {
-    struct request *request = request_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_requester);
     ck_assert_ptr_nonnull(request);
     request->command = command_find(fake->node.commands, BYTES_LITERAL("incr"));
     request->slot = slot_of_key(bytes_of(key));
@@ -471,7 +471,7 @@ START_TEST(test_sent_again_in_order)
     const struct link_request *sent = link->first;
     for (size_t i = 0; i < 3; i++, sent = sent->next) {
         ck_assert_ptr_eq(sent, &requests[i]->link_request);
-        ck_assert_uint_eq(requests[i]->write_name.id, i + 1); /* the same name */
+        ck_assert_uint_eq(requests[i]->request_id.id, i + 1); /* the same name */
     }
     ck_assert_ptr_eq(sent, &late->link_request);
     ck_assert_ptr_null(sent->next);
@@ -506,7 +506,7 @@ static void respond(struct link *link, struct link_request *request, const struc
  * has. */
 START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
 {
-    static const struct asker asker = {.deliver = keep_reply};
+    static const struct requester requester = {.deliver = keep_reply};
     static const char *const refusals[] = {"CLUSTERDOWN no owner", "TRYAGAIN later", "BUSY script"};
     struct fake_view down = {.epoch = 6, .copies = 3, .status = {NODE_SYNCING, NODE_UP, NODE_DOWN}};
     lead(NODE_UP);
@@ -516,7 +516,7 @@ START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
     for (size_t i = 0; i < 2 * sizeof(refusals) / sizeof(*refusals); i++) {
         const bool is_lost = i % 2 == 1;
         struct request *request = begin_write();
-        request->asker = &asker;
+        request->requester = &requester;
         if (is_lost) {
             link_give_up(link, is_this, &request->link_request);
             requests_tick(worker, clock_monotonic_ms());

@@ -95,7 +95,7 @@ START_TEST(lease_requests_and_answers)
             begin(flags % 2 == 0 ? QUORUM_LEASE_REQUEST : QUORUM_LEASE_ANSWER);
         struct quorum_wire back;
         wire.asked_ms = 123456789;
-        wire.asker = 987;
+        wire.requester = 987;
         wire.leaving = (flags & 1) != 0;
         wire.farewell = (flags & 2) != 0;
         wire.granted = (flags & 4) != 0;
@@ -107,7 +107,7 @@ START_TEST(lease_requests_and_answers)
         }
         round_trip(&wire, &back);
         ck_assert_uint_eq(back.asked_ms, wire.asked_ms);
-        ck_assert_uint_eq(back.asker, wire.asker);
+        ck_assert_uint_eq(back.requester, wire.requester);
         ck_assert_int_eq(back.leaving, wire.leaving);
         ck_assert_int_eq(back.farewell, wire.farewell);
         ck_assert_int_eq(back.granted, wire.granted);

@@ -54,8 +54,8 @@ static void setup(void)
     worker = &fake->worker;
     fake_give_lease(fake);
     bus = fake_bus_open(fake);
-    const struct node_id asker = fake_id(FAKE_SELF + 1);
-    bus->peer = peers_get(fake->node.peers, &asker);
+    const struct node_id requester = fake_id(FAKE_SELF + 1);
+    bus->peer = peers_get(fake->node.peers, &requester);
     bus->number = (UINT64_C(1) << 48) + 1;
     bus->session.id = bus->number;
     ck_assert_int_eq(client_index_init(worker->client_index), TORC_OK);

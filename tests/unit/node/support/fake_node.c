@@ -144,7 +144,7 @@ void fake_node_destroy(struct fake_node *fake)
     buf_deinit(&fake->worker.effects);
     buf_deinit(&fake->worker.key_log);
     call_tally_deinit(&fake->worker.tally);
-    answer_deinit(&fake->worker.chunk);
+    answer_deinit(&fake->worker.reply_buffer);
     buf_deinit(&fake->worker.early_reply);
     command_stats_deinit(&fake->worker.command_stats);
     totals_base_deinit(&node->totals_base);

@@ -462,7 +462,7 @@ void fake_write(struct fake_cluster *cluster, uint16_t node, uint16_t slot, char
 }
 
 void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot, const char *effect,
-                     const struct write_name *write_name, struct bytes reply)
+                     const struct request_id *request_id, struct bytes reply)
 {
     struct fake_node *at = cluster->nodes[node];
     struct bytes name = {effect, 1};
@@ -473,7 +473,7 @@ void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot,
                                   .value_at = 1,
                                   .keys = &name,
                                   .key_count = 1,
-                                  .write_name = write_name,
+                                  .request_id = request_id,
                                   .reply = reply};
     copy_publish(&at->copies[slot], &at->host, &apart);
 }

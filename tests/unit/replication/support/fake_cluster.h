@@ -89,7 +89,7 @@ struct copy *fake_copy(struct fake_cluster *cluster, uint16_t node, uint16_t slo
 void fake_write(struct fake_cluster *cluster, uint16_t node, uint16_t slot, char key, char value);
 /* The same of a write with a name; the effect is a key and its value, as "a1". */
 void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot, const char *effect,
-                     const struct write_name *write_name, struct bytes reply);
+                     const struct request_id *request_id, struct bytes reply);
 /* The next operation from one to the other arrives. False: there is none, or it is to wait. */
 bool fake_deliver(struct fake_cluster *cluster, uint16_t from, uint16_t to);
 void fake_deliver_all(struct fake_cluster *cluster);

@@ -3,8 +3,8 @@
 #include "base/error.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
-#include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/batch/batch.h"
@@ -82,7 +82,7 @@ static void begin_transaction(void)
     size_t argc = 0;
     struct bytes *argv =
         transaction_arguments(batch, batch_name(batch->flags, transaction_has_keys(batch)), &argc);
-    struct request *request = request_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_requester);
     request->command = command_find(fake->node.commands, argv[0]);
     request->slot = slot_of_key(bytes_of(own_key));
     request->protocol = 2;
