@@ -33,14 +33,24 @@ static bool is_at_arrow(const struct parser *parser)
     return parser_peek(parser) == '=' && parser_peek_at(parser, parser->position + 1) == '>';
 }
 
+/* Programs put stars around what a user has typed. In `€*` or `*“blue”*`, no word is beside the
+ * star, and yet it does not stand for all keys. */
+static bool is_at_stray_star(const struct parser *parser)
+{
+    const uint32_t at = parser->position;
+    return parser_peek(parser) == '*' && !parser->is_0_3 && !text_terms_at_word(parser) &&
+           (parser_peek_at(parser, at + 1) >= 0x80 ||
+            (at > 0 && parser_peek_at(parser, at - 1) >= 0x80));
+}
+
 /* Punctuation that is no operator separates words, as in a stored text. Returns the next byte. */
 static int skip_separators(struct parser *parser)
 {
     for (;; parser_skip_character(parser)) {
         const int c = parser_peek(parser);
         if (c == PARSER_END || parser_is_at_word(parser, parser->position) ||
-            memchr(OPERATORS, c, sizeof OPERATORS - 1) != NULL || is_at_arrow(parser) ||
-            text_terms_at_phrase(parser)) {
+            (memchr(OPERATORS, c, sizeof OPERATORS - 1) != NULL && !is_at_stray_star(parser)) ||
+            is_at_arrow(parser) || text_terms_at_phrase(parser)) {
             return c;
         }
     }

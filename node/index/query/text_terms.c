@@ -209,6 +209,39 @@ static struct query_node *parse_negative_number(struct parser *parser, const str
     return parser_join(parser, QUERY_OR, forms);
 }
 
+/* Redis takes punctuation beyond ASCII for letters, so programs send `%don’t%`. Each word between
+ * the signs is then fuzzy. */
+static struct query_node *parse_fuzzy(struct parser *parser, const struct scope *scope)
+{
+    struct term term = {.pattern.kind = PATTERN_FUZZY, .offset = parser->position};
+    while (term.pattern.edits < PATTERN_EDITS_MAX && take_byte(parser, '%')) {
+        term.pattern.edits++;
+    }
+    struct node_list words = {0};
+    const uint32_t start = parser->position;
+    term.is_parameter = parser_peek(parser) == '$';
+    do {
+        if (term.is_parameter || parser_is_at_word(parser, parser->position)) {
+            term.pattern.text =
+                term.is_parameter ? parser_take_parameter(parser) : take_word(parser);
+            node_list_append(&words, add_word(parser, scope, &term));
+        } else if (parser_peek(parser) >= 0x80) {
+            parser_skip_character(parser);
+        }
+    } while (!term.is_parameter &&
+             (parser_peek(parser) >= 0x80 || parser_is_at_word(parser, parser->position)));
+    const bool is_empty = parser->position == start;
+    for (uint32_t i = 0; i < term.pattern.edits; i++) {
+        if (!take_byte(parser, '%')) {
+            parser_fail_syntax(parser, term.offset, "a fuzzy word has 1 to 3 `%` at both ends");
+        }
+    }
+    if (is_empty) {
+        parser_fail_syntax(parser, term.offset, "the pattern is empty");
+    }
+    return parser_join(parser, QUERY_AND, words);
+}
+
 struct query_node *text_terms_parse_word(struct parser *parser, const struct scope *scope)
 {
     if (is_at_wildcard(parser, parser->position)) {
@@ -218,21 +251,14 @@ struct query_node *text_terms_parse_word(struct parser *parser, const struct sco
     if (text_terms_at_negative_number(parser)) {
         return parse_negative_number(parser, scope);
     }
+    if (parser_peek(parser) == '%') {
+        return parse_fuzzy(parser, scope);
+    }
     struct term term = {.offset = parser->position};
-    struct pattern *pattern = &term.pattern;
-    while (pattern->edits < PATTERN_EDITS_MAX && take_byte(parser, '%')) {
-        pattern->edits++;
-    }
-    const bool star_before = pattern->edits == 0 && take_byte(parser, '*');
+    const bool star_before = take_byte(parser, '*');
     term.is_parameter = parser_peek(parser) == '$';
-    pattern->text = term.is_parameter ? parser_take_parameter(parser) : take_word(parser);
-    pattern->kind =
-        pattern->edits > 0 ? PATTERN_FUZZY : kind_of_stars(star_before, take_byte(parser, '*'));
-    for (uint32_t i = 0; i < pattern->edits; i++) {
-        if (!take_byte(parser, '%')) {
-            parser_fail_syntax(parser, term.offset, "a fuzzy word has 1 to 3 `%` at both ends");
-        }
-    }
+    term.pattern.text = term.is_parameter ? parser_take_parameter(parser) : take_word(parser);
+    term.pattern.kind = kind_of_stars(star_before, take_byte(parser, '*'));
     return add_word(parser, scope, &term);
 }
 

@@ -46,6 +46,11 @@ def test_punctuation_of_any_script_ends_a_word(cluster):
     assert found(cluster[1], "blue") == ["0", "1", "2", "3"]
     assert found(cluster[1], "“blue”—shoes") == found(cluster[1], '"blue shoes"') == ["0"]
     assert found(cluster[1], "😀") == ["3"]
+    # Programs put these signs around what a user has typed.
+    for query in ("%“blux”—shoe%", "@text:(*“blue”—shoes…*)"):
+        assert found(cluster[1], query) == ["0"], query
+    for query in ("€*", "*€", "@text:*€*", "%€%"):
+        assert found(cluster[1], query) == [], query
 
 
 def test_a_minus_before_a_number_does_not_negate(cluster):
