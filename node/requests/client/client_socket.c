@@ -320,14 +320,20 @@ static bool has_unsent_messages(const struct connection *connection)
     return at != NULL;
 }
 
+/* True if commands in the input wait only for their turn, or for the replies to earlier ones. */
+static bool has_input_due(const struct connection *connection)
+{
+    return connection->queued.queue != NULL || connection->order.stalled ||
+           (connection->stalled && connection->hold == HOLD_NONE && !connection->session.halted);
+}
+
 /* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
  * be executed, including commands that wait for their turn. False: no command waits, and the
  * connection was closed. */
 static bool drain_or_close(struct connection *connection)
 {
-    if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
-        connection->queued.queue == NULL && connection->session.after_exec == NULL &&
-        !has_unsent_messages(connection)) {
+    if (!connection->gone && !has_input_due(connection) && connection->order.deferred_count == 0 &&
+        connection->session.after_exec == NULL && !has_unsent_messages(connection)) {
         connection_close(connection);
         return false;
     }

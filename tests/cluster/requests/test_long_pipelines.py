@@ -1,5 +1,6 @@
 """Clients that write a whole pipeline before they read any reply, as redis-py does."""
 
+import socket
 import threading
 
 import pytest
@@ -53,6 +54,14 @@ def test_a_client_that_has_closed_its_side_gets_all_replies(cluster):
         raw.socket.shutdown(1)
         expect_pairs(raw, 200)
         assert raw.rest() == b""
+
+
+def test_the_writes_of_a_client_that_closes_at_once_are_made(cluster):
+    """A new client's first forwarded requests go one by one, so a reply fails while the others wait."""
+    key = next(key for key in map(str, range(100)) if cluster.primary(key) is cluster[1])
+    with cluster[0].raw() as raw:
+        raw.socket.sendall(100 * encode("INCR", key), socket.MSG_MORE)  # it leaves with the close
+    wait_until(lambda: cluster[0].ask("GET", key) == b"100")
 
 
 @pytest.mark.parametrize("last, reply", [(encode("QUIT"), "OK"), (b"*1\r\n?\r\n", "Protocol error")],
