@@ -36,6 +36,12 @@ static double most(double a, double b)
     return a > b ? a : b;
 }
 
+/* Steadier than overload_is_behind, which changes from round to round. */
+static bool is_pacing(const struct overload *overload)
+{
+    return overload->newcomers > 0 || overload_is_behind(overload);
+}
+
 /* ---- measuring ---- */
 
 static void add_window(struct overload *overload, uint64_t peer_commands)
@@ -77,7 +83,7 @@ static void show(struct overload *overload)
                           relaxed);
     atomic_store_explicit(&overload->shown.waiting_clients, overload->queued + overload->newcomers,
                           relaxed);
-    atomic_store_explicit(&overload->shown.is_behind, overload_is_behind(overload), relaxed);
+    atomic_store_explicit(&overload->shown.is_behind, is_pacing(overload), relaxed);
 }
 
 static void end_window(struct overload *overload, uint64_t peer_commands)
@@ -228,11 +234,6 @@ struct overload_admission overload_admit(struct overload *overload, uint64_t old
 static uint32_t share_in(const struct overload *overload, uint32_t time_us)
 {
     return time_us / SHARE / (overload->input_us + 1);
-}
-
-static bool is_pacing(const struct overload *overload)
-{
-    return overload->newcomers > 0 || overload_is_behind(overload);
 }
 
 bool overload_may_accept(const struct overload *overload)
