@@ -430,8 +430,8 @@ static const struct command *read_keyed(struct call *call, size_t *keys_end)
     } else if (key_count_fits(command, argv, argc)) {
         *keys_end = command_keys_end(command, argv, argc);
         return command;
-    } else if ((command->flags & COMMAND_SCRIPT) != 0) {
-        *keys_end = 0; /* a script needs no keys */
+    } else if ((command->flags & COMMAND_MAY_LACK_KEYS) != 0) {
+        *keys_end = 0;
         return command;
     } else {
         reply_error(call->reply, "ERR Invalid arguments specified for command");

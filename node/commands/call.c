@@ -13,7 +13,7 @@
 
 bool call_is_read(const struct call *call)
 {
-    const unsigned flags = COMMAND_READONLY | COMMAND_INTERNAL | COMMAND_BATCH | COMMAND_SCRIPT;
+    const unsigned flags = COMMAND_READONLY | COMMAND_INTERNAL | COMMAND_BATCH;
     return call->command != NULL && (call->command->flags & flags) == COMMAND_READONLY;
 }
 

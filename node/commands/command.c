@@ -345,7 +345,7 @@ size_t command_keys_end(const struct command *command, const struct bytes *argv,
     if ((command->flags & COMMAND_KEY_COUNT) != 0) {
         bool target = (command->flags & COMMAND_KEY_TARGET) != 0;
         return counted_keys_end(target ? first + 2 : first, (size_t)command->key_step, argv, argc,
-                                (command->flags & COMMAND_SCRIPT) != 0);
+                                (command->flags & COMMAND_MAY_LACK_KEYS) != 0);
     }
     if ((command->flags & COMMAND_KEY_STREAMS) != 0) {
         const size_t words = argc > first ? argc - first : 0; /* an odd number is refused later */

@@ -36,7 +36,7 @@ enum command_flag {
     COMMAND_NAMES_WRITE = 1 << 12, /* contains a command to execute: see named_write.h */
     COMMAND_SUBSCRIBED = 1 << 13,  /* a subscribed RESP2 client may send it */
     COMMAND_IN_MULTI = 1 << 14,    /* also executed at once between MULTI and EXEC */
-    COMMAND_BATCH = 1 << 15,       /* executes other commands, which may read keys */
+    COMMAND_BATCH = 1 << 15,       /* executes other commands, as EXEC and every script do */
     COMMAND_SCRIPT = 1 << 16,      /* with DENYOOM: it decides itself; see call.no_memory */
     COMMAND_LONG = 1 << 17,        /* without a slot: a helper executes it */
     COMMAND_TOGETHER = 1 << 18,    /* executes a command whose keys are in several slots */
@@ -54,6 +54,8 @@ enum command_flag {
     COMMAND_ANY_SLOT = 1 << 27,     /* of a form: those keys may be in any slot */
     COMMAND_KEY_OPTIONS = COMMAND_KEY_STORE | COMMAND_KEY_PATTERNS,
     COMMAND_HAS_FORMS = COMMAND_KEY_STREAMS | COMMAND_KEY_OPTIONS,
+
+    COMMAND_MAY_LACK_KEYS = 1 << 28, /* with KEY_COUNT: the number of keys may be 0 */
 };
 
 /* Which nodes execute a command. */

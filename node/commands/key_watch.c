@@ -107,7 +107,7 @@ void key_watch_call(struct call *call)
     const struct command *command = call->command;
     const struct key_events *outer = call->events;
     /* Scripts and batches are not watched: each command within them is. */
-    if (command->first_key == 0 || (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0) {
+    if (command->first_key == 0 || (command->flags & COMMAND_BATCH) != 0) {
         command->handler(call);
         return;
     }

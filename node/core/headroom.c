@@ -463,7 +463,7 @@ static uint64_t argument_copies(const struct call *call)
     const unsigned flags = call->command->flags;
     uint64_t all = 0;
     struct bytes largest = {NULL, 0};
-    if ((flags & COMMAND_DENYOOM) == 0 || (flags & (COMMAND_SCRIPT | COMMAND_BATCH)) != 0) {
+    if ((flags & COMMAND_DENYOOM) == 0 || (flags & COMMAND_BATCH) != 0) {
         return 0; /* the commands inside a script or transaction ask one by one */
     }
     for (size_t i = 1; i < call->argc; i++) {

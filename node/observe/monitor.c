@@ -158,8 +158,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     if ((modes & (SESSION_MONITOR | SESSION_MONITORED)) == 0 || !prepared_is_valid(prepared)) {
         return FILTER_PASS;
     }
-    const unsigned on_keys = COMMAND_READONLY | COMMAND_WRITE | COMMAND_SCRIPT;
-    if ((modes & SESSION_MONITOR) != 0 && (prepared->command->flags & on_keys) != 0) {
+    if ((modes & SESSION_MONITOR) != 0 && command_uses_data(prepared->command)) {
         reply_error(writer, "ERR a monitor cannot use keys: send RESET first");
         return FILTER_ANSWERED;
     }

@@ -3,8 +3,7 @@
 #include "node/requests/fanout/reply_merge.h"
 #include "node/scripts/handlers.h"
 
-/* A script may have no keys. */
-#define SCRIPT (COMMAND_SCRIPT | COMMAND_BATCH | COMMAND_KEY_COUNT)
+#define SCRIPT (COMMAND_SCRIPT | COMMAND_BATCH | COMMAND_KEY_COUNT | COMMAND_MAY_LACK_KEYS)
 #define COUNTED_BEHIND_TEXT 4, -1, 1
 #define COUNTED_BEHIND_SCRIPT 3, -1, 1
 

@@ -40,7 +40,7 @@ void command_reply_flags(struct reply_writer *reply, const struct command *comma
         {"asking", info & INFO_ASKING},
         {"fast", flags & COMMAND_FAST},
         {"no_auth", flags & COMMAND_NO_AUTH},
-        {"no_mandatory_keys", flags & COMMAND_SCRIPT},
+        {"no_mandatory_keys", flags & COMMAND_MAY_LACK_KEYS},
         {"no_async_loading", info & INFO_NO_ASYNC_LOADING},
         {"no_multi", info & INFO_NO_MULTI},
         {"movablekeys", flags & (COMMAND_KEY_COUNT | COMMAND_HAS_FORMS)},
