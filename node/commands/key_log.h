@@ -60,6 +60,11 @@ static inline bool key_use_changes_key(enum key_use use)
     return use == KEY_USE_CHANGE || use == KEY_USE_GROUPS || use == KEY_USE_PENDING ||
            use == KEY_USE_ITEM || use == KEY_USE_EXPIRY;
 }
+/* True for a change that a client's cached reply may depend on. */
+static inline bool key_use_is_visible_change(enum key_use use)
+{
+    return key_use_changes_key(use) && use != KEY_USE_ITEM;
+}
 /* The changed keys of all databases, each name once. Free the array; its keys are borrowed from the
  * log. NULL without memory. */
 struct bytes *key_log_changed_keys(const struct key_log *log, size_t *count) TORC_MUST_USE;

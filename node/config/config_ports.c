@@ -128,3 +128,30 @@ bool config_derive_ports(struct config *config, struct buf *error)
     default_to(&config->announce_tls_replica_port, config->tls_replica_port);
     return true;
 }
+
+void config_log_ready(const struct config *config, const struct log *log)
+{
+    if (config->port != 0) {
+        log_info(log, "ready: clients on port %u, direct %u", config->port, config->direct_port);
+    }
+    if (config->tls_port != 0) {
+        log_info(log, "ready: clients on port %u, direct %u, with TLS", config->tls_port,
+                 config->tls_direct_port);
+    }
+    if (config->replica_port != 0) {
+        log_info(log, "ready: replica port %u", config->replica_port);
+    }
+    if (config->tls_replica_port != 0) {
+        log_info(log, "ready: replica port %u, with TLS", config->tls_replica_port);
+    }
+    if (config->memcached_port != 0) {
+        log_info(log, "ready: memcached clients on port %u", config->memcached_port);
+    }
+    if (config->tls_memcached_port != 0) {
+        log_info(log, "ready: memcached clients on port %u, with TLS", config->tls_memcached_port);
+    }
+    if (config->sentinel_port != 0) {
+        log_info(log, "ready: Sentinel clients on port %u, master '%s'", config->sentinel_port,
+                 config->sentinel_name);
+    }
+}

@@ -195,36 +195,9 @@ static void set_tick(struct control *control, bool ticked)
 /* Logs "ready" once the node can serve, or knows a node to forward to. */
 static void say_ready(struct control *control)
 {
-    const struct config *config = &control->thread.node->config;
     if (!control->said_ready && !find_members_is_alone(&control->search)) {
         control->said_ready = true;
-        if (config->port != 0) {
-            log_info(&control->thread.node->log, "ready: clients on port %u, direct %u",
-                     config->port, config->direct_port);
-        }
-        if (config->tls_port != 0) {
-            log_info(&control->thread.node->log, "ready: clients on port %u, direct %u, with TLS",
-                     config->tls_port, config->tls_direct_port);
-        }
-        if (config->replica_port != 0) {
-            log_info(&control->thread.node->log, "ready: replica port %u", config->replica_port);
-        }
-        if (config->tls_replica_port != 0) {
-            log_info(&control->thread.node->log, "ready: replica port %u, with TLS",
-                     config->tls_replica_port);
-        }
-        if (config->memcached_port != 0) {
-            log_info(&control->thread.node->log, "ready: memcached clients on port %u",
-                     config->memcached_port);
-        }
-        if (config->tls_memcached_port != 0) {
-            log_info(&control->thread.node->log, "ready: memcached clients on port %u, with TLS",
-                     config->tls_memcached_port);
-        }
-        if (config->sentinel_port != 0) {
-            log_info(&control->thread.node->log, "ready: Sentinel clients on port %u, master '%s'",
-                     config->sentinel_port, config->sentinel_name);
-        }
+        config_log_ready(&control->thread.node->config, &control->thread.node->log);
     }
 }
 

@@ -461,7 +461,7 @@ void tracking_keys_used(struct worker *worker, struct slot *slot, const struct k
             last.data = NULL;
         } else if (entry.use == KEY_USE_SWAP) {
             tracking_slot_flushed(node, slot, worker);
-        } else if (key_use_changes_key(entry.use) && entry.use != KEY_USE_ITEM &&
+        } else if (key_use_is_visible_change(entry.use) &&
                    (last.data == NULL || !bytes_equal(last, entry.key))) {
             key_changed(node, worker, slot, entry.key, key_hash(entry.key),
                         entry.use == KEY_USE_EXPIRY ? 0 : user->writer);
