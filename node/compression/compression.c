@@ -84,14 +84,6 @@ struct compression_figures compression_figures(const struct node *node)
     return figures;
 }
 
-int64_t compression_plain_memory(const struct node *node)
-{
-    const struct compressed_sizes values = compression_figures(node).values;
-    const int64_t saved = (int64_t)values.plain_bytes - (int64_t)values.stored_bytes;
-    const int64_t memory = node_kept_memory(node) + saved;
-    return memory > 0 ? memory : 0; /* its parts are read at different times */
-}
-
 /* ---- training ---- */
 
 static void unlock_kinds(struct compression *shared)

@@ -73,9 +73,6 @@ struct compression_figures {
 struct compression_figures compression_figures(const struct node *node);
 /* Appends its lines of INFO memory. */
 void compression_write_info(struct buf *out, struct node *node);
-/* The size that the keys and values would have without compression. It is what disks and exports
- * must take. */
-int64_t compression_plain_memory(const struct node *node);
 /* For tests: compresses every value that can be, at once, whatever the options say. */
 void compression_force(struct node *node, bool is_forced);
 

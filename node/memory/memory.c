@@ -54,6 +54,14 @@ size_t memory_allocation_max(struct node *node)
     return allocation_max(node, true);
 }
 
+int64_t memory_plain_size(const struct node *node)
+{
+    const struct compressed_sizes values = compression_figures(node).values;
+    const int64_t saved = (int64_t)values.plain_bytes - (int64_t)values.stored_bytes;
+    const int64_t memory = node_kept_memory(node) + saved;
+    return memory > 0 ? memory : 0; /* its parts are read at different times */
+}
+
 uint64_t memory_shortage(struct node *node)
 {
     if (compression_will_make_room(node, false) || compression_will_make_room(node, true)) {

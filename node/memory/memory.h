@@ -31,6 +31,9 @@ bool memory_is_short(const struct node *node);
 size_t memory_allocation_max(struct node *node);
 /* True if a value of that size can never be stored: see budget_never_holds. Any thread. */
 bool memory_never_holds(struct node *node, uint64_t size, bool may_pass);
+/* The size that the keys and values would have without compression. It is what disks and exports
+ * must take. Any thread. */
+int64_t memory_plain_size(const struct node *node);
 /* The estimated size of the slots that the node awaits and cannot take. Any thread. */
 uint64_t memory_shortage(struct node *node);
 /* This node's capacity, by which the voters plan ring changes. Any thread. */

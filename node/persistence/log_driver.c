@@ -1,6 +1,6 @@
 #include "node/persistence/log_driver.h"
-#include "node/compression/compression.h"
 
+#include "node/memory/memory.h"
 #include "node/persistence/files/checkpoint.h"
 #include "node/persistence/persistence_state.h"
 
@@ -28,7 +28,7 @@ static uint64_t beyond(uint64_t value, uint64_t limit)
 
 static uint64_t size_of_keys(const struct persistence_driver *driver)
 {
-    const int64_t memory = compression_plain_memory(driver->node);
+    const int64_t memory = memory_plain_size(driver->node);
     return disk_room_of_keys(memory > 0 ? (uint64_t)memory : 0);
 }
 
@@ -335,7 +335,7 @@ static bool has_outgrown(const struct persistence_driver *driver)
 {
     const struct writer_report *report = &driver->log.report;
     const struct generations *last = &driver->log.generations;
-    const double memory = (double)compression_plain_memory(driver->node);
+    const double memory = (double)memory_plain_size(driver->node);
     /* Some values take more room in the files than in memory. */
     const double swelling = last->base_bytes == 0 ? SWELLING_ASSUMED
                             : last->base_bytes <= last->base_memory
@@ -463,7 +463,7 @@ static void follow_generations(struct persistence_driver *driver)
     if (!log_driver_rewrites(driver) && generations->base_bytes == 0 &&
         atomic_load(&driver->node->disk.checkpoint_from) != 0) {
         generations->base_bytes = beyond(log->report.file_bytes, effects_of_generation(driver)) + 1;
-        generations->base_memory = (uint64_t)compression_plain_memory(driver->node) + 1;
+        generations->base_memory = (uint64_t)memory_plain_size(driver->node) + 1;
     }
     const struct disk_room room = log_driver_room(driver);
     if (!generations->has_asked_for_cut && mode_of(driver) > PERSIST_SNAPSHOT &&

@@ -197,6 +197,8 @@ static inline bool object_has_fields_due(const struct object *object, uint64_t n
  */
 size_t object_begin_read(const struct object *object);
 void object_end_read(size_t savepoint);
+/* The scratch memory that a read of the value takes; 0 for most values. */
+size_t object_read_memory(const struct object *object);
 bool object_is_compressed(const struct object *object);
 
 /* The usual string, which is stored as its text and nothing else. Otherwise `data` is NULL. */

@@ -239,7 +239,7 @@ static uint64_t expanded_size(struct call *call)
     uint64_t size = 0;
     for (size_t i = FIRST_SOURCE; i < call->argc; i++) {
         const struct object *source = call_find(call, call->argv[i], key_hash(call->argv[i]));
-        size += source != NULL && object_is_compressed(source) ? object_weight(source) : 0;
+        size += source != NULL ? object_read_memory(source) : 0;
     }
     return size;
 }

@@ -1,8 +1,8 @@
 #include "node/persistence/files/writer.h"
 
 #include "base/error.h"
-#include "node/compression/compression.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/os/data_file.h"
 #include "node/os/thread.h"
@@ -179,7 +179,7 @@ static int take_room(struct writer *writer, uint64_t size)
 /* After a failure all keys are written again: do not begin unless they will fit. */
 static int check_room(struct writer *writer, uint32_t segment)
 {
-    const int64_t keys = follows_failure(writer) ? compression_plain_memory(writer->node) : 0;
+    const int64_t keys = follows_failure(writer) ? memory_plain_size(writer->node) : 0;
     segment_room_release(&writer->room,
                          segment - 1); /* a run that has crashed leaves its reserve */
     if ((int64_t)segment_room_look(&writer->room) <= keys) {

@@ -434,6 +434,11 @@ size_t object_plain_memory(const struct object *object)
     return memory;
 }
 
+size_t object_read_memory(const struct object *object)
+{
+    return object_is_compressed(object) ? plain_object_size(object) : 0;
+}
+
 size_t object_weight(const struct object *object)
 {
     if (TORC_UNLIKELY(object_is_compressed(object))) {
