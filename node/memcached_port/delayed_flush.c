@@ -325,10 +325,10 @@ static void drop_change(struct node *node, struct shared_change *change)
  * the database's search indexes. That is part of the first such change, and so happens once. */
 static void write_progress(struct flush_run *self, const struct settings *settings, bool is_first)
 {
-    char prefix[NAME_SIZE];
-    snprintf(prefix, sizeof(prefix), SETTING_SEARCH_IN, self->flush.database);
+    char room[SETTINGS_PREFIX_SIZE];
+    const struct bytes prefix = settings_flushed_prefix(room, self->flush.database);
     const struct setting_range indexes =
-        is_first ? settings_with_prefix(settings, bytes_of(prefix)) : (struct setting_range){0};
+        is_first ? settings_with_prefix(settings, prefix) : (struct setting_range){0};
     struct buf value = {0};
     if (!is_complete(self)) {
         buf_append_format(&value, "%" PRIu64 " ", self->flush.due_ms);

@@ -295,10 +295,10 @@ static void list_filled_slots(struct call *call, bool all)
  * the client may create them again at once. False after an error. */
 static bool drop_indexes(struct call *call, bool all)
 {
-    char in_database[32];
-    snprintf(in_database, sizeof(in_database), SETTING_SEARCH_IN, call->database);
-    if (!call->worker->is_helper ||
-        settings_remove_with_prefix(call->worker, bytes_of(all ? SETTING_SEARCH : in_database))) {
+    char room[SETTINGS_PREFIX_SIZE];
+    const struct bytes prefix =
+        all ? BYTES_LITERAL(SETTING_SEARCH) : settings_flushed_prefix(room, call->database);
+    if (!call->worker->is_helper || settings_remove_with_prefix(call->worker, prefix)) {
         return true;
     }
     reply_error(call->reply, "UNCERTAIN the keys are deleted, but the nodes did not agree in time "

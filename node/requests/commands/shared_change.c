@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "node/core/node.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* An eighth of the bytes and a quarter of the names remain for options, users and rate limits. */
@@ -16,6 +17,12 @@ static const struct share {
     {SETTING_SEARCH, SETTINGS_BYTES_MAX / 4, SETTINGS_COUNT_MAX / 4,
      "ERR the indexes and aliases of the cluster would exceed their limits"},
 };
+
+struct bytes settings_flushed_prefix(char room[SETTINGS_PREFIX_SIZE], unsigned database)
+{
+    snprintf(room, SETTINGS_PREFIX_SIZE, SETTING_SEARCH_IN, database);
+    return bytes_of(room);
+}
 
 void shared_change_post(struct node *node, struct shared_change *change)
 {

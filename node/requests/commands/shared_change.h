@@ -59,6 +59,11 @@ void shared_change_destroy(struct shared_change *change);
 const char *shared_change_check(const struct settings *settings, const struct setting_edit *edits,
                                 size_t count);
 
+#define SETTINGS_PREFIX_SIZE 32
+/* The prefix of the settings that a flush of the database removes with its keys. Borrowed from
+ * `room`. */
+struct bytes settings_flushed_prefix(char room[SETTINGS_PREFIX_SIZE], unsigned database);
+
 /* Any thread. True if the cluster's feature level has cluster-wide settings. */
 bool settings_are_shared(const struct node *node);
 /* Any thread. True while the node has yet to join or rejoin its cluster, and so cannot tell whether
