@@ -42,7 +42,7 @@ ROOMS = {
     "node/store": ". algorithms compression table keys eviction+rdb types " + VALUE_TYPES,
     "node/index": ". vectors schema query entries results aggregate",
     "node/commands": ". describe+shared key+string+hash+list+set+zset+stream+json+bloom+item",
-    "node/core": "stats+sessions . slots hooks",
+    "node/core": "stats+sessions+scripts . slots hooks",
     "node/transactions": "batch plan blocking commit multi",
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",

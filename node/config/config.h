@@ -139,7 +139,7 @@ struct config {
     _Atomic uint32_t min_replicas;            /* see requests/execute/min_replicas.h; default 0 */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
-    _Atomic uint32_t busy_reply_threshold_ms; /* see core/script_run.h; default 5000; 0 = never */
+    _Atomic uint32_t busy_reply_threshold_ms; /* see script_run.h; default 5000; 0 = never */
     _Atomic int protected_mode;               /* default yes */
     _Atomic uint32_t login_timeout_s;         /* default 60; 0 = never */
     _Atomic uint32_t acl_log_count_max;       /* default 128 */

@@ -12,7 +12,7 @@
 #include "node/core/event_queue.h"
 #include "node/core/helpers.h"
 #include "node/core/ledger.h"
-#include "node/core/script_run.h"
+#include "node/core/scripts/script_run.h"
 #include "node/core/sessions/session.h"
 #include "node/core/slot.h"
 #include "node/core/stats/handover_stats.h"

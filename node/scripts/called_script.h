@@ -7,7 +7,7 @@
 #define TORC_NODE_SCRIPTS_CALLED_SCRIPT_H
 
 #include "node/commands/call.h"
-#include "node/core/script_run.h"
+#include "node/core/scripts/script_run.h"
 #include "node/scripts/engine.h"
 #include "node/scripts/script_access.h"
 

@@ -166,11 +166,3 @@ size_t keys_in_slot(const struct key_groups *groups, const struct command *comma
     memcpy(out + end, argv + keys_end, (argc - keys_end) * sizeof(*out));
     return end + argc - keys_end;
 }
-
-const struct bytes *script_declared_keys(const struct bytes *argv, size_t argc, size_t *count)
-{
-    const size_t first = 3; /* EVAL script count key ... */
-    uint64_t declared = 0;
-    *count = parse_uint64(argv[first - 1], &declared) && declared <= argc - first ? declared : 0;
-    return argv + first;
-}

@@ -78,7 +78,4 @@ size_t keys_in_slot(const struct key_groups *groups, const struct command *comma
                     const struct bytes *argv, size_t argc, uint16_t slot, struct bytes *out,
                     char number[NUMBER_INT64_SIZE]);
 
-/* The keys that an EVAL, EVALSHA or FCALL declares; none if numkeys is invalid. */
-const struct bytes *script_declared_keys(const struct bytes *argv, size_t argc, size_t *count);
-
 #endif

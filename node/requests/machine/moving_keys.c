@@ -2,6 +2,7 @@
 
 #include "node/commands/handlers.h"
 #include "node/core/hooks/session_filter.h"
+#include "node/core/scripts/declared_keys.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/group_search.h"
 #include "node/requests/execute/key_check.h"

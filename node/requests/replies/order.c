@@ -1,6 +1,7 @@
 #include "node/requests/replies/order.h"
 
 #include "base/linked_list.h"
+#include "node/core/scripts/declared_keys.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/last_reads.h"

@@ -7,7 +7,7 @@
 #ifndef TORC_NODE_TRANSACTIONS_COMMIT_OPEN_SCRIPTS_H
 #define TORC_NODE_TRANSACTIONS_COMMIT_OPEN_SCRIPTS_H
 
-#include "node/core/script_run.h"
+#include "node/core/scripts/script_run.h"
 #include "node/transactions/plan/transaction_plan.h"
 
 #define LONG_SLOTS_MAX 2

@@ -1,4 +1,4 @@
-#include "node/core/script_run.h"
+#include "node/core/scripts/script_run.h"
 
 #include "base/linked_list.h"
 #include "node/os/clock.h"

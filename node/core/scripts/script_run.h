@@ -3,8 +3,8 @@
  * and what SCRIPT KILL and FUNCTION KILL can end. Those commands also end scripts over several
  * slots, which are suspended most of the time, and so have lists of their own here. Any thread.
  */
-#ifndef TORC_NODE_CORE_SCRIPT_RUN_H
-#define TORC_NODE_CORE_SCRIPT_RUN_H
+#ifndef TORC_NODE_CORE_SCRIPTS_SCRIPT_RUN_H
+#define TORC_NODE_CORE_SCRIPTS_SCRIPT_RUN_H
 
 #include "base/buf.h"
 #include "base/bytes.h"
