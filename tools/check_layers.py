@@ -39,7 +39,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 # may use all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
     "replication": ". disk",
-    "node/store": ". algorithms compression table keys eviction+rdb types " + VALUE_TYPES,
+    "node/store": ". algorithms compression table keys item eviction+rdb types " + VALUE_TYPES,
     "node/index": ". vectors schema query entries results aggregate",
     "node/commands": ". describe+shared key+string+hash+list+set+zset+stream+json+bloom+item",
     "node/core": "stats+sessions+scripts . slots hooks",

@@ -7,7 +7,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/item/item_format.h"
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 
 /* Reads the options at argument `index`, which may be absent. False after an error reply, also if
  * a node of the cluster does not know items. */

@@ -6,7 +6,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 #include "node/store/rdb/rdb_read.h"
 #include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_foreign.h"

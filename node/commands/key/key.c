@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 
 #include <assert.h>
 

@@ -5,7 +5,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 
 #include <stdlib.h>
 

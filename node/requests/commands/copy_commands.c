@@ -4,8 +4,8 @@
 #include "node/commands/handlers.h"
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/commands/database.h"
+#include "node/store/item/item.h"
 #include "node/store/keys/databases.h"
-#include "node/store/keys/item.h"
 
 static const char same_place[] = "ERR source and destination objects are the same";
 

@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "node/store/algorithms/integer.h"
 #include "node/store/allocate.h"
-#include "node/store/keys/item.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/remains.h"
 #include "node/store/value_type.h"
@@ -438,8 +437,9 @@ int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash,
     if (size > object_string_size(object)) {
         slack = size < SLACK_DOUBLING_MAX ? size : size / 8;
     }
-    int result = object_is_item(object) ? resize_item(keys, place, size, slack)
-                                        : keyspace_resize_at(keys, place, size, slack);
+    int result = object_encoding(object) == ENCODING_ITEM
+                     ? resize_item(keys, place, size, slack)
+                     : keyspace_resize_at(keys, place, size, slack);
     if (result != 0) {
         return result;
     }

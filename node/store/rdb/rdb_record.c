@@ -1,6 +1,6 @@
 #include "node/store/rdb/rdb_record.h"
 
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"

@@ -35,7 +35,7 @@
 enum object_encoding {
     /* of a string */
     ENCODING_TEXT = 0,
-    ENCODING_ITEM = 10,    /* text and a trailer: see keys/item.h */
+    ENCODING_ITEM = 10,    /* text and a trailer: see item/item.h */
     ENCODING_INTEGER = 13, /* little-endian two's complement, in 1 to 8 bytes: as few as possible */
     ENCODING_EDITED = 14,  /* text that was resized in place; there may be unused bytes after it */
     /* of a container */

@@ -19,7 +19,7 @@
 #include "node/scripts/engine.h"
 #include "node/scripts/script_calls.h"
 #include "node/sentinel/sentinel.h"
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 #include "node/transactions/blocking/slot_query.h"
 #include "node/transactions/commit/rpc.h"
 #include "node/transactions/commit/settling.h"

@@ -1,8 +1,8 @@
 /* The table of functions for strings: see value_type.h. */
 #include "base/error.h"
 #include "node/resp/number.h"
+#include "node/store/item/item.h"
 #include "node/store/keys/digest.h"
-#include "node/store/keys/item.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/types/string/bitfield.h"

@@ -1,7 +1,7 @@
 #include "node/commands/item/item_format.h"
 #include "node/resp/reply.h"
+#include "node/store/item/item.h"
 #include "node/store/keys/dump_value.h"
-#include "node/store/keys/item.h"
 #include "node/store/keys/piece.h"
 #include "tests/unit/commands/support/harness.h"
 #include "tests/unit/store/shortcuts.h"

@@ -9,8 +9,8 @@
  * All functions for strings see only the text, and those that write a string make it plain. Source
  * of the format: docs/internals/protocol.md, "Objects". The caller holds the slot's lock.
  */
-#ifndef TORC_NODE_STORE_KEYS_ITEM_H
-#define TORC_NODE_STORE_KEYS_ITEM_H
+#ifndef TORC_NODE_STORE_ITEM_ITEM_H
+#define TORC_NODE_STORE_ITEM_ITEM_H
 
 #include "node/store/store.h"
 

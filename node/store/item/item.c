@@ -1,4 +1,4 @@
-#include "node/store/keys/item.h"
+#include "node/store/item/item.h"
 
 #include "base/error.h"
 #include "node/store/keys/dump_value.h"
