@@ -72,7 +72,7 @@ struct call {
     bool redirected; /* the last attempt was answered with MOVED or ASK */
     bool completed;
     bool in_engine;      /* the engine has a reference */
-    bool named;          /* it is sent with a request ID: see named_writes.h */
+    bool named;          /* it is sent with a request ID: see idempotent_writes.h */
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
     bool admitted;       /* read_order.h has let it through; a read has tickets now */

@@ -28,7 +28,7 @@ struct command_table {
     size_t count;
     uint16_t *buckets;   /* a hash table of the names: 1 + index of a row, 0 = empty */
     size_t bucket_count; /* a power of two, at least twice `count` */
-    bool once;           /* the server has TORC.ONCE: see named_writes.h */
+    bool once;           /* the server has TORC.ONCE: see idempotent_writes.h */
     bool locks;          /* the server has TORC.LOCK */
 };
 

@@ -4,8 +4,8 @@
  * last attempt may have been executed. Every write to a single slot gets an ID if the node supports
  * that, and keeps it until it is answered. Requires the handle's lock.
  */
-#ifndef TORC_CLIENT_ENGINE_NAMED_WRITES_H
-#define TORC_CLIENT_ENGINE_NAMED_WRITES_H
+#ifndef TORC_CLIENT_ENGINE_IDEMPOTENT_WRITES_H
+#define TORC_CLIENT_ENGINE_IDEMPOTENT_WRITES_H
 
 #include "base/attributes.h"
 

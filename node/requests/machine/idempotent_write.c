@@ -1,4 +1,4 @@
-#include "node/requests/machine/named_write.h"
+#include "node/requests/machine/idempotent_write.h"
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"

@@ -1,10 +1,10 @@
 /*
  * Writes that have a name are sent again when it is not known what became of them, under the same
- * name; against a server that does with them what a test wants. Pure parts of named_writes.c
+ * name; against a server that does with them what a test wants. Pure parts of idempotent_writes.c
  * besides.
  */
 #include "base/error.h"
-#include "client/engine/named_writes.h"
+#include "client/engine/idempotent_writes.h"
 #include "ring/slot.h"
 #include "tests/unit/client/support/fake.h"
 #include "torc/torc.h"

@@ -13,8 +13,8 @@
  *
  * One thread: the worker.
  */
-#ifndef TORC_NODE_REQUESTS_MACHINE_NAMED_WRITE_H
-#define TORC_NODE_REQUESTS_MACHINE_NAMED_WRITE_H
+#ifndef TORC_NODE_REQUESTS_MACHINE_IDEMPOTENT_WRITE_H
+#define TORC_NODE_REQUESTS_MACHINE_IDEMPOTENT_WRITE_H
 
 #include "node/requests/machine/prepared.h"
 #include "replication/outcomes.h"

@@ -1,4 +1,4 @@
-#include "client/engine/named_writes.h"
+#include "client/engine/idempotent_writes.h"
 
 #include "base/error.h"
 #include "base/linked_list.h"
