@@ -166,7 +166,7 @@ struct copy {
     struct copy_member *disk;
     /* Receives the copy while a checkpoint is written; owned; or NULL. */
     struct copy_member *checkpoint;
-    struct outcomes *outcomes; /* of named writes; owned; NULL = none */
+    struct outcomes *outcomes; /* of idempotent writes; owned; NULL = none */
 
     /* The fields above are all that a write touches: see the layout of struct slot. */
     struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */

@@ -84,11 +84,11 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
     struct bytes effects = op->payload;
     struct outcome outcome;
     struct copy_step step = {.kind = 0};
-    bool named = (op->flags & OP_FLAG_ONCE) != 0;
+    bool has_id = (op->flags & OP_FLAG_ONCE) != 0;
     if ((op->flags & OP_FLAG_TRANSACTION) != 0 && !copy_read_step(copy, &effects, &step)) {
         return COPY_BROKEN;
     }
-    if (named && !take_outcome(&effects, &outcome)) {
+    if (has_id && !take_outcome(&effects, &outcome)) {
         return COPY_BROKEN;
     }
     if (step.kind == OP_STEP_PREPARE && host->may_copy != NULL &&
@@ -104,7 +104,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         copy_forget_data(copy, host); /* the copy may have half of the effect: never serve it */
         return COPY_SKIPPED;
     }
-    if (named) {
+    if (has_id) {
         copy_note_outcome(&copy->outcomes, &outcome.request_id, outcome.reply);
     }
     copy_sink(copy, host, op, NULL);

@@ -140,7 +140,8 @@ void copy_sink(struct copy *copy, const struct copy_host *host, const struct op 
 /* Sends an effect to the members. A member that is being refilled gets the changed keys instead. */
 void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
                        const struct effects *effects);
-/* Records the outcome of a named write, and appends it to `payload` if the effect has readers. */
+/* Records the outcome of an idempotent write, and appends it to `payload` if the effect has
+ * readers. */
 void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
                       const struct request_id *request_id, struct bytes reply);
 /* Without memory it stops the process. */

@@ -24,8 +24,8 @@ static inline bool copy_has_readers(const struct copy *copy)
 /* Numbers the effects of a command that was executed here, and passes them to the sink. */
 void copy_publish(struct copy *copy, const struct copy_host *host, const struct effects *effects);
 
-/* The fast path of copy_publish, for an unnamed write in a slot without readers. False: it does not
- * apply, and nothing was done. */
+/* The fast path of copy_publish, for a write without a request ID in a slot without readers. False:
+ * it does not apply, and nothing was done. */
 static inline bool copy_publish_unread(struct copy *copy, const struct request_id *request_id)
 {
     if (copy_has_readers(copy) || request_id != NULL) {

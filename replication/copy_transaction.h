@@ -54,10 +54,10 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
                                    const struct transaction_name *name, uint64_t hold,
                                    bool stays) TORC_MUST_USE;
 
-/* Records the commit in the home slot, together with the slot's own effects and, for a named write,
- * the outcome. `prepared` lists the slots that have voted VOTE_PREPARED, u16 each. The decision
- * must stay secret until the members have acknowledged it and the lease has been checked again.
- * False: the lock is lost, and nothing is decided. */
+/* Records the commit in the home slot, together with the slot's own effects and, for an idempotent
+ * write, the outcome. `prepared` lists the slots that have voted VOTE_PREPARED, u16 each. The
+ * decision must stay secret until the members have acknowledged it and the lease has been checked
+ * again. False: the lock is lost, and nothing is decided. */
 bool copy_decide(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name, uint64_t hold, struct bytes prepared,
                  const struct request_id *request_id, struct bytes reply) TORC_MUST_USE;

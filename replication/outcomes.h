@@ -1,9 +1,9 @@
 /*
- * Makes retried writes safe, by remembering which *named* writes a slot has executed and what it
- * replied (the *outcome*). A write has a name if another node forwarded it, or if its client named
- * it (TORC.ONCE). When the reply to a named write is lost, the sender retries, and gets the stored
- * reply instead of a second execution. The primary sends outcomes to its members with the effects,
- * so every copy has them. Pure; the caller holds the slot's lock.
+ * Makes retried writes safe, by remembering which *idempotent* writes a slot has executed and what
+ * it replied (the *outcome*). Those have a request ID, from the node that forwarded them or from
+ * their client (TORC.ONCE). When the reply to an idempotent write is lost, the sender retries, and
+ * gets the stored reply instead of a second execution. The primary sends outcomes to its members
+ * with the effects, so every copy has them. Pure; the caller holds the slot's lock.
  *
  *      origin    a client, or one thread of one run of a forwarding node
  *      id        the number of the write; an origin counts its writes
@@ -25,7 +25,7 @@
 /* Stored instead of a longer reply if the write has changed nothing. A retry may then execute the
  * write again. */
 #define OUTCOME_UNCHANGED BYTES_LITERAL("?")
-#define REQUEST_ID_SIZE 24 /* bytes of an encoded name */
+#define REQUEST_ID_SIZE 24 /* bytes of an encoded request ID */
 /* This bit is set in the origin of every client, and clear in that of every node. */
 #define REQUEST_ID_OF_CLIENT (UINT64_C(1) << 63)
 /* A slot keeps the outcomes of at most so many clients, at about 150 bytes each. Nodes are few, and
@@ -36,7 +36,7 @@
 #define OUTCOME_CLIENTS_MAX 256
 #endif
 
-/* The name of a write. */
+/* Identifies a write. */
 struct request_id {
     uint64_t origin;
     uint64_t id; /* 1 is the first */
@@ -45,15 +45,15 @@ struct request_id {
 
 void request_id_encode(struct buf *out,
                        const struct request_id *request_id); /* appends REQUEST_ID_SIZE bytes */
-/* Reads a name from the front of `input`, and moves `input` past it. 0 or TORC_ECORRUPT (cut short,
- * id 0). */
+/* Reads a request ID from the front of `input`, and moves `input` past it. 0 or TORC_ECORRUPT (cut
+ * short, id 0). */
 int request_id_decode(struct bytes *input, struct request_id *out) TORC_MUST_USE;
 
 struct outcomes;                 /* NULL = none; outcomes_note allocates and moves it */
 #define OUTCOMES_USUAL_BYTES 136 /* with two origins; so much is worth a prefetch */
 
 void outcomes_destroy(struct outcomes *outcomes); /* NULL is allowed */
-/* Returns the reply to the write of that name, borrowed until the next change. data NULL: the write
+/* Returns the reply to the write with that ID, borrowed until the next change. data NULL: the write
  * was not made here. Size 0: it was made, and its reply was too long to keep. `outcomes` may be
  * NULL. */
 struct bytes outcomes_find(const struct outcomes *outcomes, const struct request_id *request_id);

@@ -65,7 +65,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
     if (table != NULL) {
         route = request_route(table, NULL, argv, argc); /* engine_submit looks at key groups */
     }
-    const size_t room = route.readonly ? 0 : NAME_PREFIX_SIZE_MAX;
+    const size_t room = route.readonly ? 0 : ONCE_PREFIX_SIZE_MAX;
     struct call *call =
         encoded == NULL ? call_create(argv, argc, room) : call_create_encoded(*encoded, room);
     if (call == NULL) {

@@ -15,7 +15,7 @@
 /* The delay doubles from MIN to MAX; half to all of it is used, at random. */
 #define WAIT_MS_MAX 128
 
-static_assert(sizeof(((struct torc_held_lock *)NULL)->owner) == NAME_ORIGIN_SIZE + 1,
+static_assert(sizeof(((struct torc_held_lock *)NULL)->owner) == ONCE_ORIGIN_SIZE + 1,
               "it has room for what is drawn");
 
 static int check_supported(struct torc *handle)

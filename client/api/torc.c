@@ -134,7 +134,7 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     if (result != TORC_OK) {
         return result;
     }
-    if (named_writes_init(&handle->named_writes) != TORC_OK) {
+    if (idempotent_writes_init(&handle->idempotent_writes) != TORC_OK) {
         return last_error_set(handle, TORC_EIO, "there are no random bytes for the handle: %m");
     }
     handle->options_valid = true;

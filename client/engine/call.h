@@ -72,8 +72,8 @@ struct call {
     bool redirected; /* the last attempt was answered with MOVED or ASK */
     bool completed;
     bool in_engine;      /* the engine has a reference */
-    bool named;          /* it is sent with a request ID: see idempotent_writes.h */
-    bool name_refused;   /* the node has no room for its name */
+    bool has_id;         /* it is sent with a request ID: see idempotent_writes.h */
+    bool id_refused;     /* the node has no room for its ID */
     bool maybe_executed; /* by an attempt that was not answered */
     bool admitted;       /* read_order.h has let it through; a read has tickets now */
     bool keys_moved;     /* to another slot, after it was routed: see group_order.h */
@@ -81,14 +81,14 @@ struct call {
     uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_ticket tickets[READ_TICKETS];
 
-    /* The request ID (*name*) travels in a prefix, which is sent in place of the request's first
+    /* The request ID travels in a prefix, which is sent in place of the request's first
      * `prefix_replaces` bytes. */
     uint16_t prefix_size;
     uint16_t prefix_replaces;
-    uint64_t name_id;        /* 0 = it has no name yet */
-    uint64_t first_sent_ms;  /* with a name */
-    struct call *named_next; /* among calls with names */
-    struct call *named_previous;
+    uint64_t request_id;    /* 0 = it has no ID yet */
+    uint64_t first_sent_ms; /* with an ID */
+    struct call *id_next;   /* among calls with IDs */
+    struct call *id_previous;
 
     /* set before it is submitted */
     struct node *target; /* send it there and nowhere else, once; NULL: by its keys */
@@ -127,7 +127,7 @@ struct call_list {
 };
 
 /* `argv` has passed request_check. The caller gets one reference. `prefix_room` is 0 for a call
- * that never needs a name. NULL without memory. */
+ * that never needs an ID. NULL without memory. */
 struct call *call_create(const struct bytes *argv, size_t argc, size_t prefix_room);
 /* The same, of an encoded request. */
 struct call *call_create_encoded(struct bytes request, size_t prefix_room);

@@ -346,8 +346,8 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
             if (call == NULL) {
                 return;
             }
-            if (call->named) {
-                named_write_encode_prefix(handle, call);
+            if (call->has_id) {
+                idempotent_write_encode_prefix(handle, call);
             }
             connection->queued_bytes += whole_size(call);
             call->stream_end = connection->queued_bytes;

@@ -224,7 +224,7 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
     if (TORC_UNLIKELY(now_ms >= handle->discovery.check_ms)) {
         discovery_check(handle, connection, call, now_ms);
     }
-    call->named = named_write_wanted(handle, call);
+    call->has_id = idempotent_write_wanted(handle, call);
     call->prefix_size = 0;
     call->prefix_replaces = 0;
     call->connection = connection;

@@ -85,7 +85,7 @@ void engine_complete(struct torc *handle, struct call *call)
 {
     assert(!call->completed);
     call->completed = true;
-    named_write_end(handle, call);
+    idempotent_write_end(handle, call);
     group_order_completed(handle, call);
     read_order_completed(handle, call);
     if (TORC_UNLIKELY(call->optional) && !handle->closing) {

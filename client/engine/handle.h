@@ -19,7 +19,8 @@
  *      slot_order      keeps the order of one slot's calls while some are retried
  *      read_order      keeps a write behind the unanswered reads of its key
  *      group_order     keeps the order of calls on keys that change their slot
- *      named_writes    attaches request IDs, so that a retried write is executed once
+ *      idempotent_writes
+ *                      attaches request IDs, so that a retried write is executed once
  *      outage          keeps torc_get_or_load from waiting for a dead node
  *      discovery       finds the cluster's topology and its table of commands
  *      subscription    SUBSCRIBE, and making it again after a failure
@@ -109,7 +110,7 @@ struct torc {
     struct group_order group_order;
     struct read_order read_order;
     struct slot_order slot_order;
-    struct named_writes named_writes;
+    struct idempotent_writes idempotent_writes;
     struct absent_keys absent_keys;
     struct subscription *subscriptions; /* those that have not ended */
     struct call *live;                  /* calls that are not completed, oldest first */

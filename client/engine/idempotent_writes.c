@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-int random_hex(char out[NAME_ORIGIN_SIZE])
+int random_hex(char out[ONCE_ORIGIN_SIZE])
 {
     static const char digits[] = "0123456789abcdef";
-    unsigned char drawn[NAME_ORIGIN_SIZE / 2];
+    unsigned char drawn[ONCE_ORIGIN_SIZE / 2];
     if (getrandom(drawn, sizeof(drawn), 0) != (ssize_t)sizeof(drawn)) {
         return TORC_EIO;
     }
@@ -24,24 +24,24 @@ int random_hex(char out[NAME_ORIGIN_SIZE])
     return TORC_OK;
 }
 
-int named_writes_init(struct named_writes *names)
+int idempotent_writes_init(struct idempotent_writes *writes)
 {
-    *names = (struct named_writes){0};
-    return random_hex(names->origin);
+    *writes = (struct idempotent_writes){0};
+    return random_hex(writes->origin);
 }
 
-bool named_write_wanted(const struct torc *handle, const struct call *call)
+bool idempotent_write_wanted(const struct torc *handle, const struct call *call)
 {
     return handle->table.once && !handle->options.unnamed_writes && call->prefix_room > 0 &&
            call->target == NULL && call_slot(call) != REQUEST_NO_SLOT && !call->route.readonly &&
-           !call->route.blocking && !call->repeatable && !call->name_refused;
+           !call->route.blocking && !call->repeatable && !call->id_refused;
 }
 
-static void begin(struct named_writes *names, struct call *call)
+static void begin(struct idempotent_writes *writes, struct call *call)
 {
-    call->name_id = ++names->last;
+    call->request_id = ++writes->last;
     call->first_sent_ms = clock_now_ms();
-    LIST_APPEND(names->oldest, call, named_next, named_previous);
+    LIST_APPEND(writes->oldest, call, id_next, id_previous);
 }
 
 /* "$<size>\r\n<number>\r\n" */
@@ -67,13 +67,13 @@ static char *write_number(char *out, uint64_t number)
     return out;
 }
 
-void named_write_encode_prefix(struct torc *handle, struct call *call)
+void idempotent_write_encode_prefix(struct torc *handle, struct call *call)
 {
-    struct named_writes *names = &handle->named_writes;
+    struct idempotent_writes *writes = &handle->idempotent_writes;
     uint64_t age_ms = 0;
-    assert(call->named && call->prefix_room >= NAME_PREFIX_SIZE_MAX);
-    if (call->name_id == 0) {
-        begin(names, call);
+    assert(call->has_id && call->prefix_room >= ONCE_PREFIX_SIZE_MAX);
+    if (call->request_id == 0) {
+        begin(writes, call);
     } else {
         const uint64_t now_ms = clock_now_ms();
         /* Age 0 means a first attempt, for which the node does not look in the key's former
@@ -85,37 +85,37 @@ void named_write_encode_prefix(struct torc *handle, struct call *call)
     const unsigned long count = strtoul(call->request + 1, NULL, 10);
     char *head = call_prefix(call);
     char *out = head + snprintf(head, call->prefix_room, "*%lu\r\n$9\r\nTORC.ONCE\r\n$%d\r\n",
-                                count + 5, NAME_ORIGIN_SIZE);
-    memcpy(out, names->origin, NAME_ORIGIN_SIZE);
-    out += NAME_ORIGIN_SIZE;
+                                count + 5, ONCE_ORIGIN_SIZE);
+    memcpy(out, writes->origin, ONCE_ORIGIN_SIZE);
+    out += ONCE_ORIGIN_SIZE;
     *out++ = '\r';
     *out++ = '\n';
-    out = write_number(out, call->name_id);
-    out = write_number(out, names->oldest->name_id);
+    out = write_number(out, call->request_id);
+    out = write_number(out, writes->oldest->request_id);
     out = write_number(out, age_ms);
     call->prefix_size = (uint16_t)(out - head);
     call->prefix_replaces = (uint16_t)(count_end + 1 - call->request);
-    assert(call->prefix_size <= NAME_PREFIX_SIZE_MAX);
+    assert(call->prefix_size <= ONCE_PREFIX_SIZE_MAX);
 }
 
-void named_write_end(struct torc *handle, struct call *call)
+void idempotent_write_end(struct torc *handle, struct call *call)
 {
-    struct named_writes *names = &handle->named_writes;
-    if (call->name_id == 0) {
+    struct idempotent_writes *writes = &handle->idempotent_writes;
+    if (call->request_id == 0) {
         return;
     }
-    LIST_REMOVE(names->oldest, call, named_next, named_previous);
-    call->name_id = 0;
+    LIST_REMOVE(writes->oldest, call, id_next, id_previous);
+    call->request_id = 0;
 }
 
-void named_write_refused(struct torc *handle, struct call *call)
+void idempotent_write_refused(struct torc *handle, struct call *call)
 {
-    named_write_end(handle, call);
-    call->named = false;
-    call->name_refused = true;
+    idempotent_write_end(handle, call);
+    call->has_id = false;
+    call->id_refused = true;
 }
 
-bool named_write_may_repeat(const struct call *call, uint64_t now_ms)
+bool idempotent_write_may_repeat(const struct call *call, uint64_t now_ms)
 {
-    return call->named && (call->name_id == 0 || now_ms < call->first_sent_ms + NAME_REPEAT_MS);
+    return call->has_id && (call->request_id == 0 || now_ms < call->first_sent_ms + ONCE_REPEAT_MS);
 }

@@ -79,18 +79,19 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
 /* True if the call may be sent again although it may have been executed. */
 static bool may_repeat(const struct call *call)
 {
-    return call->route.readonly || call->repeatable || named_write_may_repeat(call, clock_now_ms());
+    return call->route.readonly || call->repeatable ||
+           idempotent_write_may_repeat(call, clock_now_ms());
 }
 
-/* The node does not take the call's name: sends it without one, unless that could execute it twice.
+/* The node does not take the call's ID: sends it without one, unless that could execute it twice.
  * False: the call has ended. */
-static bool drop_name(struct torc *handle, struct call *call, const struct connection *connection)
+static bool drop_id(struct torc *handle, struct call *call, const struct connection *connection)
 {
-    if (!call->named) {
+    if (!call->has_id) {
         finish(handle, call, SLOT_ORDER_EXECUTED);
         return false;
     }
-    /* ONCEFULL means that the node has looked for the name and not found it: the write was not
+    /* ONCEFULL means that the node has looked for the ID and not found it: the write was not
      * executed. A node without TORC.ONCE has not looked. */
     if (call->maybe_executed && strncmp(call->reply->str, "ONCEFULL", 8) != 0) {
         call_set_error(
@@ -99,7 +100,7 @@ static bool drop_name(struct torc *handle, struct call *call, const struct conne
         finish(handle, call, SLOT_ORDER_MAYBE_EXECUTED);
         return false;
     }
-    named_write_refused(handle, call);
+    idempotent_write_refused(handle, call);
     call->redirected = true; /* retry without a delay */
     return true;
 }
@@ -114,7 +115,7 @@ static bool drop_slot(struct torc *handle, struct call *call, const struct conne
         return false;
     }
     want_view(handle, true);
-    if (call->maybe_executed && call->named) {
+    if (call->maybe_executed && call->has_id) {
         call_set_error(call, TORC_ECLOSED, &connection->node->endpoint,
                        "its keys have moved apart; it may or may not have been executed");
         finish(handle, call, SLOT_ORDER_MAYBE_EXECUTED);
@@ -151,8 +152,8 @@ static void handle_reply(struct torc *handle, const struct connection *connectio
         want_view(handle, true);
         break;
     case REPLY_RETRY: want_view(handle, true); break;
-    case REPLY_NAME_REFUSED:
-        if (!drop_name(handle, call, connection)) {
+    case REPLY_ID_REFUSED:
+        if (!drop_id(handle, call, connection)) {
             return;
         }
         break;

@@ -53,6 +53,6 @@ void reply_action_read(struct reply_action *out, const redisReply *reply, const 
         out->kind = REPLY_MAYBE_EXECUTED;
     } else if (bytes_begin_with(text, BYTES_LITERAL("ONCEFULL ")) ||
                bytes_begin_with(text, BYTES_LITERAL("ERR unknown command 'TORC.ONCE'"))) {
-        out->kind = REPLY_NAME_REFUSED;
+        out->kind = REPLY_ID_REFUSED;
     }
 }

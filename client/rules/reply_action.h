@@ -17,7 +17,7 @@ enum reply_action_kind {
     REPLY_CROSS_SLOT,     /* not executed: its keys are in several slots */
     REPLY_RETRY,          /* retry in a moment; the command was not executed */
     REPLY_MAYBE_EXECUTED, /* the same, but a write may have been executed */
-    REPLY_NAME_REFUSED,   /* the node takes no name for the write, and has not executed it */
+    REPLY_ID_REFUSED,     /* the node takes no ID for the write, and has not executed it */
 };
 
 struct reply_action {

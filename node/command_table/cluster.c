@@ -260,7 +260,7 @@ const struct command cluster_rows[] = {
     {"torc.lock", -4, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_lock_command,
      "Takes a lock, or makes it last longer, and returns its fencing token.", "7.0.0", "O(1)",
      .syntax = "key owner milliseconds:int [XX]"},
-    {"torc.once", -6, WRITE | FAST | COMMAND_NAMES_WRITE, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
+    {"torc.once", -6, WRITE | FAST | COMMAND_WRAPS_WRITE, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_once_command, "Executes a write once, however often it is sent.", "7.0.0",
      "Depends on the command that is executed.",
      .syntax = "origin id:int settled:int age:int command [arg ...]", .categories = ACL_FAST},

@@ -33,7 +33,7 @@ enum command_flag {
     COMMAND_NODE_PART = 1 << 9,    /* one node's part of a command for all nodes */
     COMMAND_KEY_COUNT = 1 << 10,   /* the argument before the first key is the number of keys */
     COMMAND_KEY_TARGET = 1 << 11,  /* with KEY_COUNT: the result's key comes before that */
-    COMMAND_NAMES_WRITE = 1 << 12, /* contains a command to execute: see idempotent_write.h */
+    COMMAND_WRAPS_WRITE = 1 << 12, /* contains a command to execute: see idempotent_write.h */
     COMMAND_SUBSCRIBED = 1 << 13,  /* a subscribed RESP2 client may send it */
     COMMAND_IN_MULTI = 1 << 14,    /* also executed at once between MULTI and EXEC */
     COMMAND_BATCH = 1 << 15,       /* executes other commands, as EXEC and every script do */

@@ -49,7 +49,7 @@ static bool uses_own_keys(const struct call *call)
 {
     const struct node *node = call->worker->node;
     return call->keys != NULL && call->command->first_key > 0 &&
-           (call->command->flags & (COMMAND_BATCH | COMMAND_NAMES_WRITE)) == 0 &&
+           (call->command->flags & (COMMAND_BATCH | COMMAND_WRAPS_WRITE)) == 0 &&
            (keyspace_is_of(call->keys, node->store) ||
             keyspace_is_of(call->keys, node->incoming_store));
 }

@@ -27,9 +27,9 @@ static inline struct buf *slot_effects_buffer(struct worker *worker, const struc
  * because the copies would differ. */
 void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects);
 
-/* Replicates the outcome of a named write that has changed nothing. Without the outcome, a retry
- * would execute after later writes of the same client. `reply` is empty if it is not known. No
- * reply has to wait for this, because a member that lacks the outcome also lacks those later
+/* Replicates the outcome of an idempotent write that has changed nothing. Without the outcome, a
+ * retry would execute after later writes of the same client. `reply` is empty if it is not known.
+ * No reply has to wait for this, because a member that lacks the outcome also lacks those later
  * writes. */
 void slot_publish_unchanged(struct worker *worker, struct slot *slot,
                             const struct request_id *request_id, struct bytes reply);

@@ -3,12 +3,12 @@
 #include "node/resp/request_parser.h"
 
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
-                          struct bytes command, bool named)
+                          struct bytes command, bool has_id)
 {
     struct bytes argv[2];
     if (slot < SLOT_COUNT && request_peek(command, argv, 2) >= 2) {
         prefetch_add(batch, node, slot, key_hash(argv[1]));
-        batch->named[batch->count - 1] = named;
+        batch->has_id[batch->count - 1] = has_id;
     }
 }
 
@@ -31,7 +31,7 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
             count += blocks[count] != 0;
             blocks[count] = (uintptr_t)slot->copy.members;
             count += slot->copy.member_count > 0;
-            if (batch->named[i] && slot->copy.outcomes != NULL) {
+            if (batch->has_id[i] && slot->copy.outcomes != NULL) {
                 blocks[count++] = (uintptr_t)slot->copy.outcomes;
                 blocks[count++] =
                     (uintptr_t)slot->copy.outcomes + OUTCOMES_USUAL_BYTES - CACHE_LINE - 1;

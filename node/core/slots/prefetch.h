@@ -20,7 +20,7 @@ struct prefetch {
     size_t count;
     uint16_t slots[CONNECTION_BATCH_MAX];
     uint64_t hashes[CONNECTION_BATCH_MAX];
-    bool named[CONNECTION_BATCH_MAX]; /* a write with a request ID */
+    bool has_id[CONNECTION_BATCH_MAX]; /* a write with a request ID */
 };
 
 /* Adds one of at most CONNECTION_BATCH_MAX keys, and makes the first step for it. */
@@ -28,7 +28,7 @@ static inline void prefetch_add(struct prefetch *batch, const struct node *node,
                                 uint64_t hash)
 {
     batch->slots[batch->count] = slot;
-    batch->named[batch->count] = false;
+    batch->has_id[batch->count] = false;
     batch->hashes[batch->count++] = hash;
     __builtin_prefetch(&node->slots[slot], 1);
     __builtin_prefetch(&node->slots[slot].copy.sequence, 1);
@@ -36,9 +36,9 @@ static inline void prefetch_add(struct prefetch *batch, const struct node *node,
 }
 
 /* As prefetch_add, for a command in RESP that is not parsed yet. Assumes that its first argument is
- * the key. `named`: it has a request ID, so the slot will store its outcome. */
+ * the key. `has_id`: it has a request ID, so the slot will store its outcome. */
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
-                          struct bytes command, bool named);
+                          struct bytes command, bool has_id);
 /* Makes the other two steps. */
 void prefetch_finish(const struct prefetch *batch, const struct node *node);
 

@@ -214,7 +214,7 @@ static void keep_rest(struct connection *connection, const struct prepared *batc
 {
     for (size_t i = 0; i < count; i++) {
         if (batch[i].request.count > 0) {
-            size_t before = batch[i].named ? NAMED_WRITE_ARGUMENTS : 0;
+            size_t before = batch[i].has_id ? IDEMPOTENT_WRITE_ARGUMENTS : 0;
             request_append(rest, batch[i].request.count + before, batch[i].argv - before);
         }
     }

@@ -42,13 +42,13 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
     const struct node *node = worker->node;
     prepared->argv = worker->arguments.items + prepared->request.first;
     prepared->slot = FRAME_NO_SLOT;
-    prepared->named = false;
+    prepared->has_id = false;
     prepared->command = command_find(node->commands, prepared->argv[0]);
     if (prepared->command == NULL) {
         return;
     }
-    if (TORC_UNLIKELY((prepared->command->flags & COMMAND_NAMES_WRITE) != 0)) {
-        named_write_unwrap(node->commands, prepared);
+    if (TORC_UNLIKELY((prepared->command->flags & COMMAND_WRAPS_WRITE) != 0)) {
+        idempotent_write_unwrap(node->commands, prepared);
     }
     if (prepared->command->subcommands != NULL) {
         const struct command *resolved =
@@ -133,7 +133,7 @@ static struct request *make_request(struct connection *connection,
         connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
         large_copy_write(connection, request, execution->argc, execution->argv);
-    } else if (TORC_LIKELY(execution->sent->request.text != NULL && !execution->sent->named)) {
+    } else if (TORC_LIKELY(execution->sent->request.text != NULL && !execution->sent->has_id)) {
         buf_append(&request->text, execution->sent->request.text,
                    execution->sent->request.consumed);
     } else {
@@ -635,12 +635,12 @@ static inline __attribute__((always_inline)) void carry_out_valid(struct connect
     if (TORC_UNLIKELY(!plain)) {
         execution->database = atomic_load_explicit(&session->database, memory_order_relaxed);
     }
-    if (TORC_UNLIKELY(prepared->named)) {
-        named_write_read(prepared, &request_id, &execution->request_id_age_ms);
+    if (TORC_UNLIKELY(prepared->has_id)) {
+        idempotent_write_read(prepared, &request_id, &execution->request_id_age_ms);
         execution->request_id = &request_id;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
-    if (TORC_LIKELY(!prepared->named) || !try_former_slot(connection, execution)) {
+    if (TORC_LIKELY(!prepared->has_id) || !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }
     execution->request_id = NULL;

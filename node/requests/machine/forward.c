@@ -52,7 +52,7 @@ static void name_write(struct request *request)
         request->named_ms = clock_monotonic_ms();
         request->named_epoch = worker->view_epoch;
         request->listed = true;
-        LIST_APPEND(names->first, request, named_next, named_previous);
+        LIST_APPEND(names->first, request, id_next, id_previous);
     }
     if (request->listed) {
         request->request_id.settled = names->first->request_id.id;

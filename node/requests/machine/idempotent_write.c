@@ -27,7 +27,7 @@ static bool is_hexadecimal(struct bytes text)
 
 /* Reads the request ID; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that a
  * client's weak random digits do no harm. */
-static bool read_name(const struct bytes *argv, struct request_id *out, uint64_t *age_ms)
+static bool read_request_id(const struct bytes *argv, struct request_id *out, uint64_t *age_ms)
 {
     if (argv[1].size != ORIGIN_DIGITS || !is_hexadecimal(argv[1]) ||
         !parse_uint64(argv[2], &out->id) || !parse_uint64(argv[3], &out->settled) ||
@@ -38,56 +38,60 @@ static bool read_name(const struct bytes *argv, struct request_id *out, uint64_t
     return out->id > 0 && out->settled <= out->id;
 }
 
-static bool may_be_named(const struct command *command)
+static bool may_have_id(const struct command *command)
 {
     return (command->flags & COMMAND_WRITE) != 0 && (command->flags & COMMAND_BLOCKING) == 0 &&
            command->first_key > 0;
 }
 
-void named_write_unwrap(const struct command_table *commands, struct prepared *prepared)
+void idempotent_write_unwrap(const struct command_table *commands, struct prepared *prepared)
 {
     struct request_id request_id;
     uint64_t age_ms;
-    if (prepared->request.count <= NAMED_WRITE_ARGUMENTS ||
-        !read_name(prepared->argv, &request_id, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
+    if (prepared->request.count <= IDEMPOTENT_WRITE_ARGUMENTS ||
+        !read_request_id(prepared->argv, &request_id, &age_ms) ||
+        age_ms > REQUEST_REPEAT_LIMIT_MS) {
         return;
     }
-    const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
-    const size_t argc = prepared->request.count - NAMED_WRITE_ARGUMENTS;
+    const struct command *command =
+        command_find(commands, prepared->argv[IDEMPOTENT_WRITE_ARGUMENTS]);
+    const size_t argc = prepared->request.count - IDEMPOTENT_WRITE_ARGUMENTS;
     if (command != NULL && command->handler == NULL) { /* a subcommand, such as XGROUP CREATE */
-        command = command_resolve(command, prepared->argv + NAMED_WRITE_ARGUMENTS, argc);
+        command = command_resolve(command, prepared->argv + IDEMPOTENT_WRITE_ARGUMENTS, argc);
     }
-    if (command != NULL && may_be_named(command)) {
-        prepared->named = true;
+    if (command != NULL && may_have_id(command)) {
+        prepared->has_id = true;
         prepared->command = command;
-        prepared->argv += NAMED_WRITE_ARGUMENTS;
-        prepared->request.first += NAMED_WRITE_ARGUMENTS;
-        prepared->request.count -= NAMED_WRITE_ARGUMENTS;
+        prepared->argv += IDEMPOTENT_WRITE_ARGUMENTS;
+        prepared->request.first += IDEMPOTENT_WRITE_ARGUMENTS;
+        prepared->request.count -= IDEMPOTENT_WRITE_ARGUMENTS;
     }
 }
 
-void named_write_read(const struct prepared *prepared, struct request_id *out, uint64_t *age_ms)
+void idempotent_write_read(const struct prepared *prepared, struct request_id *out,
+                           uint64_t *age_ms)
 {
-    const bool valid = read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, out, age_ms);
-    assert(valid); /* named_write_unwrap has checked it */
+    const bool valid = read_request_id(prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS, out, age_ms);
+    assert(valid); /* idempotent_write_unwrap has checked it */
 }
 
-bool named_write_is_repeated(const struct prepared *prepared)
+bool idempotent_write_is_repeated(const struct prepared *prepared)
 {
     struct request_id request_id;
     uint64_t age_ms = 0;
-    return prepared->named &&
-           read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, &request_id, &age_ms) && age_ms > 0;
+    return prepared->has_id &&
+           read_request_id(prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS, &request_id, &age_ms) &&
+           age_ms > 0;
 }
 
-/* Called only for what named_write_unwrap has refused: replies what is wrong. The number of
+/* Called only for what idempotent_write_unwrap has refused: replies what is wrong. The number of
  * arguments was checked before. */
 void torc_once_command(struct call *call)
 {
     const struct bytes *argv = call->argv;
     struct request_id request_id;
     uint64_t age_ms;
-    if (!read_name(argv, &request_id, &age_ms)) {
+    if (!read_request_id(argv, &request_id, &age_ms)) {
         reply_error(call->reply,
                     "ERR TORC.ONCE: a request ID is an origin of 32 hexadecimal digits, an id "
                     "above 0, settled up to the id, and an age in milliseconds");
@@ -100,11 +104,11 @@ void torc_once_command(struct call *call)
                     REQUEST_REPEAT_LIMIT_MS / 1000);
         return;
     }
-    const struct bytes name = argv[NAMED_WRITE_ARGUMENTS];
+    const struct bytes name = argv[IDEMPOTENT_WRITE_ARGUMENTS];
     const struct command *command = command_find(worker_node(call->worker)->commands, name);
     if (command == NULL) {
-        reply_unknown_command(call->reply, argv + NAMED_WRITE_ARGUMENTS,
-                              call->argc - NAMED_WRITE_ARGUMENTS);
+        reply_unknown_command(call->reply, argv + IDEMPOTENT_WRITE_ARGUMENTS,
+                              call->argc - IDEMPOTENT_WRITE_ARGUMENTS);
     } else {
         reply_error(call->reply, "ERR TORC.ONCE: '%s' is not a write with keys, or it may block",
                     command->name);

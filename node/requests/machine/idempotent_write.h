@@ -4,7 +4,7 @@
  * stands before the command, which is then prepared as if it had come alone:
  *
  *      TORC.ONCE  origin  id  settled  age  command ...
- *      '------ NAMED_WRITE_ARGUMENTS -----'  '-- argv of the prepared request
+ *      '--- IDEMPOTENT_WRITE_ARGUMENTS ---'  '-- argv of the prepared request
  *
  *      origin    32 hexadecimal digits, drawn at random by the client, once
  *      id        1, 2, ...: a new one for each write, the same each time the write is sent again
@@ -19,15 +19,16 @@
 #include "node/requests/machine/prepared.h"
 #include "replication/outcomes.h"
 
-#define NAMED_WRITE_ARGUMENTS 5
+#define IDEMPOTENT_WRITE_ARGUMENTS 5
 
-/* If the request is a valid TORC.ONCE, sets command, arguments and `named` to the write inside it.
+/* If the request is a valid TORC.ONCE, sets command, arguments and `has_id` to the write inside it.
  * Otherwise leaves TORC.ONCE as it is: its own handler then replies what is wrong. */
-void named_write_unwrap(const struct command_table *commands, struct prepared *prepared);
-/* Reads the request ID and the age. prepared->named must be set. */
-void named_write_read(const struct prepared *prepared, struct request_id *out, uint64_t *age_ms);
+void idempotent_write_unwrap(const struct command_table *commands, struct prepared *prepared);
+/* Reads the request ID and the age. prepared->has_id must be set. */
+void idempotent_write_read(const struct prepared *prepared, struct request_id *out,
+                           uint64_t *age_ms);
 
 /* True for a TORC.ONCE that the client has sent before. */
-bool named_write_is_repeated(const struct prepared *prepared);
+bool idempotent_write_is_repeated(const struct prepared *prepared);
 
 #endif

@@ -75,7 +75,7 @@ static bool waits_in_input(const struct key_groups *groups, const struct prepare
     if ((command->flags & COMMAND_SCRIPT) != 0) {
         return declares_moving_key(groups, prepared);
     }
-    return (command->flags & COMMAND_BLOCKING) == 0 && !named_write_is_repeated(prepared) &&
+    return (command->flags & COMMAND_BLOCKING) == 0 && !idempotent_write_is_repeated(prepared) &&
            has_moving_key(groups, command, prepared->argv, prepared->request.count);
 }
 

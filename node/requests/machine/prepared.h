@@ -14,8 +14,7 @@ struct prepared {
     const struct bytes *argv;
     uint64_t hash; /* of the first key */
     uint16_t slot; /* of the first key; FRAME_NO_SLOT without keys */
-    bool named; /* it came inside a TORC.ONCE, whose arguments precede argv: see idempotent_write.h
-                 */
+    bool has_id;   /* it came inside a TORC.ONCE, whose arguments precede argv */
 };
 
 /* True if the command exists and has a valid number of arguments. */

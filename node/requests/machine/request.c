@@ -156,7 +156,7 @@ void request_forget_name(struct request *request)
     }
     struct worker *worker = request->worker;
     struct request_ids *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
-    LIST_REMOVE(names->first, request, named_next, named_previous);
+    LIST_REMOVE(names->first, request, id_next, id_previous);
     request->request_id = (struct request_id){0};
     request->named_ms = 0;
     request->listed = false;

@@ -125,10 +125,10 @@ struct request {
     struct request *joined_next, *joined_previous;
 
     /* a write: see forward.h */
-    uint64_t named_ms;    /* when the request ID was assigned; monotonic clock */
-    uint64_t named_epoch; /* the view's epoch at that time, or a lower one */
-    struct request *named_next, *named_previous; /* in the worker's list, by id */
-    struct request_id request_id;                /* the request ID; id 0 = none */
+    uint64_t named_ms;                     /* when the request ID was assigned; monotonic clock */
+    uint64_t named_epoch;                  /* the view's epoch at that time, or a lower one */
+    struct request *id_next, *id_previous; /* in the worker's list, by id */
+    struct request_id request_id;          /* the request ID; id 0 = none */
 
     /* the state */
     struct worker *worker;

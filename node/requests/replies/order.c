@@ -79,7 +79,7 @@ static struct place place_of(struct connection *connection, const struct prepare
     if (command->first_key == 0 || command->rank == RANK_MESSAGE) {
         return command->rank == RANK_BARRIER ? everywhere : nowhere;
     }
-    if (command->route == ROUTE_SPLIT && !prepared->named && session->access == ACCESS_ANY &&
+    if (command->route == ROUTE_SPLIT && !prepared->has_id && session->access == ACCESS_ANY &&
         command->rank != RANK_BARRIER && argc > (size_t)(command->first_key + command->key_step)) {
         return (struct place){.rank = command->rank, .slot = FRAME_NO_SLOT};
     }

@@ -284,7 +284,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
         return FILTER_PASS;
     }
-    const char *fault = prepared->named
+    const char *fault = prepared->has_id
                             ? "ERR TORC.ONCE cannot be part of a transaction"
                             : find_fault(connection->worker->node, session->transaction, command);
     const struct node *node = connection->worker->node;

@@ -469,7 +469,7 @@ def test_every_job_is_done_once_while_a_node_is_killed(new_cluster):
     assert sorted(int(job) for job in done) == list(range(200))
 
 
-def test_a_named_write_is_made_once(cluster):
+def test_an_idempotent_write_is_made_once(cluster):
     """Also if its keys are in several slots, and it is asked of another node again."""
     words = ("TORC.ONCE", "5" * 32, 1, 1, 0, "RENAME", "from", "to")
     cluster[0].client().set("from", "x")
@@ -479,7 +479,7 @@ def test_a_named_write_is_made_once(cluster):
 
 
 @pytest.mark.failover
-def test_a_named_write_is_not_repeated_if_its_outcome_may_be_lost(new_cluster):
+def test_an_idempotent_write_is_not_repeated_if_its_outcome_may_be_lost(new_cluster):
     """The first key's slot has the outcome, and loses its only copy."""
     cluster = new_cluster(3, ["--copies", 1])
     primaries = cluster.primaries()

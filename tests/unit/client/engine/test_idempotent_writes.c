@@ -176,7 +176,7 @@ START_TEST(every_write_has_a_name_of_its_own)
     ck_assert_uint_eq(server.seen_count, 3);
     for (unsigned i = 0; i < 3; i++) {
         const struct seen *seen = &server.seen[i];
-        ck_assert_uint_eq(strlen(seen->origin), NAME_ORIGIN_SIZE);
+        ck_assert_uint_eq(strlen(seen->origin), ONCE_ORIGIN_SIZE);
         ck_assert_str_eq(seen->origin, server.seen[0].origin);
         ck_assert_uint_eq(seen->id, i + 1);
         ck_assert_uint_eq(seen->settled, i + 1);
@@ -363,7 +363,7 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client/named_writes");
+    Suite *suite = suite_create("client/idempotent_writes");
     TCase *tests = tcase_create("all");
     tcase_add_test(tests, every_write_has_a_name_of_its_own);
     tcase_add_loop_test(tests, a_write_without_an_answer_is_sent_again_under_its_name, 0, 2);
