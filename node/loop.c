@@ -404,7 +404,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     activity_advance(&worker->activity);
     serve_inputs(worker);
     if (refills_wanted(worker->refills)) {
-        refills_step(worker);
+        refills_step(worker, busy_us_of(loop));
     }
     if (!mailbox_is_empty(&worker->posted)) {
         worker_begin(worker);
@@ -533,7 +533,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         close_abandoned(worker);
     }
     worker_follow_view(worker);
-    refills_step(worker);
+    refills_step(worker, 0);
     age_outcomes(worker, now_ms);
     histories_tick(worker, now_ms);
     copy_audit_step(worker, now_ms);

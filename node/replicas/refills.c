@@ -11,7 +11,8 @@
 
 #include <string.h>
 
-#define SLICE_BYTES (64u * 1024)  /* sent for one slot while holding its lock */
+#define SLICE_BYTES (64u * 1024) /* sent for one slot while holding its lock */
+#define SLICE_BYTES_MIN (4u * 1024)
 #define ROUND_BYTES (256u * 1024) /* about half a millisecond; then clients have their turn */
 #define ROUND_IDLE_MAX 512        /* slots in a row with nothing to send; also half a millisecond */
 
@@ -124,13 +125,21 @@ size_t refills_backlog_max(const struct worker *worker)
                                                               : BACKLOG_MAX;
 }
 
-/* The bytes of a round beside clients. They have had the time since the worker woke. */
-static uint64_t share_beside_clients(struct worker *worker)
+static uint64_t between(uint64_t least, uint64_t value, uint64_t most)
 {
-    const double bytes = (ev_time() - ev_now(worker->loop)) * 1e6 * BYTES_PER_CLIENTS_US;
-    return bytes < ROUND_BYTES_WITH_CLIENTS ? ROUND_BYTES_WITH_CLIENTS
-           : bytes < BACKLOG_MAX            ? (uint64_t)bytes
-                                            : BACKLOG_MAX;
+    return value < least ? least : value < most ? value : most;
+}
+
+/* The bytes of a round beside clients, who have had `busy_us`. */
+static uint64_t share_beside_clients(uint64_t busy_us)
+{
+    return between(ROUND_BYTES_WITH_CLIENTS, busy_us * BYTES_PER_CLIENTS_US, BACKLOG_MAX);
+}
+
+/* Each worker may put a slice into an empty stream, and a full node must have memory for all. */
+static size_t slice_bytes(const struct node *node)
+{
+    return between(SLICE_BYTES_MIN, ledger_allowance(node) / 2 / node->worker_count, SLICE_BYTES);
 }
 
 /* A write waits for a round anyway, so a backlog may be as long as one. */
@@ -228,7 +237,8 @@ static bool step_large(struct worker *worker, struct slot *slot)
         began_us < refills->sent_us + STARVED_US) {
         refills->backlog_max = backlog_for_round(refills, BACKLOG_MAX_LARGE);
     }
-    const bool pending = copy_step(&slot->copy, &worker->adapter->copies, SLICE_BYTES);
+    const bool pending =
+        copy_step(&slot->copy, &worker->adapter->copies, slice_bytes(worker->node));
     refills->backlog_max = backlog_max;
     const uint64_t took_us = clock_monotonic_us() - began_us;
     const uint64_t most_us = REST_US_MAX / LARGE_TIME_PART;
@@ -261,9 +271,9 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     const unsigned receivers = is_due ? find_receivers(worker->node, &slot->copy) : 0;
     may_send = is_due && (receivers != 0 || copy_is_urgent(&slot->copy));
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
-    bool pending = may_send && is_large
-                       ? step_large(worker, slot)
-                       : copy_step(&slot->copy, &adapter->copies, may_send ? SLICE_BYTES : 0);
+    bool pending = may_send && is_large ? step_large(worker, slot)
+                                        : copy_step(&slot->copy, &adapter->copies,
+                                                    may_send ? slice_bytes(worker->node) : 0);
     pending = pending || !taken_over;
     charge(worker->node, slot, receivers);
     bool urgent = pending && copy_is_urgent(&slot->copy);
@@ -368,7 +378,7 @@ static uint64_t send_some(struct worker *worker, struct refill_set *set, uint64_
     return sent;
 }
 
-void refills_step(struct worker *worker)
+void refills_step(struct worker *worker, uint64_t busy_us)
 {
     struct refills *refills = worker->refills;
     refills->again = false;
@@ -398,7 +408,7 @@ void refills_step(struct worker *worker)
     if (looks || worker->acks_arrived) {
         refills->urgent.idle = refills->pending.idle = 0;
     }
-    const uint64_t limit = with_clients ? share_beside_clients(worker) : ROUND_BYTES;
+    const uint64_t limit = with_clients ? share_beside_clients(busy_us) : ROUND_BYTES;
     refills->round_bytes = with_clients ? limit : 0;
     uint64_t sent = send_some(worker, &refills->urgent, limit);
     if (may_begin && sent < limit) {

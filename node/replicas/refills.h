@@ -80,7 +80,7 @@ void refills_note_due(struct node *node, uint16_t slot);
  * for a replica that is out of reach. While there are clients it is lower, because their writes are
  * acknowledged only after everything in front of them in the stream. `worker` may be NULL. */
 size_t refills_backlog_max(const struct worker *worker);
-/* Does a round of refills if one is due. */
-void refills_step(struct worker *worker);
+/* Does a round of refills if one is due. `busy_us`: the time since the worker woke. */
+void refills_step(struct worker *worker, uint64_t busy_us);
 
 #endif

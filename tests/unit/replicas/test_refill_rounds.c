@@ -314,6 +314,7 @@ START_TEST(each_worker_has_its_part_of_the_rate)
     refills->allowance = -1000000;
     ck_assert_uint_eq(step_asked(), 0);
     ck_assert(refills->allowance > -900000.5 && refills->allowance < -899999.5);
+    fake->node.workers = (struct worker *[]){worker, worker, worker, worker};
     fake->node.worker_count = 4;
     refills->allowed_us = 0;
     ck_assert_uint_eq(step_asked(), 0);
@@ -322,6 +323,7 @@ START_TEST(each_worker_has_its_part_of_the_rate)
     refills->allowed_us = 0;
     ck_assert_uint_eq(step_asked(), 0);
     ck_assert(refills->allowance < 0);
+    fake->node.workers = fake->workers;
     fake->node.worker_count = 1;
 }
 END_TEST

@@ -240,12 +240,12 @@ START_TEST(each_worker_looks_at_its_share)
     copy_of(SLOT_COUNT - 1)->role = COPY_PRIMARY; /* in any case */
     refills_note_due(&fake->node, SLOT_COUNT - 1);
     for (unsigned i = 0; i < WORKERS; i++) {
-        refills_step(workers[i]);
+        refills_step(workers[i], 0);
         expect_share(i);
         memset(&workers[i]->refills->pending, 0, sizeof(workers[i]->refills->pending));
         memset(&workers[i]->refills->waiting, 0, sizeof(workers[i]->refills->waiting));
         atomic_store(&workers[i]->refills->due, true);
-        refills_step(workers[i]);
+        refills_step(workers[i], 0);
         expect_share(i);
     }
     remove_workers();

@@ -143,7 +143,7 @@ uint64_t step(void)
 {
     uint64_t before = worker->adapter->appended_bytes;
     atomic_store(&worker->view_came, false); /* the worker has followed it */
-    refills_step(worker);
+    refills_step(worker, 0);
     worker->acks_arrived = false; /* and has looked who waited for them */
     return worker->adapter->appended_bytes - before;
 }
