@@ -7,6 +7,7 @@
 #define TORC_NODE_CORE_SLOTS_SLOT_TURNS_H
 
 #include "node/core/slot.h"
+#include "node/core/slots/long_hold.h"
 #include "node/core/worker.h"
 
 /* `change` is 1 or -1. */
@@ -26,10 +27,11 @@ static inline bool slot_must_give_way(struct slot *slot)
 }
 
 /* Call it after a command that may have waited has used the slot. Wakes the transactions that gave
- * way. */
+ * way, and keeps them from timing out behind a long queue. */
 static inline void slot_end_turn(struct node *node, struct slot *slot)
 {
     if (TORC_UNLIKELY(atomic_load(&slot->gave_way)) && atomic_exchange(&slot->gave_way, false)) {
+        slot_note_progress(slot, clock_monotonic_ms());
         workers_look_again(node);
     }
 }
