@@ -694,8 +694,11 @@ void *worker_run(void *context)
     return NULL;
 }
 
-static void close_everything(struct worker *worker)
+void worker_close_all(struct worker *worker)
 {
+    if (worker == NULL) {
+        return;
+    }
     connections_collect_moved(worker);
     while (worker->connections != NULL) {
         connection_close(worker->connections);
@@ -728,7 +731,6 @@ void worker_destroy(struct worker *worker)
     if (worker == NULL) {
         return;
     }
-    close_everything(worker);
     if (worker->index == 0 && worker->listeners[LISTEN_UNIX].fd >= 0) {
         (void)unlink(worker->node->config.unix_socket);
     }

@@ -38,6 +38,9 @@ void worker_attach(struct worker *worker, struct worker_parts *parts);
 
 /* NULL if there is no memory. */
 struct worker *worker_create(struct node *node, unsigned index);
+/* Ends the worker's connections and requests, which may involve other workers. So call it for all
+ * workers, once their threads have ended, and before any is destroyed. */
+void worker_close_all(struct worker *worker);
 void worker_destroy(struct worker *worker);
 /* Opens the worker's listening sockets. TORC_EIO, with the reason logged. */
 int worker_listen(struct worker *worker) TORC_MUST_USE;

@@ -113,6 +113,9 @@ static void destroy_parts(struct node *node)
         groups_driver_stop(&node->control->groups);
     }
     for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
+        worker_close_all(node->workers[i]);
+    }
+    for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
         worker_destroy(node->workers[i]);
     }
     helpers_destroy(node->helpers);
