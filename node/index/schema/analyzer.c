@@ -14,7 +14,7 @@
 enum {
     SOFT_HYPHEN = 0xAD,
     FINAL_SIGMA = 0x3C2,
-    CAPITAL_SIGMA = 0x3A3,
+    SIGMA = 0x3C3,
     NON_JOINER = 0x200C,
     JOINER = 0x200D,
     TEXT_SELECTOR = 0xFE0E,
@@ -59,12 +59,6 @@ static void write_character(struct buf *out, int32_t point)
     buf_append(out, encoded, (size_t)utf8proc_encode_char(point, encoded));
 }
 
-/* Greek letters have two bytes, of which the first is 0xCE or 0xCF. */
-static bool is_greek(struct bytes text, size_t at)
-{
-    return at < text.size && ((uint8_t)text.data[at] | 1) == 0xCF;
-}
-
 /* Appends the character at text.data[at] in lower case. Returns the character's size. */
 static size_t fold_character(struct bytes text, size_t at, struct buf *out)
 {
@@ -75,9 +69,8 @@ static size_t fold_character(struct bytes text, size_t at, struct buf *out)
         write_u8(out, byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte);
         return 1;
     }
-    const bool is_final_sigma =
-        point == CAPITAL_SIGMA && at >= 2 && is_greek(text, at - 2) && !is_greek(text, at + size);
-    write_character(out, is_final_sigma ? FINAL_SIGMA : utf8proc_tolower(point));
+    /* A prefix may end with a sigma that is not the last letter of the word. */
+    write_character(out, point == FINAL_SIGMA ? SIGMA : utf8proc_tolower(point));
     return size;
 }
 

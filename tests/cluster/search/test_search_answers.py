@@ -29,7 +29,7 @@ def test_a_limit_before_sortby_cuts_after_sorting(cluster):
 
 
 def test_different_words_stay_different_and_come_back_whole(cluster):
-    tags = ["Maße", "Masse", "ガス", "カス", "कल", "काल", "서울", "año", "ano", "ΟΔΟΣ"]
+    tags = ["Maße", "Masse", "ガス", "カス", "कल", "काल", "서울", "año", "ano", "ΝΕΡΟ"]
     fill(cluster[0], "SCHEMA tag TAG SORTABLE", "tag", tags)
     whole = sorted(tag.lower().encode() for tag in tags)
     for number, tag in enumerate(tags):
@@ -38,6 +38,13 @@ def test_different_words_stay_different_and_come_back_whole(cluster):
     assert cluster[1].ask("FT.TAGVALS", "shop", "tag") == whole
     _, *groups = cluster[1].ask(*"FT.AGGREGATE shop * GROUPBY 1 @tag".split())
     assert groups == [[b"tag", tag] for tag in whole]
+
+
+@pytest.mark.parametrize("kind, query", [("TEXT", "@f:{}"), ("TAG", "@f:{{{}}}")])
+def test_all_forms_of_sigma_match(cluster, kind, query):
+    fill(cluster[0], f"SCHEMA f {kind}", "f", ["ΚΟΣΜΟΣ", "κοσμος", "κομμα"])
+    for word in ["ΚΟΣΜΟΣ", "κοσμος", "ΚΟΣ*", "κος*", "κοσ*"]:
+        assert found(cluster[1], query.format(word)) == ["0", "1"], word
 
 
 def test_punctuation_of_any_script_ends_a_word(cluster):

@@ -12,7 +12,7 @@ static const char *const texts[][2] = {
     {"hello\\-world hello-world", "hello-world|hello|world|"},
     {"\\-a\\ B\\\\ \\20 end\\", "-a b\\|20|end|"},
     {"\\", ""},
-    {"Straße ÉCOLE ΟΔΌΣ \\Ä", "straße|école|οδός|ä|"},
+    {"Straße ÉCOLE ΟΔΌΣ οδός \\Ä", "straße|école|οδόσ|οδόσ|ä|"},
     {"“blue”—shoes\u00a0l’été… 5€\u200bx", "blue|shoes|l|été|5|x|"},
     {"中文，日本語。काल 서울 می\u200cروم", "中文|日本語|काल|서울|می\u200cروم|"},
     {"a\\—b Acme™x ❤\ufe0f😀😁ok", "a—b|acme|™|x|❤|😀😁|ok|"},
@@ -38,7 +38,7 @@ START_TEST(folding_changes_only_the_case)
     struct buf folded = {0};
     analyzer_fold(bytes_of("Émile Maße ﬁ ガス 서울 ΣΟΦΟΣ, Å\\\xff"), &folded);
     analyzer_fold_as_0_3(bytes_of(" Émile Maße ς\xff"), &folded);
-    assert_text(buf_bytes(&folded), "émile maße ﬁ ガス 서울 σοφος, å\\\xff émile masse σ\xff");
+    assert_text(buf_bytes(&folded), "émile maße ﬁ ガス 서울 σοφοσ, å\\\xff émile masse σ\xff");
     buf_deinit(&folded);
 }
 END_TEST
