@@ -13,6 +13,9 @@
 
 #define WINDOW_TIME_US 50000 /* besides one round trip */
 #define WINDOW_SIZE_MIN 64
+#define WINDOW_GROWTH 4         /* in one round trip, if the peer answers at once */
+#define WINDOW_AT_ONCE_US 10000 /* besides the round trip */
+#define WINDOW_LIGHT_FADING 100 /* light traffic shrinks it so many times more slowly */
 #define WINDOW_ROUND_TRIP_US_MAX 1000000
 /* A peer that is silent for so long is not slow but stuck. Its requests need their timeouts. */
 #define WINDOW_SILENCE_US 250000
@@ -48,13 +51,21 @@ static inline void window_reach(struct window *window, uint64_t number)
 static inline void window_measure(struct window *window, uint64_t now_us)
 {
     const uint64_t elapsed_us = now_us - window->moved_us;
+    const bool is_prompt =
+        window->was_empty && elapsed_us <= window->round_trip_us + WINDOW_AT_ONCE_US;
     if (window->was_empty) {
         window->round_trip_us =
             elapsed_us < WINDOW_ROUND_TRIP_US_MAX ? elapsed_us : WINDOW_ROUND_TRIP_US_MAX;
     }
     const double part = (double)elapsed_us / (double)(WINDOW_TIME_US + window->round_trip_us);
     const double count = (double)(window->reached - window->measured);
-    window->size = part < 1 ? window->size * (1 - part) + count : count / part;
+    const double size = part < 1 ? window->size * (1 - part) + count : count / part;
+    /* A peer that is offered little has not shown what it can do. */
+    const bool is_light = window->sent - window->measured < WINDOW_SIZE_MIN;
+    const double least = is_light    ? window->size * (1 - part / WINDOW_LIGHT_FADING)
+                         : is_prompt ? WINDOW_GROWTH * count
+                                     : 0;
+    window->size = size > least ? size : least;
     window->measured = window->reached;
     window->moved_us = now_us;
     window->was_empty = false;

@@ -49,6 +49,29 @@ START_TEST(a_long_round_trip_does_not_limit_it)
 }
 END_TEST
 
+static void ask_one_by_one(unsigned count, uint64_t round_trip_us)
+{
+    for (unsigned i = 0; i < count; i++) {
+        window_begin(&window, now_us);
+        window_reach(&window, ++window.sent);
+        now_us += round_trip_us;
+        window_measure(&window, now_us);
+    }
+}
+
+START_TEST(for_a_far_and_idle_peer_it_grows_fast_and_stays)
+{
+    ask_one_by_one(3, 80000);
+    run(2, 80000, UINT64_MAX);
+    ck_assert_uint_ge(window_ahead(&window), 1000);
+    window_reach(&window, window.sent);
+    window_measure(&window, now_us += 80000);
+    ask_one_by_one(30, 80000);
+    fill();
+    ck_assert_uint_ge(window_ahead(&window), 1000);
+}
+END_TEST
+
 START_TEST(it_opens_for_a_silent_peer)
 {
     fill();
@@ -73,6 +96,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, it_holds_what_the_peer_does_in_its_time);
     tcase_add_test(tcase, a_long_round_trip_does_not_limit_it);
+    tcase_add_test(tcase, for_a_far_and_idle_peer_it_grows_fast_and_stays);
     tcase_add_test(tcase, it_opens_for_a_silent_peer);
     tcase_add_test(tcase, a_late_answer_to_an_early_request_changes_nothing);
     suite_add_tcase(suite, tcase);
