@@ -4,9 +4,9 @@ Each program in tests/clients/counters is a driver for the libraries of one lang
 
     PROGRAM CLIENT plain|sentinel|cluster defaults|timeouts HOST:PORT...
 
-With `timeouts` the driver sets the timeouts that docs/connect.md advises. Each line of its input is a key. The
-driver increments that key, and prints one line: the new count, or the library's error. Only the library may
-try again. A driver for a job queue adds a job to the list with that key, and prints the list's length.
+With `timeouts` the driver sets the timeouts that docs/connect.md advises. Each line of its input is a key.
+The driver increments that key, and prints one line: the new count, or the library's error. Only the library
+may try again. A driver for a job queue adds a job to the list with that key, and prints the list's length.
 
 A driver for memcached's clients gets the protocol, text or binary, in place of the mode. It stores the count
 inside a serialized object, which needs the item's flags, and changes the object by compare-and-swap."""

@@ -80,8 +80,8 @@ const struct workload once_workload = {"TORC.ONCE", 0.25, start, ledgers_check};
 
 void once_set_up_groups(void)
 {
-    scenario = (struct scenario){
-        .node_count = 3, .copies = 2, .is_calm = chance(0.5), .has_groups = true};
+    scenario =
+        (struct scenario){.node_count = 3, .copies = 2, .is_calm = chance(0.5), .has_groups = true};
     scenario.pause_max = scenario.is_calm ? 20 * MS : LEASE;
 }
 
