@@ -83,6 +83,28 @@ static void write_lines(struct survey *survey, const struct wait_lists *waits)
     }
 }
 
+/* Commands that are put off under overload are no requests yet. */
+static void write_queued(struct survey *survey, const struct worker *worker)
+{
+    const uint64_t now_us = clock_monotonic_us();
+    unsigned count = 0;
+    for (const struct connection *at = worker->connections; at != NULL && count < LINES_PER_LIST;
+         at = at->next) {
+        const struct queued_client *queued = &at->queued;
+        if (queued->queue != NULL) {
+            const char *wait = queued->queue == &worker->newcomers ? "admission"
+                               : queued->queue == &worker->turns   ? "worker"
+                                                                   : "busy-peer";
+            buf_append_format(
+                &survey->text,
+                "worker=%u state=queued wait=%s age-ms=%" PRIu64 " client=%" PRIu64 "\n",
+                worker->index, wait,
+                now_us > queued->since_us ? (now_us - queued->since_us) / 1000 : 0, at->session.id);
+            count++;
+        }
+    }
+}
+
 static void pass_to(struct survey *survey, struct worker *worker)
 {
     helpers_yield(worker, &survey->task);
@@ -97,6 +119,7 @@ static void visit(struct task *task)
     const struct node *node = worker->node;
     struct async_reply *reply = survey->reply;
     write_lines(survey, &worker->waits);
+    write_queued(survey, worker);
     if (worker == reply->worker) {
         struct reply_writer writer = {.out = &reply->bytes, .protocol = survey->protocol};
         reply->bytes.failed = survey->text.failed;

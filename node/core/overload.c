@@ -20,6 +20,7 @@
 #define ACCEPT_US 125       /* to accept, read, answer and close, on a slow machine */
 #define HANDSHAKE_US 1000
 #define PATIENT_US 500000 /* a newcomer that has waited so long does not give up soon */
+#define COST_MARGIN 8     /* a write also costs at replicas, and may take longer than usual */
 #define FRESH_PRICE 4     /* see overload_admit */
 /* The time that the kernel's backlog may take. It is first in, first out, so only a short one lets
  * anybody in who has time left. */
@@ -228,6 +229,15 @@ struct overload_admission overload_admit(struct overload *overload, uint64_t old
     return !is_behind   ? admit_newest(overload)
            : has_credit ? pay(overload, ADMIT_NEWEST, FRESH_PRICE * overload->input_us)
                         : (struct overload_admission){ADMIT_NOBODY, 0};
+}
+
+uint32_t overload_refund(struct overload *overload, struct overload_admission admission,
+                         uint32_t command_ns)
+{
+    const uint64_t cost_us = ACCEPT_US + (uint64_t)command_ns * COST_MARGIN / 1000;
+    const uint32_t paid_us = (uint32_t)least(cost_us, admission.paid_us);
+    overload->admit_credit_us += admission.paid_us - paid_us;
+    return paid_us;
 }
 
 /* How many newcomers the worker admits in that time while it is behind. */

@@ -145,6 +145,12 @@ struct overload_admission {
 struct overload_admission overload_admit(struct overload *overload, uint64_t oldest_waited_us,
                                          bool oldest_has_hung_up);
 
+/* The admitted newcomer has hung up, and has left one command that takes about `command_ns`. If
+ * cheap writes paid as much as the mean input, those whose clients have gone would use up the
+ * newcomers' share. Returns what it has paid now. */
+uint32_t overload_refund(struct overload *overload, struct overload_admission admission,
+                         uint32_t command_ns);
+
 bool overload_may_accept(const struct overload *overload);
 void overload_note_accepted(struct overload *overload, bool needs_handshake);
 /* How many connections the kernel should keep for each port; UINT32_MAX = as many as it can. */

@@ -417,6 +417,9 @@ static bool take_turn(struct connection *connection)
     } else if (input.has_begun) {
         connection->queued.since_us = worker->overload.now_us;
     }
+    if (TORC_UNLIKELY(atomic_load(&worker->node->draining))) {
+        session_end(&connection->session); /* drain.c has waited for this turn */
+    }
     connection_want_flush(connection);
     /* After a client with large replies, return to the event loop, so that new requests need not
      * wait for all such clients. */

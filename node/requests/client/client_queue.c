@@ -168,6 +168,25 @@ static struct link *crowded_link(const struct connection *connection,
                : NULL;
 }
 
+/* 0 = unknown. One script says nothing about the next. */
+static uint32_t usual_ns(const struct worker *worker, const struct command *command)
+{
+    const struct command_stats *stats = &worker->command_stats;
+    const struct command_cost *cost = atomic_load(&stats->cost[command->number]);
+    const uint64_t calls = stat_read(&stats->counts[command->number].calls);
+    if (cost == NULL || calls == 0 || (command->flags & COMMAND_BATCH) != 0) {
+        return 0;
+    }
+    const uint64_t mean_ns = stat_read(&cost->time_ns) / calls + 1;
+    return mean_ns < UINT32_MAX ? (uint32_t)mean_ns : 0;
+}
+
+/* A node that stops executes what it has read, however busy it is. */
+static bool is_draining(const struct worker *worker)
+{
+    return atomic_load_explicit(&worker->node->draining, memory_order_relaxed);
+}
+
 bool client_queue_judge(struct connection *connection, const struct prepared *prepared)
 {
     struct worker *worker = connection->worker;
@@ -175,7 +194,7 @@ bool client_queue_judge(struct connection *connection, const struct prepared *pr
     const struct command *command = prepared->request.count > 0 ? prepared->command : NULL;
     /* A large request has waited for its memory already, and cannot be put back cheaply. */
     if (command == NULL || !command_uses_data(command) ||
-        request_is_large(prepared->request.consumed)) {
+        request_is_large(prepared->request.consumed) || is_draining(worker)) {
         return false;
     }
     if (queued->is_new && overload_is_slow(&worker->overload)) {
@@ -186,6 +205,8 @@ bool client_queue_judge(struct connection *connection, const struct prepared *pr
         return false; /* dispatch.c drops it */
     }
     if (queued->is_new && (worker->newcomers != NULL || overload_is_behind(&worker->overload))) {
+        queued->next_ns = usual_ns(worker, command);
+        queued->next_size = (uint32_t)prepared->request.consumed;
         join(connection, &worker->newcomers);
         stat_add(&worker->stats.newcomers_postponed, 1);
         return true;
@@ -211,14 +232,20 @@ void client_queue_admit(struct worker *worker)
             continue;
         }
         const struct overload_admission admission =
-            overload_admit(&worker->overload, waited_us(oldest), oldest->queued.drops_reads);
+            is_draining(worker)
+                ? (struct overload_admission){ADMIT_OLDEST, 0}
+                : overload_admit(&worker->overload, waited_us(oldest), oldest->queued.drops_reads);
         if (admission.whom == ADMIT_NOBODY) {
             return;
         }
         struct connection *chosen =
             admission.whom == ADMIT_OLDEST ? oldest : LIST_LAST(worker->newcomers, queued.previous);
         client_queue_leave(chosen);
-        establish(chosen, admission.paid_us);
+        const struct queued_client *queued = &chosen->queued;
+        const bool is_last = queued->has_hung_up && buf_size(&chosen->in) <= queued->next_size;
+        establish(chosen, is_last && queued->next_ns > 0
+                              ? overload_refund(&worker->overload, admission, queued->next_ns)
+                              : admission.paid_us);
         client_queue_for_turn(chosen);
     }
 }

@@ -21,6 +21,10 @@ void drain_clients(struct worker *worker)
                                ? DRAINED_ALL
                                : DRAINED_REQUESTS;
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        if (at->queued.queue != NULL && !at->session.halted) {
+            drained = DRAINED_NOTHING; /* it gets one more turn */
+            continue;
+        }
         session_end(&at->session);
         connection_want_flush(at); /* which closes the connection after its last reply */
         if (at->blocked != NULL && at->blocked->blocked != NULL) {

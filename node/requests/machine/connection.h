@@ -77,11 +77,13 @@ struct queued_client {
     struct connection *next, *previous;
     uint64_t since_us; /* when its next command began to wait; monotonic clock; 0 = it has not */
     uint32_t paid_us;  /* for being admitted: see overload_note_left */
-    bool is_new;       /* a newcomer: see core/overload.h */
-    bool has_hung_up;  /* its end has arrived, perhaps behind input that was not read yet */
-    bool is_judged;    /* one of those two holds */
-    bool was_asked;    /* the socket has told for how long the newcomer has waited */
-    bool is_writer;    /* its next command can never be dropped */
+    uint32_t next_ns;  /* what a newcomer's next command usually takes; 0 = unknown */
+    uint32_t next_size;
+    bool is_new;      /* a newcomer: see core/overload.h */
+    bool has_hung_up; /* its end has arrived, perhaps behind input that was not read yet */
+    bool is_judged;   /* one of those two holds */
+    bool was_asked;   /* the socket has told for how long the newcomer has waited */
+    bool is_writer;   /* its next command can never be dropped */
     bool drops_reads;
 };
 

@@ -1,6 +1,7 @@
 """What an overloaded node may drop, with real sockets. The simulator checks shares and times."""
 
 import contextlib
+import signal
 import socket
 import threading
 
@@ -51,3 +52,25 @@ def test_a_client_that_has_closed_its_side_loses_only_plain_reads(new_cluster):
         wait_until(is_read_dropped)
     load = parse_info(node.ask("INFO", "load"))
     assert load["total_dropped_reads"] == "1" and int(load["total_postponed_commands"]) > 0
+
+
+def test_a_node_that_stops_executes_the_writes_that_it_has_put_off(new_cluster):
+    cluster = new_cluster(3, ["--threads", 1])
+    node = cluster[0]
+    keys = [key for key in map(str, range(300)) if cluster.primary(key) is node][:30]
+    with contextlib.ExitStack() as stack:
+        admin, *clients = (stack.enter_context(node.raw()) for _ in range(1 + len(keys) + 200))
+        loaders, writers = clients[:len(keys)], clients[len(keys):]
+        for writer in writers:
+            writer.command("PING")  # it is accepted, and still new
+        for loader, key in zip(loaders, keys):
+            loader.command("GET", key)
+        for loader, key in zip(loaders, keys):
+            loader.send(300 * encode("EVAL", DEAR, 1, key))
+        wait_until(lambda: b"workers_behind:1" in admin.command("INFO", "load"))
+        for writer in writers:
+            writer.send(encode("INCR", "count"))
+        wait_until(lambda: b"wait=admission" in admin.command("DEBUG", "REQUESTS"))
+        node.signal(signal.SIGTERM)
+        assert sorted(writer.reply() for writer in writers) == list(range(1, len(writers) + 1))
+    node.terminate()

@@ -108,6 +108,22 @@ START_TEST(a_newcomer_that_leaves_in_order_makes_room_for_the_next)
 }
 END_TEST
 
+START_TEST(cheap_writes_that_were_given_up_leave_credit_for_others)
+{
+    fall_behind();
+    overload_note_impatience(&overload);
+    overload.newcomers = 0;
+    work(100, 100000, 0);
+    unsigned admitted = 0;
+    for (struct overload_admission next; (next = overload_admit(&overload, 0, true)).paid_us > 0;) {
+        ck_assert_uint_eq(overload_refund(&overload, next, 1000000), next.paid_us);
+        ck_assert_uint_lt(overload_refund(&overload, next, 1000), next.paid_us);
+        admitted++;
+    }
+    ck_assert_uint_gt(admitted, 50); /* 10 at the price of the mean input */
+}
+END_TEST
+
 START_TEST(accepting_is_paced_only_while_it_is_behind)
 {
     for (unsigned i = 0; i < 100; i++) {
@@ -161,6 +177,7 @@ int main(void)
     tcase_add_test(tcase, among_the_impatient_the_newest_is_first);
     tcase_add_test(tcase, a_gap_between_bursts_lets_no_flood_in);
     tcase_add_test(tcase, a_newcomer_that_leaves_in_order_makes_room_for_the_next);
+    tcase_add_test(tcase, cheap_writes_that_were_given_up_leave_credit_for_others);
     tcase_add_test(tcase, accepting_is_paced_only_while_it_is_behind);
     tcase_add_test(tcase, only_impatience_bounds_the_backlog_and_the_writers);
     tcase_add_test(tcase, the_operator_sees_busy_time_and_waits);
