@@ -29,7 +29,7 @@ WORKERS, CLIENTS, PIPELINE = 4, 16, 128
 NAMED_FROM = 0.05  # moves for each command
 SCRIPT = "return redis.call('incr', KEYS[1])"
 LOGIN = ("application", "secret")
-SETTINGS = {  # the options of the nodes, and how many there are
+SETTINGS: dict[str, tuple[list[object], int]] = {  # the options of the nodes, and how many there are
     "one node": ([], 1),
     "with users": ([], 1),
     "with `HOTKEYS START`": ([], 1),
@@ -128,10 +128,11 @@ def measure_setting(options: harness.Options, tool: str, label: str) -> dict[str
         commands = {"`SET`": lambda key: ("SET", key, 1), "`GET`": lambda key: ("GET", key),
                     "`EVALSHA`": lambda key: ("EVALSHA", sha, 1, key)}
         keys = keys_by_client()
-        return {name: count(nodes[0], clients,
-                            [b"".join(torc_cluster.encode(*words(key)) for key in own) for own in keys],
-                            options.rounds)
-                for name, words in commands.items()}
+        found = {name: count(nodes[0], clients,
+                             [b"".join(torc_cluster.encode(*words(key)) for key in own) for own in keys],
+                             options.rounds)
+                 for name, words in commands.items()}
+    return found
 
 
 def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
