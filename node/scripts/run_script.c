@@ -360,7 +360,8 @@ enum script_result script_run(struct call *call, const struct script_request *re
     }
     if (loaded == LOAD_READY) {
         result = run(&execution, key);
-        if (execution.run == NULL && !execution.wants_key) {
+        const bool waits = call->must_wait != NULL && *call->must_wait; /* for a locked key */
+        if (execution.run == NULL && !execution.wants_key && !waits) {
             overruns_note(overruns, kind, result != SCRIPT_REPLIED && !execution.crosses);
         }
     } else if (loaded == LOAD_TAKES_LONG && call->may_defer) {
