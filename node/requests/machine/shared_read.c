@@ -4,6 +4,8 @@
 #include "node/bus/links.h"
 #include "node/commands/describe/command_info.h"
 #include "node/core/peers.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/os/clock.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
@@ -68,6 +70,12 @@ static uint64_t *small_reply_of(const struct request *request, uint64_t *hash)
     return &request->worker->small_replies[*hash % WORKER_SMALL_REPLIES];
 }
 
+/* A HOTKEYS session runs on all nodes, and counts a read where it is executed. */
+static bool counts_each_read(const struct node *node)
+{
+    return profile_is_active(&node->key_stats->profile, clock_coarse_ms());
+}
+
 bool shared_read_try(struct request *request, const struct peer *peer)
 {
     struct worker *worker = request->worker;
@@ -75,7 +83,7 @@ bool shared_read_try(struct request *request, const struct peer *peer)
     struct request *shared = link != NULL && may_share(request) ? last_unsent(link, request) : NULL;
     if (shared == NULL || !may_share(shared) || !are_equal(request, shared) ||
         !keeps_order(request, shared) || shared->joined_count == JOINED_MAX ||
-        ledger_is_under_pressure(&worker->node->ledger)) {
+        ledger_is_under_pressure(&worker->node->ledger) || counts_each_read(worker->node)) {
         return false;
     }
     shared->is_shared = true; /* even if nobody joins, to learn the size of its reply */
