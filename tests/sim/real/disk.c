@@ -311,6 +311,15 @@ void disk_note_frozen_writer(const struct host *host)
     disks[host->index].seems_to_hang = true;
 }
 
+void disks_await_stalls(void)
+{
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        if (world_now() < disks[i].stalled_until) {
+            fiber_sleep(disks[i].stalled_until - world_now());
+        }
+    }
+}
+
 bool disks_have_misbehaved(void)
 {
     bool any = false;

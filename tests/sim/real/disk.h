@@ -22,6 +22,7 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
 void disk_set_capacity(const struct host *host, uint64_t bytes);
 /* The host's writer is frozen, which looks like a disk that hangs. */
 void disk_note_frozen_writer(const struct host *host);
+void disks_await_stalls(void);
 bool disks_have_misbehaved(void);
 /* Such a disk writes about 4 MB a second, so a load without pauses leaves it seconds behind. */
 bool any_disk_syncs_slowly(void);

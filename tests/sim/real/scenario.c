@@ -225,6 +225,7 @@ void scenario_end_load(struct client *client)
     trace("faults and load have ended");
     scenario_await_burst();
     join_actors(false);
+    disks_await_stalls(); /* one that goes on may still cause a failover */
     healing_await(client);
     if (scenario.has_groups) {
         groups_await_steady(client);
