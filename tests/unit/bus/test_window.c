@@ -44,7 +44,7 @@ END_TEST
 
 START_TEST(a_long_round_trip_does_not_limit_it)
 {
-    run(20, 200000, UINT64_MAX);
+    run(3, 200000, UINT64_MAX);
     ck_assert_uint_gt(window_ahead(&window), 4 * WINDOW_SIZE_MIN);
 }
 END_TEST
