@@ -67,7 +67,9 @@ def await_save(node):
 @pytest.mark.parametrize("mode, eviction",
                          [("snapshot", "s3fifo"), ("everysec", "s3fifo"), ("everysec", "none")])
 def test_a_hanging_disk_costs_no_key(hanging, new_cluster, mode, eviction):
-    node = persisting(new_cluster, 1, mode, "--memory", MEMORY, "--eviction", eviction)[0]
+    # Another worker's part of a snapshot could fill the queue before the slot of TAG is written.
+    workers = ["--threads", 1] if mode == "snapshot" else []
+    node = persisting(new_cluster, 1, mode, "--memory", MEMORY, "--eviction", eviction, *workers)[0]
     fill(node, KEYS)
     with hanging(node):
         if mode == "snapshot":
