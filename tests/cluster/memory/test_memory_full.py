@@ -56,7 +56,7 @@ NEWER = {"set @t 1": "hsetex @h fields 1 a 1; increx @t; msetex 2 @n 1 @n2 2; xi
 # These commands act on all keys or on none, or Redis lacks them.
 OTHER_WRITES = set("""flushall flushdb swapdb migrate restore-asking debug|crash torc.lock torc.once
     torc.unlock function|delete function|flush function|load function|restore item.flush
-    ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.dropindex""".split())
+    ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.drop ft.dropindex""".split())
 # The servers that the tests run have no modules, and no memcached items.
 NEWER["set @t 1"] += """;
     bf.add @n a; bf.insert @n items a; bf.loadchunk @n 1 a; bf.madd @n a b; bf.reserve @n 0.1 1;

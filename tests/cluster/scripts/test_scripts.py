@@ -219,7 +219,8 @@ def test_endless_scripts_leave_room_for_other_long_commands(impatient):
     client = node.client(socket_timeout=60)
     big = key_of(impatient, node, "big")
     client.sadd(big, *range(20000))
-    keys = [key_of(impatient, node, f"loop{number}") for number in range(6)]
+    helpers = max(4, int(client.config_get("threads")["threads"]))
+    keys = [key_of(impatient, node, f"loop{number}") for number in range(helpers - 1 + 3)]
     running = [Running(node, "while true do end", 1, key) for key in keys]
     counting = threading.Thread(target=error_of, args=(node.client(socket_timeout=60).dbsize,))
     counting.start()
