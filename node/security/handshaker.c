@@ -304,7 +304,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         }
     }
     handshaker->ticks++;
-    while (handshaker->queued != NULL && handshaker->active_count >= ACTIVE_MAX &&
+    while (handshaker->queued != NULL && handshaker->active_count >= handshaker->active_max &&
            handshaker->ticks > handshaker->active->activated_tick + TURN_TICKS) {
         fail(handshaker->active, "it stalled the handshake while others were waiting");
         handshaker->begun = 0;
