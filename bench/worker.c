@@ -12,6 +12,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#define CONNECTS_PER_ROUND 32
 #define READ_SIZE (64u * 1024)
 #define FEED_SIZE_MIN (4u * 1024)
 #define DRAIN_S 3.0 /* how long the last replies are waited for */
@@ -187,8 +188,13 @@ static void connect_all(struct worker *worker)
             owns[worker->map.owners[slot]] = true;
         }
     }
-    for (size_t i = 0; i < worker->client_count; i++) {
+    for (size_t i = 0; i < worker->client_count && !atomic_load(&run->failed); i++) {
         struct client *client = &worker->clients[i];
+        /* Separate clients answer their handshakes at once. If this thread first began thousands,
+         * a server would take them for stalled. */
+        if (i % CONNECTS_PER_ROUND == CONNECTS_PER_ROUND - 1) {
+            ev_run(worker->loop, EVRUN_NOWAIT);
+        }
         if (run->options->mode == MODE_ANY) {
             worker->connecting++;
             (void)worker_connection(client, &run->seeds.items[client->seed], 0);
@@ -201,7 +207,7 @@ static void connect_all(struct worker *worker)
             }
         }
     }
-    if (!atomic_load(&worker->run->failed)) {
+    if (worker->connecting > 0 && !atomic_load(&run->failed)) {
         ev_run(worker->loop, 0);
     }
 }
