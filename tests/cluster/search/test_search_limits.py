@@ -8,6 +8,7 @@ from persisted import ok, start_all, stop_all
 from released import NEW, of_levels, released
 from search_requests import MEGABYTE, figures, found, pipeline
 from torc_cluster import pairs, wait_until
+from upgrade_steps import wait_upgraded
 
 MEMORY = 64 * MEGABYTE
 CACHED = 2000
@@ -69,6 +70,7 @@ def test_definitions_above_their_share_load_and_can_be_dropped(new_cluster):
     stop_all(cluster)
     node.program = NEW.node
     start_all(cluster)
+    wait_upgraded(cluster)
     ok(node, "HSET", "doc:1", "t", "word")
     assert found(node, "word", 19) == ["doc:1"]
     ok(node, "FT.DROPINDEX", 0)

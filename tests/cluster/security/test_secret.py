@@ -13,6 +13,7 @@ from forwarder import Forwarder
 from released import COMMITS, NEW, released
 from secure_cluster import security, write_secrets
 from torc_cluster import PATIENCE, Cluster, Node, Raw, parse_info, wait_until
+from upgrade_steps import wait_upgraded
 
 OLD, NEXT = "the secret of last year", "the secret of this year"
 WELCOME, REFUSED = 2, 3
@@ -132,6 +133,7 @@ def test_a_released_cluster_gets_a_secret_and_then_another_without_a_stop(new_cl
             node.arguments += ["--secret-file", path, "--secret-mode", "accept"]
             node.start()
             cluster.wait_formed()
+    wait_upgraded(cluster)
     logs = [len(node.log()) for node in cluster.nodes]
     with writing(cluster[0]):
         for node in cluster.nodes:

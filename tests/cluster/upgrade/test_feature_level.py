@@ -4,7 +4,8 @@ import pytest
 
 from recovery import fast_arguments
 from released import COMMITS, FIRST, NEW, each_of, of_levels, released
-from torc_cluster import PATIENCE, Node, encode, key_for, parse_info, wait_until
+from torc_cluster import PATIENCE, Node, encode, key_for, wait_until
+from upgrade_steps import level, wait_level
 
 pytestmark = pytest.mark.failover
 
@@ -16,25 +17,11 @@ def old(request):
     return released(request.param)
 
 
-def level(node):
-    """0 of a node of the first release, which does not know of levels."""
-    return int(parse_info(node.ask("INFO", "torc")).get("torc_feature_level", 0))
-
-
 def restart(cluster, node, programs):
     assert node.terminate(EXIT_SECONDS) == 0
     node.program = programs.node
     node.start().wait_answers()
     cluster.wait_formed()
-
-
-def wait_level(cluster, above=0):
-    """Returns the level, once all nodes have the same one and it is high enough."""
-    def levels():
-        seen = {level(node) for node in cluster.running()}
-        return seen.pop() if len(seen) == 1 and min(seen) > above else None
-
-    return wait_until(levels, what="the level has risen at every node")
 
 
 def expect_end(node, complaint):
