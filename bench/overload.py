@@ -21,7 +21,6 @@ import pathlib
 import shutil
 import ssl
 import statistics
-import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -191,13 +190,9 @@ def measure_storm(options: harness.Options, subject: Subject) -> dict[str, float
     before = p99_us(subject.secure.bench(*steady, "--seconds", options.capacity_seconds))
     with subject.secure.under_load(*steady) as during:
         began = time.monotonic()
-        try:
-            newcomers.bench(*servers.commands("PING"), "--clients", options.newcomers, "--requests", 1,
-                            "--timeout", 60_000)
-            took = time.monotonic() - began
-        except servers.Failed as error:  # one slow generator looks like hundreds of stalled clients
-            print(error, file=sys.stderr)
-            took = float("inf")
+        newcomers.bench(*servers.commands("PING"), "--clients", options.newcomers, "--requests", 1,
+                        "--timeout", 60_000)
+        took = time.monotonic() - began
     return dict(zip(STORM_COLUMNS, [before, p99_us(during), p99_us(during) / before, took]))
 
 

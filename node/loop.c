@@ -43,6 +43,7 @@
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/zone_read.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/requests/replies/cork.h"
@@ -533,6 +534,10 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         close_abandoned(worker);
     }
     worker_follow_view(worker);
+    if (zone_has_silent_replica(worker)) {
+        requests_follow_view(worker);
+        bundles_follow_view(worker);
+    }
     refills_step(worker, 0);
     age_outcomes(worker, now_ms);
     histories_tick(worker, now_ms);

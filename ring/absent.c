@@ -6,15 +6,6 @@
 
 #define WAIT_LEASES 3 /* for which a ring change waits for a node that may be back in a moment */
 
-bool view_weights_differ(const struct view *view)
-{
-    bool differ = false;
-    for (size_t i = 0; i < view->node_count; i++) {
-        differ = differ || view->nodes[i].weight_target != view->nodes[i].weight_current;
-    }
-    return differ;
-}
-
 void absent_lose_share(struct view_node *node)
 {
     if (node->weight_current > 0) {
@@ -38,7 +29,7 @@ static bool drop_shares(struct view *next)
 
 void absent_lose_shares(struct view *next)
 {
-    if (view_weights_differ(next)) {
+    if (view_rings_differ(next)) {
         drop_shares(next);
     }
 }

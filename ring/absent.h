@@ -17,9 +17,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* True if the weights in the two rings differ: there is something to change. */
-bool view_weights_differ(const struct view *view);
-
 /* Takes the node out of the target ring. If the node comes back, it asks for its weight as a new
  * node does. */
 void absent_lose_share(struct view_node *node);

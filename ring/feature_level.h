@@ -115,6 +115,9 @@ enum feature {
     FEATURE_READS_COME_BACK, /* key_terms say how long a read may wait at the peer */
     FEATURE_WIDTH,           /* a trunk asks for more workers, and carries the streams of several */
     FEATURE_QUERY_RULES,     /* PART_CURRENT_RULES: searches are read by the rules of 0.4.0 */
+    FEATURE_COPIES_CHANGE,   /* the target ring can have another number of copies */
+    FEATURE_ZONE_READS,      /* a peer may ask a replica for a read: see zone_read.h */
+    FEATURE_SHOWN_ZONES,     /* gossip has availability-zone, which places nothing */
 
     FEATURE_COUNT
 };
@@ -213,6 +216,9 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_READS_COME_BACK] = 4,
     [FEATURE_WIDTH] = 4,
     [FEATURE_QUERY_RULES] = 4,
+    [FEATURE_COPIES_CHANGE] = 4,
+    [FEATURE_ZONE_READS] = 4,
+    [FEATURE_SHOWN_ZONES] = 4,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

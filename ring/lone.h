@@ -14,7 +14,7 @@ static inline bool view_is_lone(const struct view *view)
 /* How many copies each slot of a healthy cluster has. */
 static inline unsigned view_healthy_copies(const struct view *view)
 {
-    return view_is_lone(view) ? 1 : view->copies;
+    return view_is_lone(view) ? 1 : view_least_copies(view);
 }
 
 #endif

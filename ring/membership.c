@@ -10,7 +10,7 @@
  *   are all down and lost. When all have moved, the target ring becomes the current one.
  * - Slots with a new node that is lost move last. After three leases a view leaves such nodes out
  *   (view_places.h), unless that would lose acknowledged writes.
- * - To turn a change back, a view exchanges the two weights of each node and inverts `moved`. So
+ * - To turn a change back, a view exchanges the two rings and inverts `moved`. So
  *   every slot stays where it is.
  */
 #include "ring/membership.h"
@@ -595,6 +595,7 @@ static bool remove_nodes(const struct membership_input *input, struct view *next
 /* Not now: nobody would be left to have the slots. */
 static void put_back(const struct view *view, struct view *next)
 {
+    next->copies_target = 0;
     for (size_t i = 0; i < view->node_count; i++) {
         int index = view_find(next, &view->nodes[i].id);
         next->nodes[index] = view->nodes[i];
@@ -627,13 +628,13 @@ static bool begin_change(const struct membership_input *input, struct view *next
         changed = true;
     }
     absent_lose_shares(next);
-    if (view_weights_differ(next) && !anybody_left(next)) {
+    if (view_rings_differ(next) && !anybody_left(next)) {
         put_back(input->view, next);
         changed = false;
-    } else if (view_weights_differ(next) && !fits(input, next)) {
+    } else if (view_rings_differ(next) && !fits(input, next)) {
         changed = hold_back(input, next);
     }
-    next->changing = view_weights_differ(next);
+    next->changing = view_rings_differ(next);
     for (size_t i = 0; next->changing && i < next->node_count; i++) {
         next->nodes[i].preferred = false; /* the balance is made anew */
     }

@@ -49,7 +49,7 @@ static struct owners owners_finally(const struct view *view, uint16_t slot, cons
 {
     const struct placement *placement = view->changing ? view->target : view->current;
     struct owners owners = {.count = 0};
-    while (owners.count < view->copies && placement->owners[owners.count][slot] != PLACEMENT_NONE) {
+    while (owners.count < COPIES_MAX && placement->owners[owners.count][slot] != PLACEMENT_NONE) {
         owners.node[owners.count] = index[placement->owners[owners.count][slot]];
         owners.count++;
     }

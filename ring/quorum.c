@@ -172,7 +172,8 @@ static bool proposal_granted(const struct quorum *quorum)
     int forgotten = view_find(quorum->view, &quorum->forget);
     return (preferred < 0 || quorum->view->nodes[preferred].preferred) &&
            (forgotten < 0 || view_node_is_given_up(&quorum->view->nodes[forgotten])) &&
-           (quorum->ring.tag == 0 || quorum->ring.tag != view_ring_tag(quorum->view));
+           (quorum->ring.tag == 0 || quorum->ring.tag != view_ring_tag(quorum->view) ||
+            quorum->ring.copies == quorum->view->copies);
 }
 
 /* Runs for each new view. A granted proposal must not be repeated, or it would undo what somebody

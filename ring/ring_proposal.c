@@ -2,12 +2,14 @@
 
 #include "base/error.h"
 #include "ring/absent.h"
+#include "ring/feature_level.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define FLAG_CANCEL 1
+#define FLAG_COPIES 2 /* the number follows the flags */
 #define NODE_FLAG_REMOVE 1
 
 void ring_proposal_deinit(struct ring_proposal *proposal)
@@ -18,8 +20,8 @@ void ring_proposal_deinit(struct ring_proposal *proposal)
 
 int ring_proposal_copy(struct ring_proposal *out, const struct ring_proposal *proposal)
 {
-    *out = (struct ring_proposal){
-        .tag = proposal->tag, .cancel = proposal->cancel, .count = proposal->count};
+    *out = *proposal;
+    out->nodes = NULL;
     if (proposal->count > 0) {
         out->nodes = malloc(proposal->count * sizeof(*out->nodes));
         if (out->nodes == NULL) {
@@ -64,18 +66,16 @@ static const struct ring_proposal_node *proposed_of(const struct ring_proposal *
     return NULL;
 }
 
-/* Somebody who is there keeps a weight, or gets one. */
-static bool anybody_left(const struct ring_proposal *proposal, const struct view *view)
+size_t ring_proposal_count_holders(const struct ring_proposal *proposal, const struct view *view)
 {
+    size_t count = 0;
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
         const struct ring_proposal_node *proposed = proposed_of(proposal, &node->id);
         uint32_t weight = proposed != NULL ? proposed->weight : node->weight_current;
-        if (weight > 0 && node->status != NODE_DOWN && !node->removing) {
-            return true;
-        }
+        count += weight > 0 && node->status != NODE_DOWN && !node->removing;
     }
-    return false;
+    return count;
 }
 
 int ring_proposal_check(const struct ring_proposal *proposal, const struct view *view)
@@ -89,7 +89,7 @@ int ring_proposal_check(const struct ring_proposal *proposal, const struct view 
     if (!proposal->cancel && view->changing) {
         return TORC_EAGAIN;
     }
-    if (proposal->tag != view_ring_tag(view)) {
+    if (proposal->tag != view_ring_tag(view) || proposal->copies == view->copies) {
         return TORC_ESTALE;
     }
     for (size_t i = 0; i < proposal->count; i++) {
@@ -100,7 +100,14 @@ int ring_proposal_check(const struct ring_proposal *proposal, const struct view 
             return TORC_EINVAL;
         }
     }
-    return proposal->cancel || anybody_left(proposal, view) ? TORC_OK : TORC_EINVAL;
+    if (proposal->copies != 0 && !level_has(view->level, FEATURE_COPIES_CHANGE)) {
+        return TORC_EVERSION;
+    }
+    const size_t holders = ring_proposal_count_holders(proposal, view);
+    if (proposal->copies > view->copies && proposal->copies > holders) {
+        return TORC_ETOOBIG;
+    }
+    return proposal->cancel || holders > 0 ? TORC_OK : TORC_EINVAL;
 }
 
 void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next)
@@ -116,6 +123,9 @@ void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next
         /* Nobody waits for what a node holds that is down and shall not come back. */
         node->lost = node->lost || (node->removing && node->status == NODE_DOWN);
     }
+    if (proposal->copies != 0) {
+        next->copies_target = proposal->copies;
+    }
     if (!proposal->cancel) {
         absent_lose_shares(next);
     }
@@ -128,7 +138,11 @@ void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next
 void ring_proposal_write(const struct ring_proposal *proposal, struct buf *out)
 {
     write_u64(out, proposal->tag);
-    write_u8(out, proposal->cancel ? FLAG_CANCEL : 0);
+    write_u8(out, proposal->cancel ? FLAG_CANCEL : proposal->copies != 0 ? FLAG_COPIES : 0);
+    if (proposal->copies != 0) {
+        assert(!proposal->cancel);
+        write_u8(out, proposal->copies);
+    }
     write_u16(out, (uint16_t)proposal->count);
     for (size_t i = 0; i < proposal->count; i++) {
         buf_append(out, proposal->nodes[i].id.bytes, NODE_ID_SIZE);
@@ -141,9 +155,11 @@ int ring_proposal_read(struct reader *reader, struct ring_proposal *out)
 {
     *out = (struct ring_proposal){.tag = read_u64(reader)};
     uint8_t flags = read_u8(reader);
-    size_t count = read_u16(reader);
     out->cancel = flags == FLAG_CANCEL;
-    reader->failed = reader->failed || (flags & ~FLAG_CANCEL) != 0 || count > NODES_MAX;
+    out->copies = flags == FLAG_COPIES ? read_u8(reader) : 0;
+    size_t count = read_u16(reader);
+    reader->failed = reader->failed || (flags != 0 && !out->cancel && out->copies == 0) ||
+                     out->copies > COPIES_MAX || count > NODES_MAX;
     for (size_t i = 0; i < count && !reader->failed; i++) {
         struct ring_proposal_node node = {0};
         read_raw(reader, node.id.bytes, NODE_ID_SIZE);

@@ -1,7 +1,8 @@
 /*
- * An operator's proposal to change the ring: give some nodes other weights, remove some, or undo
- * the change under way. A proposal names the ring that it starts from. So of two concurrent
- * proposals only the first is granted, and none is granted twice. A value; one owner.
+ * An operator's proposal to change the ring: give some nodes other weights, remove some, change the
+ * number of copies, or undo the change under way. A proposal names the ring that it starts from. So
+ * of two concurrent proposals only the first is granted, and none is granted twice. A value; one
+ * owner.
  */
 #ifndef TORC_RING_RING_PROPOSAL_H
 #define TORC_RING_RING_PROPOSAL_H
@@ -22,8 +23,9 @@ struct ring_proposal_node {
 };
 
 struct ring_proposal {
-    uint64_t tag; /* view_ring_tag of the view that the proposal is for; 0 = no proposal */
-    bool cancel;  /* turn back the change under way; `count` is 0 then */
+    uint64_t tag;   /* view_ring_tag of the view that the proposal is for; 0 = no proposal */
+    bool cancel;    /* turn back the change under way; `count` is 0 then */
+    uint8_t copies; /* of each slot; 0 = as before. Needs FEATURE_COPIES_CHANGE */
     size_t count;
     struct ring_proposal_node *nodes; /* owned */
 };
@@ -44,10 +46,14 @@ int ring_proposal_add(struct ring_proposal *proposal,
  *      TORC_EAGAIN      a ring change is under way
  *      TORC_ENOTFOUND   there is no change to turn back, or a node is not in the view
  *      TORC_EEXIST      the change is being turned back already
+ *      TORC_EVERSION    some node's release cannot change the number of copies
+ *      TORC_ETOOBIG     there would be more copies than before, and than nodes to hold them
  *      TORC_EINVAL      a weight is over WEIGHT_MAX, or no node that is there would have a weight
  */
 int ring_proposal_check(const struct ring_proposal *proposal,
                         const struct view *view) TORC_MUST_USE;
+/* How many nodes would hold slots after the proposal: those with a weight that are not down. */
+size_t ring_proposal_count_holders(const struct ring_proposal *proposal, const struct view *view);
 /* Writes a proposal that ring_proposal_check allows into the next view, which is not sealed. The
  * caller begins or turns back the change. */
 void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next);

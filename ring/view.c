@@ -95,6 +95,7 @@ struct view *view_clone(const struct view *view)
     clone->cluster_id = view->cluster_id;
     memcpy(clone->cluster_name, view->cluster_name, sizeof(clone->cluster_name));
     clone->copies = view->copies;
+    clone->copies_target = view->copies_target;
     clone->lease_ms = view->lease_ms;
     clone->databases = view->databases;
     clone->keeps_older = view->keeps_older;
@@ -214,6 +215,8 @@ void view_finish_change(struct view *view)
     for (size_t i = 0; i < view->node_count; i++) {
         view->nodes[i].weight_current = view->nodes[i].weight_target;
     }
+    view->copies = (uint8_t)view_target_copies(view);
+    view->copies_target = 0;
     view->changing = false;
     view->turned_back = false;
     memset(view->moved, 0, sizeof(view->moved));
@@ -228,10 +231,24 @@ void view_turn_back(struct view *view)
         view->nodes[i].weight_current = view->nodes[i].weight_target;
         view->nodes[i].weight_target = weight;
     }
+    if (view->copies_target != 0) {
+        const uint8_t copies = view->copies;
+        view->copies = view->copies_target;
+        view->copies_target = copies;
+    }
     for (size_t i = 0; i < sizeof(view->moved); i++) {
         view->moved[i] = (uint8_t)~view->moved[i];
     }
     view->turned_back = !view->turned_back;
+}
+
+bool view_rings_differ(const struct view *view)
+{
+    bool differ = view->copies_target != 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        differ = differ || view->nodes[i].weight_target != view->nodes[i].weight_current;
+    }
+    return differ;
 }
 
 bool view_has_up(const struct view *view, const struct view_node *node)
@@ -277,8 +294,9 @@ static bool node_is_like(const struct view_node *a, const struct view_node *b)
 bool view_is_like(const struct view *a, const struct view *b)
 {
     bool like = a->node_count == b->node_count && a->copies == b->copies &&
-                a->changing == b->changing && a->turned_back == b->turned_back &&
-                a->keeps_older == b->keeps_older && a->persistence.mode == b->persistence.mode &&
+                a->copies_target == b->copies_target && a->changing == b->changing &&
+                a->turned_back == b->turned_back && a->keeps_older == b->keeps_older &&
+                a->persistence.mode == b->persistence.mode &&
                 a->persistence.recovery.epoch == b->persistence.recovery.epoch;
     for (size_t i = 0; i < a->node_count && like; i++) {
         like = node_is_like(&a->nodes[i], &b->nodes[i]);
@@ -286,7 +304,7 @@ bool view_is_like(const struct view *a, const struct view *b)
     return like;
 }
 
-uint64_t view_ring_tag(const struct view *view)
+uint64_t view_weights_tag(const struct view *view)
 {
     uint64_t tag = 0;
     for (size_t i = 0; i < view->node_count; i++) {
@@ -299,6 +317,13 @@ uint64_t view_ring_tag(const struct view *view)
         tag = XXH3_64bits_withSeed(&seen, sizeof(seen), tag);
     }
     return tag == 0 ? 1 : tag;
+}
+
+uint64_t view_ring_tag(const struct view *view)
+{
+    const uint8_t copies[] = {view->copies, view->copies_target};
+    const uint64_t tag = view_weights_tag(view);
+    return view->copies_target == 0 ? tag : XXH3_64bits_withSeed(copies, sizeof(copies), tag) | 1;
 }
 
 /* Zero-terminated within its array, and nothing below `lowest` in it: what is printed into a
@@ -339,13 +364,19 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
            (view->changing || node->weight_target == node->weight_current);
 }
 
+static bool copies_are_valid(const struct view *view)
+{
+    return view->copies >= 1 && view_most_copies(view) <= COPIES_MAX &&
+           (view->copies_target == 0 || (view->changing && view->copies_target != view->copies &&
+                                         level_has(view->level, FEATURE_COPIES_CHANGE)));
+}
+
 static bool view_is_valid(const struct view *view)
 {
-    if (view->epoch == 0 || view->copies < 1 || view->copies > COPIES_MAX ||
-        view->node_count > NODES_MAX || view->voter_count > VOTERS_MAX ||
-        view->removed_count > REMOVED_MAX || view->lease_ms < LEASE_MS_MIN ||
-        view->lease_ms > LEASE_MS_MAX || view->databases < 1 || view->databases > DATABASES_MAX ||
-        view->settled_epoch >= view->epoch ||
+    if (view->epoch == 0 || !copies_are_valid(view) || view->node_count > NODES_MAX ||
+        view->voter_count > VOTERS_MAX || view->removed_count > REMOVED_MAX ||
+        view->lease_ms < LEASE_MS_MIN || view->lease_ms > LEASE_MS_MAX || view->databases < 1 ||
+        view->databases > DATABASES_MAX || view->settled_epoch >= view->epoch ||
         !text_is_clean(view->cluster_name, sizeof(view->cluster_name), ' ')) {
         return false;
     }
@@ -380,6 +411,11 @@ static bool view_is_valid(const struct view *view)
     return true;
 }
 
+static unsigned copies_of_ring(const struct view *view, bool target)
+{
+    return target ? view_target_copies(view) : view->copies;
+}
+
 /* Of all that placement_build looks at. */
 static uint64_t placement_signature(const struct view *view, bool target)
 {
@@ -387,8 +423,7 @@ static uint64_t placement_signature(const struct view *view, bool target)
     if (state == NULL) {
         return 0; /* like nothing else: it is computed */
     }
-    XXH3_64bits_reset(state);
-    XXH3_64bits_update(state, &view->copies, sizeof(view->copies));
+    XXH3_64bits_reset_withSeed(state, copies_of_ring(view, target));
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
         uint32_t weight = target ? node->weight_target : node->weight_current;
@@ -415,7 +450,7 @@ static int compute_placement(const struct view *view, bool target, struct placem
             .zone = node->zone,
         };
     }
-    int error = placement_build(placement, members, view->node_count, view->copies);
+    int error = placement_build(placement, members, view->node_count, copies_of_ring(view, target));
     free(members);
     return error;
 }
@@ -458,7 +493,7 @@ size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[CO
     struct places_ring ring = places_ring_of(view, slot);
     uint16_t nodes[2 * COPIES_MAX];
     size_t placed_count = places_list(view, ring, slot, nodes);
-    size_t node_count = placed_count + places_of_ring(view, ring, slot, nodes + placed_count);
+    size_t node_count = placed_count + places_of_ring(ring, slot, nodes + placed_count);
     uint64_t last_up = 0;
     size_t count = 0;
     for (size_t i = 0; i < node_count; i++) {

@@ -1,9 +1,9 @@
 /*
  * The view: the agreed, numbered description of the cluster. The owners of every slot (its primary
  * and replicas) are a pure function of it. A *ring* is the placement of all slots by the nodes'
- * weights (placement.h). When weights change, slots move one by one from the *current* to the
- * *target* ring. One thread builds a view (view_create, view_put_node, view_seal). A sealed view
- * never changes; any number of threads share it through view_retain and view_release.
+ * weights and a number of copies (placement.h). When those change, slots move one by one from the
+ * *current* to the *target* ring. One thread builds a view (view_create, view_put_node, view_seal).
+ * A sealed view never changes; any number of threads share it through view_retain and view_release.
  *
  *      nodes[]   sorted by id; an index into it is good for this view only
  *      current   node -> weight_current          place(current, slot)
@@ -72,7 +72,8 @@ struct view {
                        finding nodes, but no node may install it */
     struct node_id cluster_id;
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1];
-    uint8_t copies;
+    uint8_t copies;         /* of the current ring */
+    uint8_t copies_target;  /* of the target ring; 0 = the same number */
     uint32_t lease_ms;      /* length of a lease, the same for all nodes */
     uint16_t databases;     /* how many there are; 1 .. DATABASES_MAX */
     bool keeps_older;       /* a slot whose newest copies are all lost goes on with the newest one
@@ -131,7 +132,7 @@ void view_expect_like(struct view *view, const struct view *known);
 /*
  * Checks the view and computes its placements (about 40 ms with 1000 nodes). It never changes
  * again. 0, TORC_ENOMEM, or TORC_EINVAL (what view_decode refuses; or, in a view that is not
- * changing, moved bits or target weights that differ from the current ones). On failure it stays
+ * changing, moved bits or a target ring that differs from the current one). On failure it stays
  * unsealed.
  */
 int view_seal(struct view *view) TORC_MUST_USE;
@@ -141,6 +142,22 @@ int view_seal_proposal(struct view *view) TORC_MUST_USE;
 
 struct view *view_retain(const struct view *view);
 void view_release(const struct view *view); /* NULL is allowed */
+
+static inline unsigned view_target_copies(const struct view *view)
+{
+    return view->copies_target != 0 ? view->copies_target : view->copies;
+}
+/* The number of copies that both rings give each slot, and so the one to promise. */
+static inline unsigned view_least_copies(const struct view *view)
+{
+    return view_target_copies(view) < view->copies ? view_target_copies(view) : view->copies;
+}
+static inline unsigned view_most_copies(const struct view *view)
+{
+    return view_target_copies(view) > view->copies ? view_target_copies(view) : view->copies;
+}
+/* True if the weights or the numbers of copies of the two rings differ. */
+bool view_rings_differ(const struct view *view);
 
 /* True if a view may have such a node: its texts can be printed, its status is known, and its
  * weights are within the limit. */
@@ -191,9 +208,11 @@ bool view_is_voter(const struct view *view, const struct node_id *id);
  * weights and zones, and the same ring change. They then give each slot the same owners if it has
  * moved in both or in neither. */
 bool view_is_like(const struct view *a, const struct view *b);
-/* Returns a hash of the weights in both rings, which names the ring and the change under way. Never
- * 0. */
+/* Returns a hash of the weights in both rings, and of their numbers of copies if those differ. It
+ * names the ring and the change under way. Never 0. */
 uint64_t view_ring_tag(const struct view *view);
+/* The tag as released tools compute it, which know of one number of copies. */
+uint64_t view_weights_tag(const struct view *view);
 bool view_slot_moved(const struct view *view, uint16_t slot);
 void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
 

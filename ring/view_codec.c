@@ -15,6 +15,7 @@
 #define VIEW_FLAG_GROUPS 8       /* from level 2 on; they follow the level */
 #define VIEW_FLAG_PERSISTENCE 16 /* from level 2 on; it comes before the groups */
 #define VIEW_FLAG_OUTAGE 32      /* from level 2 on; its epoch comes before the persistence */
+#define VIEW_FLAG_COPIES 64      /* from level 4 on; the target ring's number follows the level */
 #define VIEW_FLAGS 3             /* of level 0 */
 #define NODE_FLAG_LEAVING 1
 #define NODE_FLAG_PREFERRED 2
@@ -110,19 +111,23 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
         view->persistence.mode_epoch != 0 && level_has(reader_level, FEATURE_PERSISTENCE);
     const bool has_outage =
         view->outage_epoch != 0 && level_has(reader_level, FEATURE_OUTAGE_EPOCH);
+    const bool has_copies =
+        view->copies_target != 0 && level_has(reader_level, FEATURE_COPIES_CHANGE);
     write_u16(out, is_full ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
     write_u64(out, view->epoch);
     buf_append(out, view->cluster_id.bytes, NODE_ID_SIZE);
     write_bytes16(out, bytes_of(view->cluster_name));
-    write_u8(out, view->copies);
+    /* An older reader gets the smaller number: it must not expect a copy that a slot lacks. */
+    write_u8(out, has_copies ? view->copies : (uint8_t)view_least_copies(view));
     write_u32(out, view->lease_ms);
     write_u64(out, view->settled_epoch);
-    write_u8(out, (uint8_t)((view->changing ? VIEW_FLAG_CHANGING : 0) |
-                            (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
-                            (is_full && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
-                            (has_groups ? VIEW_FLAG_GROUPS : 0) |
-                            (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) |
-                            (has_outage ? VIEW_FLAG_OUTAGE : 0)));
+    write_u8(out,
+             (uint8_t)((view->changing ? VIEW_FLAG_CHANGING : 0) |
+                       (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
+                       (is_full && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
+                       (has_groups ? VIEW_FLAG_GROUPS : 0) |
+                       (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) |
+                       (has_outage ? VIEW_FLAG_OUTAGE : 0) | (has_copies ? VIEW_FLAG_COPIES : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
         write_node(&view->nodes[i], level_common(view->level, reader_level), view->changing, out);
@@ -142,6 +147,9 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     if (is_full) {
         write_u16(out, view->databases);
         write_u16(out, view->level);
+    }
+    if (has_copies) {
+        write_u8(out, view->copies_target);
     }
     if (has_outage) {
         write_u64(out, view->outage_epoch);
@@ -246,6 +254,31 @@ static int read_removed(struct reader *reader, struct view *view)
     return 0;
 }
 
+/* Reads the fields at the end, which the flags announce. */
+static int read_extras(struct reader *reader, uint8_t flags, struct view *view)
+{
+    int error = 0;
+    if ((flags & VIEW_FLAG_COPIES) != 0) {
+        view->copies_target = read_u8(reader);
+        reader->failed = reader->failed || view->copies_target == 0;
+    }
+    if ((flags & VIEW_FLAG_OUTAGE) != 0) {
+        view->outage_epoch = read_u64(reader);
+        reader->failed = reader->failed || !level_has(view->level, FEATURE_OUTAGE_EPOCH) ||
+                         view->outage_epoch == 0 || view->outage_epoch > view->epoch;
+    }
+    if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
+        persistence_read(reader, &view->persistence);
+        reader->failed = reader->failed || !level_has(view->level, FEATURE_PERSISTENCE);
+    }
+    if ((flags & VIEW_FLAG_GROUPS) != 0) {
+        error = key_groups_read(reader, &view->groups);
+        reader->failed =
+            reader->failed || (error == 0 && !key_groups_are_known_at(view->groups, view->level));
+    }
+    return error != 0 ? error : reader_finish(reader);
+}
+
 static int read_view(struct reader *reader, struct view *view)
 {
     uint16_t version = read_u16(reader);
@@ -262,7 +295,7 @@ static int read_view(struct reader *reader, struct view *view)
     int known = version == VERSION_OF_LEVEL_0
                     ? VIEW_FLAGS
                     : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS |
-                          VIEW_FLAG_PERSISTENCE | VIEW_FLAG_OUTAGE;
+                          VIEW_FLAG_PERSISTENCE | VIEW_FLAG_OUTAGE | VIEW_FLAG_COPIES;
     if ((flags & ~known) != 0) {
         return TORC_ECORRUPT;
     }
@@ -296,21 +329,7 @@ static int read_view(struct reader *reader, struct view *view)
         /* Otherwise a view of level 0 would have two encodings. */
         reader->failed = reader->failed || !level_has(view->level, FEATURE_FULL_VIEW);
     }
-    if ((flags & VIEW_FLAG_OUTAGE) != 0) {
-        view->outage_epoch = read_u64(reader);
-        reader->failed = reader->failed || !level_has(view->level, FEATURE_OUTAGE_EPOCH) ||
-                         view->outage_epoch == 0 || view->outage_epoch > view->epoch;
-    }
-    if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
-        persistence_read(reader, &view->persistence);
-        reader->failed = reader->failed || !level_has(view->level, FEATURE_PERSISTENCE);
-    }
-    if ((flags & VIEW_FLAG_GROUPS) != 0) {
-        error = key_groups_read(reader, &view->groups);
-        reader->failed =
-            reader->failed || (error == 0 && !key_groups_are_known_at(view->groups, view->level));
-    }
-    return error != 0 ? error : reader_finish(reader);
+    return read_extras(reader, flags, view);
 }
 
 int view_decode(struct view **out, struct bytes input, const struct view *known)

@@ -75,11 +75,10 @@ static size_t add_stand_in(const struct view *view, bool target, uint16_t slot, 
     return count;
 }
 
-size_t places_of_ring(const struct view *view, struct places_ring ring, uint16_t slot,
-                      uint16_t out[COPIES_MAX])
+size_t places_of_ring(struct places_ring ring, uint16_t slot, uint16_t out[COPIES_MAX])
 {
     size_t count = 0;
-    while (count < view->copies && ring.placement->owners[count][slot] != PLACEMENT_NONE) {
+    while (count < COPIES_MAX && ring.placement->owners[count][slot] != PLACEMENT_NONE) {
         out[count] = ring.placement->owners[count][slot];
         count++;
     }
@@ -89,7 +88,7 @@ size_t places_of_ring(const struct view *view, struct places_ring ring, uint16_t
 static size_t list_with_stand_ins(const struct view *view, struct places_ring ring, uint16_t slot,
                                   unsigned gaps, uint16_t out[COPIES_MAX])
 {
-    size_t ring_count = places_of_ring(view, ring, slot, out);
+    size_t ring_count = places_of_ring(ring, slot, out);
     size_t count = 0;
     for (size_t i = 0; i < ring_count; i++) {
         if (!view->nodes[out[i]].left_out) {
@@ -160,7 +159,7 @@ static bool keeps_data(const struct view *view, uint16_t slot, const struct plac
     bool up = false;
     bool up_now = false;
     bool lost = true;
-    ring.count = places_of_ring(view, places_ring_of(view, slot), slot, ring.nodes);
+    ring.count = places_of_ring(places_ring_of(view, slot), slot, ring.nodes);
     for (size_t i = 0; i < before->count; i++) {
         const struct view_node *node = &view->nodes[before->nodes[i]];
         up = up || node->status == NODE_UP;

@@ -27,8 +27,7 @@ struct places_ring places_target_ring(const struct view *view);
 struct places_ring places_ring_of(const struct view *view, uint16_t slot);
 
 /* Writes where the ring places the slot, whatever becomes of the nodes, and returns how many. */
-size_t places_of_ring(const struct view *view, struct places_ring ring, uint16_t slot,
-                      uint16_t out[COPIES_MAX]);
+size_t places_of_ring(struct places_ring ring, uint16_t slot, uint16_t out[COPIES_MAX]);
 /* Like places_of_ring, but with stand-ins, and without nodes that are given up. If no node would
  * remain, the slot gets one stand-in. */
 size_t places_list(const struct view *view, struct places_ring ring, uint16_t slot,

@@ -4,6 +4,7 @@
 #include "client/ring/cells.h"
 #include "client/ring/node_name.h"
 #include "ring/absent.h"
+#include "ring/ring_proposal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,12 +46,39 @@ static bool anybody_left(const struct view *view, size_t but)
     return false;
 }
 
+static int create_for_copies(struct change *out, const struct view *view, unsigned copies,
+                             char error[RING_ERROR_SIZE])
+{
+    if (copies == view->copies) {
+        return TORC_OK;
+    }
+    const struct ring_proposal proposal = {.tag = view_ring_tag(view), .copies = (uint8_t)copies};
+    const int result = ring_proposal_check(&proposal, view);
+    if (result == TORC_EVERSION) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "copies: some nodes run an older release; upgrade all nodes first");
+        return TORC_EINVAL;
+    }
+    if (result != TORC_OK) {
+        (void)snprintf(
+            error, RING_ERROR_SIZE,
+            "copies: that needs %u nodes that are up and have a weight; the cluster has %zu",
+            copies, ring_proposal_count_holders(&proposal, view));
+        return TORC_EINVAL;
+    }
+    out->copies = copies;
+    return TORC_OK;
+}
+
 int change_create(struct change *out, const struct view *view, const struct change_request *request,
                   char error[RING_ERROR_SIZE])
 {
     size_t index = 0;
     uint32_t weight = 0;
     *out = (struct change){.steps = NULL};
+    if (request->kind == CHANGE_COPIES) {
+        return create_for_copies(out, view, request->copies, error);
+    }
     int result = node_name_find(view, request->node, &request->answers, &index, error);
     if (result != TORC_OK) {
         return result;
@@ -136,6 +164,7 @@ struct view *change_apply(const struct change *change, const struct view *view)
     }
     next->epoch++;
     next->changing = true;
+    next->copies_target = (uint8_t)change->copies;
     for (size_t i = 0; i < next->node_count; i++) {
         const struct change_step *step = step_of(change, &next->nodes[i].id);
         if (step != NULL) {
@@ -161,13 +190,13 @@ static bool is_as_before(const struct view *before, const struct view *now)
             return false;
         }
     }
-    return !now->changing;
+    return !now->changing && now->copies == before->copies;
 }
 
 enum change_state change_look(const struct change *change, const struct view *before,
                               const struct view *now)
 {
-    bool as_wanted = true;
+    bool as_wanted = change->copies == 0 || view_target_copies(now) == change->copies;
     for (size_t i = 0; i < change->step_count; i++) {
         const struct change_step *step = &change->steps[i];
         const int found = view_find(now, &step->id);
@@ -185,6 +214,9 @@ enum change_state change_look(const struct change *change, const struct view *be
 
 bool change_came_to_its_end(const struct view *before, const struct view *now)
 {
+    if (before->copies_target != 0) {
+        return now->copies != before->copies;
+    }
     bool changed = false;
     for (size_t i = 0; i < before->node_count; i++) {
         const struct view_node *was = &before->nodes[i];

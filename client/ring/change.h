@@ -1,7 +1,7 @@
 /*
- * A ring change as torc-ring sees it: new weights for some nodes. This module computes the weights
- * from the operator's request, previews the resulting view, and recognizes whether the cluster has
- * begun the change. Pure; one owner.
+ * A ring change as torc-ring sees it: new weights for some nodes, or another number of copies. This
+ * module computes the change from the operator's request, previews the resulting view, and
+ * recognizes whether the cluster has begun the change. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_CHANGE_H
 #define TORC_CLIENT_RING_CHANGE_H
@@ -20,7 +20,13 @@ struct change_step {
 struct change {
     struct change_step *steps; /* owned; only for the nodes that change */
     size_t step_count;
+    unsigned copies; /* 0 = as before */
 };
+
+static inline bool change_is_empty(const struct change *change)
+{
+    return change->step_count == 0 && change->copies == 0;
+}
 
 /* The state of a change that was proposed in the view `before`. */
 enum change_state {
@@ -32,7 +38,7 @@ enum change_state {
 
 /*
  * Computes the change that the operator asks for, except CHANGE_REBALANCE. No change may be under
- * way in `view`. The result has no steps if there is nothing to do. 0, TORC_ENOMEM, an error of
+ * way in `view`. The result is empty if there is nothing to do. 0, TORC_ENOMEM, an error of
  * node_name_find, or TORC_EINVAL if the change is impossible, as when no node would keep a weight.
  * `error` gets one line.
  */

@@ -59,7 +59,7 @@ static void set_due(struct work *work, bool after)
         work->weights[i] = work->input->by_intent ? due_intended(node) : node->weight_target;
     }
     due_shares(work->weights, view->node_count, 1, work->due[after]);
-    due_shares(work->weights, view->node_count, view->copies, work->due_copies[after]);
+    due_shares(work->weights, view->node_count, view_target_copies(view), work->due_copies[after]);
 }
 
 /* The fewest moves that take each node from its present number of slots to its future number. */

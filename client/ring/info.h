@@ -31,6 +31,7 @@ struct node_info {
     uint64_t memory_bytes;            /* never unknown */
     uint64_t memory_limit;            /* 0 = none */
     uint64_t memory_overhead;         /* the part of the limit that keys cannot use */
+    uint64_t memory_for_keys, memory_unevictable; /* as in struct capacity */
     uint64_t machine_bytes;
     uint64_t evicted_keys;
     uint64_t keys_percent_if_compressed; /* how many keys would fit with --compress auto */
@@ -46,7 +47,8 @@ struct node_info {
     uint64_t slots_waiting;  /* slots that it still has to hand over */
     uint64_t pause_us_p99;   /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
-    uint64_t rate_limit; /* bytes a second of its migrations; 0 = none */
+    uint64_t min_replicas; /* --min-replicas-to-write */
+    uint64_t rate_limit;   /* bytes a second of its migrations; 0 = none */
 
     uint64_t persist_age_ms, overdue_ms; /* as in INFO persistence */
     uint64_t disk_bytes, disk_busy_ms, damaged_files;

@@ -14,10 +14,9 @@
     "--dry-run, --follow, --switch, --for WHOM, --source-*, --user, --password[-file], "           \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
-    "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, group, "    \
-    "import, "                                                                                     \
-    "compare, export"
-#define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
+    "status, slots, plan, " ACCEPTED_CHANGES                                                       \
+    ", cancel, watch, check, group, import, compare, export"
+#define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance, copies"
 #define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_READERS "redis, valkey, redis-7.0"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
@@ -43,6 +42,7 @@ static const struct {
     [CHANGE_WEIGHT] = {"weight", "weight NODE W", true, true, true},
     [CHANGE_REMOVE] = {"remove", "remove NODE", true, false, false},
     [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots", false, false, false},
+    [CHANGE_COPIES] = {"copies", "copies N", false, false, false},
 };
 
 static const char *const balances[] = {
@@ -75,6 +75,7 @@ const char *ring_options_help(void)
            "  weight NODE W        set its share relative to the others, 0 to 100\n"
            "  remove NODE          take all slots from a node, and the node out\n"
            "  rebalance --by WHAT  weights that even out bytes, ops or slots\n"
+           "  copies N             keep N copies of each key, 1 to 4\n"
            "  cancel               move back what the change under way has moved\n"
            "  watch                follow the change under way until it ends\n"
            "  check                verify views, leaders and that all copies are equal,\n"
@@ -182,10 +183,26 @@ static int parse_by(struct change_request *out, const struct words *words,
     return TORC_EINVAL;
 }
 
+static int parse_copies(struct change_request *out, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *word = words->count == 1 ? words->words[0] : "";
+    if (word[0] < '1' || word[0] > '0' + COPIES_MAX || word[1] != '\0') {
+        (void)snprintf(error, RING_ERROR_SIZE, "copies: one number is needed; accepted: 1 to %d",
+                       COPIES_MAX);
+        return TORC_EINVAL;
+    }
+    out->copies = (unsigned)(word[0] - '0');
+    return TORC_OK;
+}
+
 /* The words behind the name of a change. */
 static int parse_change_arguments(struct change_request *out, const struct words *words,
                                   char error[RING_ERROR_SIZE])
 {
+    if (out->kind == CHANGE_COPIES) {
+        return parse_copies(out, words, error);
+    }
     const char *usage = changes[out->kind].usage;
     const int most = changes[out->kind].node + changes[out->kind].weight;
     if (words->count > most) {

@@ -29,19 +29,27 @@ enum ring_verb {
     RING_EXPORT
 };
 
-enum change_kind { CHANGE_ADD, CHANGE_DRAIN, CHANGE_WEIGHT, CHANGE_REMOVE, CHANGE_REBALANCE };
+enum change_kind {
+    CHANGE_ADD,
+    CHANGE_DRAIN,
+    CHANGE_WEIGHT,
+    CHANGE_REMOVE,
+    CHANGE_REBALANCE,
+    CHANGE_COPIES
+};
 
 enum balance { BALANCE_SLOTS, BALANCE_BYTES, BALANCE_OPS };
 
 /* A change of the ring in the operator's words. */
 struct change_request {
     enum change_kind kind;
-    const char *node; /* of all but CHANGE_REBALANCE; borrowed from argv */
+    const char *node; /* NULL for CHANGE_REBALANCE and CHANGE_COPIES; borrowed from argv */
     struct node_id
         answers; /* the node that answers there, if `node` is an address; zero = unknown */
     bool has_weight;
     uint32_t weight; /* thousandths; of CHANGE_WEIGHT, and of CHANGE_ADD if has_weight */
     enum balance by; /* of CHANGE_REBALANCE */
+    unsigned copies; /* of CHANGE_COPIES */
 };
 
 /* A change of a key group. The texts are borrowed from argv. */

@@ -1,6 +1,8 @@
 #include "client/ring/proposal.h"
 
 #include "base/error.h"
+#include "client/ring/cells.h"
+#include "ring/membership.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,6 +54,60 @@ static int foretell(struct proposal *out, const struct proposal_input *input)
     return forecast_create(&out->forecast, &forecast);
 }
 
+/* Computes what the voters will. `evictable`: as if no key could be evicted. 0 or TORC_ENOMEM. */
+static int find_shortage(const struct proposal *proposal, const struct summary *summary,
+                         bool evictable, struct shortage *out)
+{
+    const struct view *view = proposal->view;
+    struct member_state *states = calloc(view->node_count + 1, sizeof(*states));
+    if (states == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (info->memory_for_keys != INFO_UNKNOWN && info->memory_unevictable != INFO_UNKNOWN) {
+            states[i].capacity = (struct capacity){
+                .bytes_max = info->memory_for_keys,
+                .unevictable_bytes = evictable ? (uint64_t)proposal->forecast.before[i].bytes
+                                               : info->memory_unevictable};
+        }
+    }
+    *out = (struct shortage){0};
+    const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
+    free(states);
+    return is_known ? TORC_OK : TORC_ENOMEM;
+}
+
+static int check_copies(struct proposal *out, const struct summary *summary,
+                        char error[RING_ERROR_SIZE])
+{
+    const unsigned copies = out->change.copies;
+    for (size_t i = 0; copies < out->view->copies && i < out->view->node_count; i++) {
+        const uint64_t replicas = summary->nodes[i].info.min_replicas;
+        if (replicas != INFO_UNKNOWN && replicas >= copies) {
+            (void)snprintf(error, RING_ERROR_SIZE,
+                           "copies: with --min-replicas-to-write %" PRIu64
+                           ", all writes would be refused; lower that first",
+                           replicas);
+            return TORC_EINVAL;
+        }
+    }
+    struct shortage shortage;
+    const int result = find_shortage(out, summary, false, &shortage);
+    if (result == TORC_OK && shortage.bytes > 0) {
+        char id[ID_WIDTH + 1];
+        char bytes[CELL_SIZE];
+        cells_id(id, &shortage.node);
+        cells_number(bytes, (double)shortage.bytes, 1024);
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "copies: node %s lacks %s bytes of memory for keys that it may not evict; "
+                       "raise --memory, or add nodes",
+                       id, bytes);
+        return TORC_EINVAL;
+    }
+    return result == TORC_OK ? find_shortage(out, summary, true, &out->eviction) : result;
+}
+
 int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE])
 {
@@ -60,8 +116,11 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
     int result = input->request->kind == CHANGE_REBALANCE
                      ? find_weights(out, input)
                      : change_create(&out->change, input->view, input->request, error);
-    if (result == TORC_OK && out->change.step_count > 0) {
+    if (result == TORC_OK && !change_is_empty(&out->change)) {
         result = foretell(out, input);
+    }
+    if (result == TORC_OK && out->change.copies != 0) {
+        result = check_copies(out, input->summary, error);
     }
     if (result != TORC_OK) {
         proposal_deinit(out);
@@ -82,8 +141,11 @@ void proposal_deinit(struct proposal *proposal)
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count)
 {
     const struct change *change = &proposal->change;
-    buf_append(out, "CHANGE", sizeof("CHANGE"));
-    buf_append_format(out, "%016" PRIx64 "%c", view_ring_tag(proposal->view), '\0');
+    buf_append_format(out, "%s%c%016" PRIx64 "%c", change->copies != 0 ? "COPIES" : "CHANGE", '\0',
+                      view_ring_tag(proposal->view), '\0');
+    if (change->copies != 0) {
+        buf_append_format(out, "%u%c", change->copies, '\0');
+    }
     for (size_t i = 0; i < change->step_count; i++) {
         char id[NODE_ID_TEXT_SIZE];
         node_id_format(&change->steps[i].id, id);
@@ -94,5 +156,5 @@ void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *c
             buf_append_format(out, "%u%c", change->steps[i].weight, '\0');
         }
     }
-    *count = 2 + 2 * change->step_count;
+    *count = (change->copies != 0 ? 3 : 2) + 2 * change->step_count;
 }

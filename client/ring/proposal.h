@@ -8,6 +8,7 @@
 #include "client/ring/change.h"
 #include "client/ring/forecast.h"
 #include "client/ring/rebalance.h"
+#include "ring/capacity.h"
 
 /* What a proposal is made of. */
 struct proposal_input {
@@ -20,19 +21,21 @@ struct proposal_input {
 struct proposal {
     const struct view *view; /* one reference */
     struct change_request request;
-    struct change change;       /* no steps: there is nothing to do */
+    struct change change;       /* empty: there is nothing to do */
     struct rebalance rebalance; /* of CHANGE_REBALANCE */
     const struct view *next;    /* one reference; NULL if there is nothing to do */
     struct forecast forecast;   /* empty if there is nothing to do */
+    struct shortage eviction;   /* of CHANGE_COPIES: the node that would evict the most */
 };
 
-/* 0, or the errors of change_create with one line in `error`. */
+/* 0, or the errors of change_create with one line in `error`. TORC_EINVAL also if the nodes' memory
+ * or options do not allow a number of copies. */
 int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void proposal_deinit(struct proposal *proposal);
 
-/* Appends the arguments of TORC.RING: CHANGE, the ring's tag, and each step's id and weight. Each
- * argument is zero-terminated. *count is their number. */
+/* Appends the arguments of TORC.RING: CHANGE, the ring's tag, and each step's id and weight; or
+ * COPIES, the tag and the number. Each argument is zero-terminated. *count is their number. */
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count);
 
 #endif

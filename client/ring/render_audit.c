@@ -11,7 +11,7 @@ void render_audit(struct buf *out, const struct audit *audit, double seconds, st
     cells_duration(duration, seconds);
     buf_append_format(out, "cluster %s\nepoch %llu, copies %u, nodes %zu\n",
                       audit->view->cluster_name, (unsigned long long)audit->view->epoch,
-                      audit->view->copies, audit->view->node_count);
+                      view_least_copies(audit->view), audit->view->node_count);
     buf_append_format(out, "%llu slots, %llu ranges of their copies compared in %s\n",
                       (unsigned long long)totals.slots_checked,
                       (unsigned long long)totals.ranges_compared, duration);

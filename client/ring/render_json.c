@@ -2,6 +2,7 @@
 
 #include "client/ring/json_parts.h"
 #include "client/ring/render_groups.h"
+#include "client/ring/zone_loss.h"
 
 static json_t *node_json(const struct summary *summary, size_t index)
 {
@@ -62,6 +63,19 @@ static json_t *advice_json(const struct summary *summary)
     return groups;
 }
 
+static json_t *zones_json(const struct view *view)
+{
+    json_t *zones = json_array();
+    for (struct zone_loss loss = {.zone = ""}; zone_loss_next(view, &loss);) {
+        zones = json_parts_append(zones, json_pack("{s:o, s:b, s:i, s:i}", "zone",
+                                                   json_parts_text(loss.zone), "survives_loss",
+                                                   loss.keeps_majority && loss.slots_lost == 0,
+                                                   "voters_left", (int)loss.voters_left,
+                                                   "slots_lost", (int)loss.slots_lost));
+    }
+    return zones;
+}
+
 json_t *render_status_json(const struct summary *summary)
 {
     const struct view *view = summary->view;
@@ -71,10 +85,11 @@ json_t *render_status_json(const struct summary *summary)
     for (size_t i = 0; i < view->node_count; i++) {
         nodes = json_parts_append(nodes, node_json(summary, i));
     }
-    json_t *out = json_pack("{s:o, s:s, s:I, s:i, s:b, s:b, s:i, s:i}", "cluster",
+    json_t *out = json_pack("{s:o, s:s, s:I, s:i, s:i, s:b, s:b, s:i, s:i}", "cluster",
                             json_parts_text(view->cluster_name), "cluster_id", cluster_id, "epoch",
-                            (json_int_t)view->epoch, "copies", view->copies, "changing",
-                            view->changing, "turned_back", view->turned_back, "slots_changing",
+                            (json_int_t)view->epoch, "copies", view_least_copies(view),
+                            "copies_target", view_target_copies(view), "changing", view->changing,
+                            "turned_back", view->turned_back, "slots_changing",
                             (int)summary->progress.slots_total, "slots_to_move",
                             (int)(summary->progress.slots_total - summary->progress.slots_moved));
     json_t *more = json_pack("{s:i, s:i, s:I, s:I, s:o, s:o, s:o, s:o}", "slots_without_owner",
@@ -93,6 +108,7 @@ json_t *render_status_json(const struct summary *summary)
                                      persist_mode_name((enum persist_mode)view->persistence.mode),
                                      "persist_age_ms", json_parts_count(summary->persist_age_ms)));
     more = json_parts_join(more, render_groups_json(view));
+    more = json_parts_join(more, json_pack("{s:o}", "zones", zones_json(view)));
     return json_parts_join(out, more);
 }
 
@@ -146,6 +162,12 @@ json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
                                              ring_balance_name(proposal->request.by),
                                              "imbalance_now", proposal->rebalance.imbalance_now,
                                              "imbalance_best", proposal->rebalance.imbalance_best));
+    }
+    if (proposal->request.kind == CHANGE_COPIES) {
+        out = json_parts_join(out,
+                              json_pack("{s:i, s:i, s:I}", "copies_before", proposal->view->copies,
+                                        "copies_after", (int)proposal->request.copies,
+                                        "bytes_lacking", (json_int_t)proposal->eviction.bytes));
     }
     if (proposal->next == NULL) {
         return out;

@@ -153,9 +153,30 @@ static void render_sums(struct buf *out, const struct proposal *proposal)
                       forecast->rate_assumed ? " (assumed: there is no limit)" : " (its limit)");
 }
 
+static void render_copies_warnings(struct buf *out, const struct proposal *proposal,
+                                   const char *warning)
+{
+    const unsigned copies = proposal->change.copies;
+    if (proposal->eviction.bytes > 0) {
+        char id[ID_WIDTH + 1];
+        char bytes[CELL_SIZE];
+        cells_id(id, &proposal->eviction.node);
+        cells_number(bytes, (double)proposal->eviction.bytes, 1024);
+        buf_append_format(out, "%s keys will be evicted: node %s lacks %s bytes of memory\n",
+                          warning, id, bytes);
+    }
+    if (copies == 1) {
+        buf_append_format(out, "%s with one copy, a node that fails takes its keys with it\n",
+                          warning);
+    } else if (copies > 2 && proposal->view->voter_count < VOTERS_MAX) {
+        buf_append_format(out,
+                          "%s serving through two failures also needs %d voters; there are %zu\n",
+                          warning, VOTERS_MAX, proposal->view->voter_count);
+    }
+}
+
 static void render_warnings(struct buf *out, const struct proposal *proposal, struct look look)
 {
-    const struct view *view = proposal->view;
     const struct view *next = proposal->next;
     const char *warning = look.colour ? COLOUR_YELLOW "warning:" COLOUR_NONE : "warning:";
     size_t with_weight = 0;
@@ -168,10 +189,13 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                               id);
         }
     }
-    if (with_weight < view->copies) {
+    if (with_weight < view_target_copies(next)) {
         buf_append_format(out, "%s %zu %s left with weight: slots will have fewer than %u copies\n",
                           warning, with_weight, with_weight == 1 ? "node is" : "nodes are",
-                          view->copies);
+                          view_target_copies(next));
+    }
+    if (proposal->change.copies != 0) {
+        render_copies_warnings(out, proposal, warning);
     }
     if (proposal->forecast.slots_unknown > 0) {
         buf_append_format(out, "%s no node reports the contents of %u slots: they count as empty\n",
@@ -206,6 +230,11 @@ void render_plan_title(struct buf *out, const struct proposal *proposal)
     const char *name = ring_change_name(proposal->request.kind);
     if (proposal->request.kind == CHANGE_REBALANCE) {
         render_rebalance_title(out, proposal);
+        return;
+    }
+    if (proposal->request.kind == CHANGE_COPIES) {
+        buf_append_format(out, "copies: from %u to %u%s\n", proposal->view->copies,
+                          proposal->request.copies, change->copies == 0 ? ": nothing to do" : "");
         return;
     }
     if (change->step_count == 0) {

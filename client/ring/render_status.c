@@ -1,6 +1,7 @@
 #include "client/ring/node_order.h"
 #include "client/ring/render.h"
 #include "client/ring/render_groups.h"
+#include "client/ring/zone_loss.h"
 
 #include "ring/lone.h"
 
@@ -12,6 +13,7 @@
 #define BAR_WIDTH_MIN 4
 #define BAR_WIDTH_MAX 24
 #define NUMBER_WIDTH 5
+#define LOST_ZONE_WIDTH 20
 
 /* Each column with the blank before it: id; slots; keys, mem, ops/s, lag. */
 #define FIXED_WIDTH (ID_WIDTH + 5 * (1 + NUMBER_WIDTH))
@@ -188,6 +190,32 @@ static void render_totals(struct buf *out, const struct summary *summary,
     buf_append_text(out, "\n");
 }
 
+static const char *outcome_of(const struct zone_loss *loss)
+{
+    if (!loss->keeps_majority) {
+        return "stops: no majority of voters";
+    }
+    return loss->slots_lost > 0 ? "loses keys" : "survives";
+}
+
+static void render_zones(struct buf *out, const struct view *view, struct look look)
+{
+    struct zone_loss loss = {.zone = ""};
+    for (bool is_first = true; zone_loss_next(view, &loss); is_first = false) {
+        if (is_first) {
+            buf_append_format(out, "\n%s%-*s voters left  slots lost  the cluster%s\n",
+                              cells_colour(look, COLOUR_BOLD), LOST_ZONE_WIDTH + 1,
+                              "if this zone fails", cells_colour(look, COLOUR_NONE));
+        }
+        const bool survives = loss.keeps_majority && loss.slots_lost == 0;
+        append_zone(out, loss.zone, LOST_ZONE_WIDTH);
+        buf_append_format(out, " %6zu of %zu  %10u  %s%s%s\n", loss.voters_left, view->voter_count,
+                          loss.slots_lost,
+                          cells_colour(look, survives ? COLOUR_GREEN : COLOUR_YELLOW),
+                          outcome_of(&loss), cells_colour(look, COLOUR_NONE));
+    }
+}
+
 /* The command is not wrapped, so that it can be copied. */
 static void render_advice(struct buf *out, const struct summary *summary, struct look look)
 {
@@ -241,13 +269,17 @@ static void render_head(struct buf *out, const struct summary *summary, struct l
     }
     buf_append_format(
         out, "cluster %s\nepoch %llu, copies %u, nodes %zu (%zu up), voters %zu (%zu up)\n",
-        view->cluster_name, (unsigned long long)view->epoch, view->copies, view->node_count, up,
-        view->voter_count, voters_up);
+        view->cluster_name, (unsigned long long)view->epoch, view_least_copies(view),
+        view->node_count, up, view->voter_count, voters_up);
     if (view_is_lone(view)) {
         buf_append_text(out, "this node is alone: it has no replica\n");
     }
     if (persistence_is_on(&view->persistence)) {
         render_persistence(out, summary);
+    }
+    if (view->copies_target != 0) {
+        buf_append_format(out, "the number of copies is going from %u to %u\n", view->copies,
+                          view->copies_target);
     }
     if (view->changing) {
         const struct change_progress *progress = &summary->progress;
@@ -287,6 +319,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
     }
     free(order);
     render_totals(out, summary, &columns, look);
+    render_zones(out, view, look);
     if (buf_size(&summary->warnings) > 0) {
         buf_append_text(out, "\n");
         cells_titled_lines(out, &summary->warnings, "warning", COLOUR_YELLOW, look);

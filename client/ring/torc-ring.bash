@@ -14,7 +14,7 @@ _torc_ring_nodes() {
 }
 
 _torc_ring() {
-    local changes='add drain weight remove rebalance'
+    local changes='add drain weight remove rebalance copies'
     local verbs="status slots plan $changes cancel watch check group import compare export"
     local word servers='' verb='' change='' action='' node='' skip='' login=() i
     COMPREPLY=()
@@ -90,6 +90,8 @@ _torc_ring() {
         choices='add list remove'
     elif [ "$change" = rebalance ]; then
         choices='--by'
+    elif [ "$change" = copies ]; then
+        [ -n "$node" ] || choices='1 2 3 4'
     elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers" ]; then
         choices=$(_torc_ring_nodes "$servers" "${login[@]}")
     fi

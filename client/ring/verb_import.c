@@ -209,7 +209,8 @@ static int show_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
     const struct view *view = session_view(transfer->session); /* valid until transfer_watch */
-    const size_t copies = view->copies < view->node_count ? view->copies : view->node_count;
+    const size_t most = view_most_copies(view);
+    const size_t copies = most < view->node_count ? most : view->node_count;
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];

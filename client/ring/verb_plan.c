@@ -18,7 +18,7 @@ static int check_words(const struct view *view, const struct change_request *req
     }
     int result = change_create(&change, view, request, error);
     if (result == TORC_OK) {
-        *nothing = change.step_count == 0;
+        *nothing = change_is_empty(&change);
         change_deinit(&change);
     }
     return result;
@@ -62,7 +62,8 @@ static enum exit_code make(struct session *session, const struct change_request 
         result = proposal_create(out, &input, error);
     }
     if (result != TORC_OK) {
-        return session_refuse(result == TORC_ENOMEM ? EXIT_PROBLEM : EXIT_USAGE, "%s", error);
+        const enum exit_code code = request->kind == CHANGE_COPIES ? EXIT_REFUSED : EXIT_USAGE;
+        return session_refuse(result == TORC_ENOMEM ? EXIT_PROBLEM : code, "%s", error);
     }
     return EXIT_WELL;
 }
@@ -70,7 +71,7 @@ static enum exit_code make(struct session *session, const struct change_request 
 enum exit_code propose(struct session *session, struct proposal *out)
 {
     struct change_request request = session->options->change;
-    if (request.kind != CHANGE_REBALANCE && strchr(request.node, ':') != NULL) {
+    if (request.node != NULL && strchr(request.node, ':') != NULL) {
         session_identify(session, request.node, &request.answers);
     }
     const struct view *view = session_view(session);

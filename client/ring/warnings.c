@@ -305,7 +305,7 @@ int warnings_collect(struct summary *summary)
     }
     if (summary->slots_short > 0) {
         buf_append_format(&summary->warnings, "%u %s fewer than %u copies\n", summary->slots_short,
-                          plural(summary->slots_short), summary->view->copies);
+                          plural(summary->slots_short), view_least_copies(summary->view));
         summary->warning_count++;
     }
     char shortage[HOLDUP_SIZE];

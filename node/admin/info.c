@@ -21,6 +21,7 @@
 #include "node/hotkeys/key_stats.h"
 #include "node/memcached_port/memcached_stats.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/memory.h"
 #include "node/memory/memory_report.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
@@ -83,6 +84,8 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
                       atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
+    char zone[SHOWN_ZONE_SIZE];
+    buf_append_format(out, "availability_zone:%s\r\n", shown_zone(&node->config, zone));
     /* `redis-cli --cluster` takes the first "cluster_enabled" anywhere in INFO. With this line it
      * accepts the client port too, and then goes on to the direct ports. */
     buf_append_format(out, "direct_listener:port=%u,tls_port=%u,cluster_enabled=1\r\n",
@@ -411,13 +414,17 @@ static void write_torc_view(struct buf *out, struct node *node)
         view == NULL ? 0ull : (unsigned long long)view->epoch,
         (unsigned long long)atomic_load(&node->control->report.complete_epoch),
         view == NULL ? 0u : (unsigned)view->level, view == NULL ? (size_t)0 : view->node_count,
-        view == NULL ? node->config.copies : (unsigned)view->copies,
+        view == NULL ? node->config.copies : view_least_copies(view),
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     buf_append_format(out, "worker_overrun_steps:%llu\r\n",
                       (unsigned long long)atomic_load(&node->overrun_max));
     buf_append_format(out, "helper_tasks:%llu\r\n",
                       (unsigned long long)helpers_task_count(node->helpers));
+    const struct capacity capacity = memory_capacity(node);
+    buf_append_format(out, "memory_for_keys_bytes:%llu\r\nmemory_unevictable_bytes:%llu\r\n",
+                      (unsigned long long)capacity.bytes_max,
+                      (unsigned long long)capacity.unevictable_bytes);
     const struct wait_log *waits = &node->control->wait_log;
     const uint64_t lacking = atomic_load(&waits->lacking_bytes);
     buf_append_format(out, "memory_lacking_bytes:%llu\r\n", (unsigned long long)lacking);
@@ -512,6 +519,12 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       STAT(node, effects_sent), STAT(node, effects_applied),
                       STAT(node, effects_refused), STAT(node, check_ranges_sent),
                       STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
+    buf_append_format(out,
+                      "commands_to_other_zones:%llu\r\n"
+                      "bytes_to_other_zones:%llu\r\n"
+                      "min_replicas_to_write:%u\r\n",
+                      STAT(node, commands_to_other_zones), STAT(node, bytes_to_other_zones),
+                      atomic_load(&config->min_replicas));
 }
 
 static void write_search(struct buf *out, struct node *node, const struct call *call)

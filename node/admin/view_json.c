@@ -48,8 +48,8 @@ static json_t *view_json(const struct view *view)
     }
     free(primaries);
     return json_pack("{s:s, s:I, s:i, s:b, s:o}", "cluster", view->cluster_name, "epoch",
-                     (json_int_t)view->epoch, "copies", view->copies, "lone", view_is_lone(view),
-                     "nodes", nodes);
+                     (json_int_t)view->epoch, "copies", view_least_copies(view), "lone",
+                     view_is_lone(view), "nodes", nodes);
 }
 
 static int append(const char *text, size_t size, void *out)

@@ -148,17 +148,20 @@ int frame_number_decode(struct bytes *payload, uint64_t *out)
 #define REPEAT_BIT 0x2000u
 #define SWITCHES_BIT 0x1000u
 #define LABEL_BIT 0x0800u
-#define WAIT_BIT 0x0400u
-static_assert(DATABASES_MAX <= WAIT_BIT, "the database shares its field with these bits");
+#define READ_BIT 0x0400u /* a field with may_wait_ms and REPLICA_BIT follows */
+#define REPLICA_BIT 0x8000u
+static_assert(DATABASES_MAX <= READ_BIT, "the database shares its field with these bits");
 
 void key_terms_encode(struct buf *out, const struct key_terms *terms)
 {
+    assert(terms->may_wait_ms <= KEY_TERMS_WAIT_MS_MAX);
+    const uint16_t read = terms->may_wait_ms | (terms->asks_replica ? REPLICA_BIT : 0);
     write_u16(out, (uint16_t)(terms->database | (terms->no_touch ? NO_TOUCH_BIT : 0) |
                               (terms->groups_version != 0 ? GROUPS_BIT : 0) |
                               (terms->repeat_epoch != 0 ? REPEAT_BIT : 0) |
                               (terms->switches_seen != 0 ? SWITCHES_BIT : 0) |
                               (terms->client_label.size != 0 ? LABEL_BIT : 0) |
-                              (terms->may_wait_ms != 0 ? WAIT_BIT : 0)));
+                              (read != 0 ? READ_BIT : 0)));
     if (terms->groups_version != 0) {
         write_u64(out, terms->groups_version);
     }
@@ -171,8 +174,8 @@ void key_terms_encode(struct buf *out, const struct key_terms *terms)
     if (terms->client_label.size != 0) {
         write_bytes16(out, terms->client_label);
     }
-    if (terms->may_wait_ms != 0) {
-        write_u16(out, terms->may_wait_ms);
+    if (read != 0) {
+        write_u16(out, read);
     }
 }
 
@@ -181,14 +184,16 @@ int key_terms_decode(struct bytes *payload, struct key_terms *out)
     struct reader reader;
     reader_init(&reader, *payload);
     const uint16_t field = read_u16(&reader);
-    out->database = (uint16_t)(field & (WAIT_BIT - 1));
+    out->database = (uint16_t)(field & (READ_BIT - 1));
     out->no_touch = (field & NO_TOUCH_BIT) != 0;
     out->groups_version = (field & GROUPS_BIT) != 0 ? read_u64(&reader) : 0;
     out->repeat_epoch = (field & REPEAT_BIT) != 0 ? read_u64(&reader) : 0;
     out->switches_seen = (field & SWITCHES_BIT) != 0 ? read_u16(&reader) : 0;
     out->client_label = (field & LABEL_BIT) != 0 ? read_bytes16(&reader, CLIENT_LABEL_SIZE_MAX)
                                                  : (struct bytes){NULL, 0};
-    out->may_wait_ms = (field & WAIT_BIT) != 0 ? read_u16(&reader) : 0;
+    const uint16_t read = (field & READ_BIT) != 0 ? read_u16(&reader) : 0;
+    out->may_wait_ms = read & KEY_TERMS_WAIT_MS_MAX;
+    out->asks_replica = (read & REPLICA_BIT) != 0;
     if (reader.failed || key_terms_are_usual(out) || out->database >= DATABASES_MAX) {
         return TORC_ECORRUPT;
     }

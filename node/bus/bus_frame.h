@@ -129,13 +129,15 @@ struct key_terms {
     uint64_t repeat_epoch;     /* see request_repeat_epoch */
     uint16_t switches_seen;    /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
     uint16_t may_wait_ms;      /* of a read, which is then refused; needs FEATURE_READS_COME_BACK */
+    bool asks_replica;         /* a read that a replica may answer; needs FEATURE_ZONE_READS */
     struct bytes client_label; /* see client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
 };
+#define KEY_TERMS_WAIT_MS_MAX 0x7fff
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {
     return (terms->database | terms->groups_version | terms->repeat_epoch | terms->switches_seen |
             terms->may_wait_ms) == 0 &&
-           !terms->no_touch && terms->client_label.size == 0;
+           !terms->no_touch && !terms->asks_replica && terms->client_label.size == 0;
 }
 void key_terms_encode(struct buf *out, const struct key_terms *terms);
 /* Removes the terms from the front of a payload. 0 or TORC_ECORRUPT. */

@@ -5,6 +5,7 @@
 #include "node/bus/trunk.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/security/tunnel.h"
@@ -64,6 +65,10 @@ static bool on_sent(void *context, ssize_t size)
     if (size < 0 || connection->trunk.out.failed) {
         close_connection(connection);
         return false;
+    }
+    if (atomic_load_explicit(&connection->peer->is_in_other_zone, memory_order_relaxed)) {
+        const struct trunks *all = connection->all;
+        stat_add(&all->node->workers[all->worker]->stats.bytes_to_other_zones, (uint64_t)size);
     }
     if (buf_size(&connection->greeting) > 0) {
         buf_consume(&connection->greeting, (size_t)size);

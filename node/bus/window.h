@@ -77,6 +77,11 @@ static inline bool window_moves(const struct window *window, uint64_t now_us)
     return window_ahead(window) > 0 && now_us < window->moved_us + WINDOW_SILENCE_US;
 }
 
+static inline bool window_is_silent(const struct window *window, uint64_t now_us)
+{
+    return window_ahead(window) > 0 && !window_moves(window, now_us);
+}
+
 static inline bool window_is_full(const struct window *window, uint64_t now_us)
 {
     const uint64_t ahead = window_ahead(window);

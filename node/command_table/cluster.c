@@ -37,6 +37,9 @@ static const struct command torc_ring_subcommands[] = {
     {"torc.ring|change", -5, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_change_command,
      "Changes the weights of some nodes.", "7.0.0", O_N_NODES,
      .syntax = "tag (node-id (weight:int | REMOVE)) ..."},
+    {"torc.ring|copies", 4, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_copies_command,
+     "Changes the number of copies of each key.", "0.4.0", O_N_NODES, .syntax = "tag number:int",
+     .level = 4},
     {0},
 };
 

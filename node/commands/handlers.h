@@ -463,6 +463,7 @@
     X(torc_group_size)                                                                             \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
+    X(torc_ring_copies)                                                                            \
     X(torc_settings)                                                                               \
     X(torc_swapslot)                                                                               \
     X(torc_twins)                                                                                  \

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "node/config/output_limits.h"
 #include "node/config/percentiles.h"
+#include "node/config/shown_zone.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -82,7 +83,7 @@ struct config {
     char join[CONFIG_JOIN_SIZE_MAX + 1]; /* HOST:PORT[,HOST:PORT...]; "" = create a cluster */
     unsigned threads;                    /* default: the machine's cores, at most 16 */
     unsigned io;                         /* enum io_choice */
-    unsigned copies;                     /* default 2; the cluster has its founder's value */
+    unsigned copies;                     /* default 2; counts only at a founder */
     uint32_t weight;                     /* thousandths; default WEIGHT_UNIT */
     char zone[ZONE_SIZE_MAX + 1];
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1]; /* default "torc" */
@@ -162,6 +163,7 @@ struct config {
     struct command_log_limits command_logs[COMMAND_LOG_TYPES];
     _Atomic uint64_t spike_threshold_ms; /* latency-monitor-threshold; default 0 = off */
     struct percentiles latency_percentiles;
+    struct availability_zone availability_zone;
     struct output_limit output_limits[OUTPUT_CLASS_COUNT];
 };
 

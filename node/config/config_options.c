@@ -215,6 +215,7 @@ void config_option_store(const struct config_option *option, struct config *conf
         return;
     case STORE_OUTPUT_LIMITS: output_limits_store(at, value->text); return;
     case STORE_PERCENTILES: percentiles_store(at, value->text); return;
+    case STORE_AVAILABILITY_ZONE: availability_zone_store(at, value->text); return;
     case STORE_EVENT_CLASSES:
         atomic_store((_Atomic uint32_t *)at, event_classes_parse(value->text));
         return;
@@ -247,6 +248,7 @@ static uint64_t load_number(const struct config_option *option, const struct con
         return (uint64_t)atomic_load_explicit((const _Atomic int *)at, memory_order_relaxed);
     case STORE_OUTPUT_LIMITS:
     case STORE_PERCENTILES:
+    case STORE_AVAILABILITY_ZONE:
     case STORE_EVENT_CLASSES:
     case STORE_CHARS: break;
     }
@@ -281,6 +283,11 @@ void config_option_format(const struct config_option *option, const struct confi
     }
     if (option->storage == STORE_PERCENTILES) {
         percentiles_format(&config->latency_percentiles, out);
+        return;
+    }
+    if (option->storage == STORE_AVAILABILITY_ZONE) {
+        char text[SHOWN_ZONE_SIZE];
+        buf_append_text(out, availability_zone_read(&config->availability_zone, text));
         return;
     }
     if (option->kind == CONFIG_TEXT) {

@@ -55,7 +55,7 @@ static const char *const idle[] = {
     "server-cpulist",
     /* Redis 8 and Valkey */
     "active-defrag-cycle-us", "aof-load-corrupt-tail-max-size", "array-slice-size",
-    "array-sparse-kmax", "array-sparse-kmin", "availability-zone", "cluster-announce-client-ipv4",
+    "array-sparse-kmax", "array-sparse-kmin", "cluster-announce-client-ipv4",
     "cluster-announce-client-ipv6", "cluster-announce-client-port",
     "cluster-announce-client-tls-port", "cluster-blacklist-ttl",
     "cluster-compatibility-sample-ratio", "cluster-config-save-behavior", "cluster-databases",

@@ -63,10 +63,12 @@ struct peer {
     struct gossip_address address; /* of its bus; port 0 = not known yet */
     struct receive_state receive[WORKERS_MAX];
 
-    _Atomic uint64_t opened_ms;   /* wall clock: when the streams to the peer were opened last */
-    _Atomic uint64_t incarnation; /* by the view; the control thread writes it */
-    _Atomic uint64_t asked_epoch; /* epoch of the newest view under which it has asked this node to
-                                     hand over its slots */
+    _Atomic uint64_t opened_ms;    /* wall clock: when the streams to the peer were opened last */
+    _Atomic uint64_t incarnation;  /* by the view; the control thread writes it */
+    _Atomic uint64_t zone;         /* a hash of its name, likewise; 0 = none */
+    _Atomic bool is_in_other_zone; /* than this node, likewise */
+    _Atomic uint64_t asked_epoch;  /* epoch of the newest view under which it has asked this node to
+                                      hand over its slots */
     /* Id of this node's request that has crashed the peer; or 0. */
     _Atomic uint64_t crashed_request;
 

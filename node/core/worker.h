@@ -296,6 +296,10 @@ struct worker {
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* some route has a `leader` */
+    /* For a route with a `leader`: 1 + index of a peer in this zone that is a replica; 0 = none.
+     * See requests/machine/zone_read.h. */
+    uint16_t zone_replicas[SLOT_COUNT];
+    bool knows_zone_replicas; /* some entry was ever set */
     uint32_t held_count[SLOT_COUNT];
     uint32_t coordinated[SLOT_COUNT]; /* how many of a route's `sent` are local transactions */
     struct client_numbers client_numbers;

@@ -9,7 +9,7 @@ struct node;
 
 /* Call this for a new view. If the part of --memory for led slots grows, the change applies at
  * once, so that writes to new slots are not refused. If the part shrinks, it changes at the next
- * memory_take_stock. `copies`: the view's number of copies of each slot. */
+ * memory_take_stock. `copies`: the larger number of the view's two rings. */
 void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
                            unsigned copies);
 /* Counts all slots. Worker 0, ten times a second while there is a limit. */

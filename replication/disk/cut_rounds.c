@@ -187,7 +187,7 @@ static bool covers(const struct cut_leader *leader, const struct view *view, sta
 /* A hash that changes when slots get other owners, or owners restart. 0 during such a change. */
 static uint64_t find_shape(const struct view *view)
 {
-    uint64_t shape = view_ring_tag(view) + view->persistence.mode_epoch;
+    uint64_t shape = (view_ring_tag(view) + view->persistence.mode_epoch) * 31 + view->copies;
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
         if (node->status == NODE_SYNCING || node->leaving || view->changing) {

@@ -6,8 +6,10 @@ import subprocess
 import pytest
 import redis.sentinel
 
+from node_figures import command_figures, reset
 from replica_port import OPTIONS, wait_listed
 from torc_cluster import PATIENCE, Cluster
+from zones import in_zones, total
 
 FOLDER = pathlib.Path(__file__).parent / "programs"
 KEYS = [f"key{number}" for number in range(30)]
@@ -56,3 +58,17 @@ def test_redis_cli_finds_the_cluster_in_order(nodes):
     done = subprocess.run(["redis-cli", "--cluster", "check", f"127.0.0.1:{nodes[0].direct_port}"],
                           stdout=subprocess.PIPE, text=True, check=True, timeout=60 * PATIENCE)
     assert done.stdout.count("1 additional replica") == 3 and "All nodes agree" in done.stdout
+
+
+def test_glide_reads_in_its_zone(new_cluster):
+    cluster = in_zones(new_cluster, "abc", [*OPTIONS, "--copies", 3, "--replica-reads", "yes"])
+    wait_listed(cluster)
+    cluster[0].client().mset({key: key for key in KEYS})
+    for node, zone in zip(cluster.nodes, "abc"):
+        words = ["node", FOLDER / "glide_zones.mjs", cluster[0].direct_port, zone]
+        assert run(*words) == KEYS  # a replica forwards its first read in a slot
+        reset(cluster)
+        before = total(cluster, "commands_to_other_zones")
+        assert run(*words) == KEYS
+        assert command_figures(node)["get"]["calls"] == len(KEYS)
+        assert total(cluster, "commands_to_other_zones") == before

@@ -27,6 +27,7 @@ memcachedPort: false
 memcachedUser: ""
 
 # More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
+# `copies` counts only at the first install. Later, use `torc-ring copies N`.
 options: {}
 
 # A node uses 80 % of the memory limit. Its threads follow the CPU limit, or options.threads.

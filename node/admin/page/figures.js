@@ -105,6 +105,7 @@ export function summarize(nodes) {
     postponed: rate('total_postponed_commands') + rate('total_postponed_new_clients'),
     dropped: rate('total_dropped_reads'),
     migrated: rate('migration_bytes_sent'),
+    toOtherZones: rate('bytes_to_other_zones'),
     clients: value('connected_clients'),
     keys: value('keys_primary'),
     memory: value('used_memory_rss'),

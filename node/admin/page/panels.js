@@ -44,7 +44,8 @@ export function tiles(history) {
     ? [`${bytes(now.beforeCompression)} compressed to ${bytes(now.afterCompression)}`,
       `for ${percent(now.compressionCpu)} of a core`] : [];
   return [
-    tile('Commands per second', 'commands', count, format.plural(now.clients, 'client'), `${count(now.errors)} errors/s`),
+    tile('Commands per second', 'commands', count, format.plural(now.clients, 'client'), `${count(now.errors)} errors/s`,
+      ...(now.toOtherZones > 0 ? [`${bytes(now.toOtherZones)}/s between zones`] : [])),
     tile('Workers busy', 'busy', percent, `busiest ${percent(now.busiest)}`),
     tile('Wait, mean', 'waitNs', nanoseconds, `${count(now.postponed)} put off/s`, `${count(now.dropped)} dropped/s`),
     tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
@@ -68,7 +69,8 @@ const NODE_COLUMNS = [
   ['Health', healthCell],
   ['Slots', (node) => [format.whole(node.primary_slots), small(`${format.whole(node.replicaSlots)} as replica`)]],
   ['Commands/s', (_, now) => [format.count(now.commands), small(`${format.count(now.fromNodes)} from nodes`),
-    small(format.plural(now.clients, 'client'))]],
+    small(format.plural(now.clients, 'client')),
+    now.toOtherZones > 0 ? small(`${format.bytes(now.toOtherZones)}/s to other zones`) : '']],
   ['p99', (_, now) => [format.nanoseconds(now.p99), small(`p50 ${format.nanoseconds(now.p50)}`)]],
   ['Memory', (_, now) => [format.bytes(now.memory), now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
   ['Keys', (_, now) => [format.count(now.keys), small(`hits ${format.percent(now.hitRatio)}`)]],

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "node/commands/handlers.h"
 #include "node/control/control.h"
+#include "node/control/views/member_meta.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
@@ -39,6 +40,10 @@ static void read_gossip(struct node *node, const struct view *view, struct clust
             continue;
         }
         members[index].health = health_of_status(member->status);
+        struct member_meta meta;
+        if (member_meta_decode(&meta, member->meta) == TORC_OK) {
+            memcpy(members[index].zone, meta.zone, sizeof(meta.zone));
+        }
         if (member->heard_ms != 0 && member->heard_ms <= now_ms) {
             members[index].heard_ms = wall_ms - (now_ms - member->heard_ms);
         }
@@ -138,19 +143,16 @@ void cluster_myshardid_command(struct call *call)
 
 void cluster_slots_command(struct call *call)
 {
-    if (refuse_if_hidden(call)) {
-        return;
-    }
     struct node *node = worker_node(call->worker);
-    const struct view *view = node_view(node);
-    if (view == NULL) {
-        reply_error(call->reply, CALL_NOT_JOINED);
+    struct cluster_state state;
+    if (refuse_if_hidden(call) || !take_joined(call, &state)) {
         return;
     }
-    if (cluster_text_slots(node->cluster_text, view, call->session->tls, call->reply) != TORC_OK) {
+    if (cluster_text_slots(node->cluster_text, state.view, call->session->tls, state.members,
+                           call->reply) != TORC_OK) {
         call_reply_no_memory(call);
     }
-    view_release(view);
+    cluster_state_release(&state);
 }
 
 void cluster_shards_command(struct call *call)

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #define RANGE_NONE UINT16_MAX
 
@@ -40,6 +41,7 @@ struct cluster_text {
     unsigned slots_below_copies;
     struct node_slots *nodes; /* parallel to the view's nodes */
     struct buf slots[2][2];   /* CLUSTER SLOTS, by [TLS][RESP3]; empty until requested */
+    uint64_t zones_hash;      /* of the zones in `slots`, which may change without a new view */
 };
 
 struct node_id cluster_text_replica_id(const struct node_id *node)
@@ -64,6 +66,14 @@ struct cluster_text *cluster_text_create(void)
     return text;
 }
 
+static void forget_slots(struct cluster_text *text)
+{
+    for (size_t tls = 0; tls < 2; tls++) {
+        buf_reset(&text->slots[tls][0], 0);
+        buf_reset(&text->slots[tls][1], 0);
+    }
+}
+
 static void clear(struct cluster_text *text)
 {
     free(text->ranges);
@@ -73,10 +83,7 @@ static void clear(struct cluster_text *text)
     text->range_count = 0;
     text->slots_below_copies = 0;
     text->epoch = 0;
-    for (size_t tls = 0; tls < 2; tls++) {
-        buf_reset(&text->slots[tls][0], 0);
-        buf_reset(&text->slots[tls][1], 0);
-    }
+    forget_slots(text);
 }
 
 void cluster_text_destroy(struct cluster_text *text)
@@ -246,8 +253,24 @@ static bool next_listed_range(const struct view *view, bool tls, unsigned *start
     return *start < SLOT_COUNT;
 }
 
+static const char *zone_of(const struct view *view, const struct cluster_member *members,
+                           size_t index)
+{
+    return members != NULL && members[index].zone[0] != '\0' ? members[index].zone
+                                                             : view->nodes[index].zone;
+}
+
+/* Writes no pair for a node without a zone. */
+static void write_zone(const char *zone, struct reply_writer *reply)
+{
+    if (zone[0] != '\0') {
+        reply_bulk_text(reply, "availability-zone");
+        reply_bulk_text(reply, zone);
+    }
+}
+
 static void write_slots(struct cluster_text *text, const struct view *view, bool tls,
-                        struct reply_writer *reply)
+                        const struct cluster_member *members, struct reply_writer *reply)
 {
     for (size_t i = 0; i < view->node_count; i++) {
         text->nodes[i].listed_max = 0;
@@ -277,20 +300,31 @@ static void write_slots(struct cluster_text *text, const struct view *view, bool
             reply_bulk_text(reply, view_node_client_host(node));
             reply_integer(reply, shown.port);
             reply_bulk_text(reply, id);
-            reply_map(reply, 0); /* no further names of the node */
+            const char *zone = zone_of(view, members, listed.nodes[i]);
+            reply_map(reply, zone[0] != '\0');
+            write_zone(zone, reply);
         }
     }
 }
 
 int cluster_text_slots(struct cluster_text *text, const struct view *view, bool tls,
-                       struct reply_writer *reply)
+                       const struct cluster_member *members, struct reply_writer *reply)
 {
+    uint64_t zones_hash = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const char *zone = zone_of(view, members, i);
+        zones_hash = XXH3_64bits_withSeed(zone, strlen(zone), zones_hash);
+    }
     pthread_mutex_lock(&text->lock);
     int status = refresh_locked(text, view);
+    if (zones_hash != text->zones_hash) {
+        forget_slots(text);
+        text->zones_hash = zones_hash;
+    }
     struct buf *kept = &text->slots[tls][reply->protocol == 3 ? 1 : 0];
     if (status == TORC_OK && buf_size(kept) == 0) {
         struct reply_writer writer = {.out = kept, .protocol = reply->protocol};
-        write_slots(text, view, tls, &writer);
+        write_slots(text, view, tls, members, &writer);
         if (kept->failed) {
             buf_reset(kept, 0);
             status = TORC_ENOMEM;
@@ -356,14 +390,16 @@ static size_t count_replicas(const struct cluster_text *text, const struct view 
     return count;
 }
 
-static void write_shard_node(struct endpoint_shown shown, enum cluster_health health,
-                             struct reply_writer *reply)
+static void write_shard_node(const struct view *view, struct endpoint_shown shown,
+                             const struct cluster_member *members, struct reply_writer *reply)
 {
     const struct view_node *node = shown.node;
+    const size_t index = (size_t)(node - view->nodes);
+    const char *zone = zone_of(view, members, index);
     bool named = shows_host_name(node);
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&shown.id, id);
-    reply_map(reply, 7u + named + (shown.tls_port != 0));
+    reply_map(reply, 7u + named + (shown.tls_port != 0) + (zone[0] != '\0'));
     reply_bulk_text(reply, "id");
     reply_bulk_text(reply, id);
     reply_bulk_text(reply, "port");
@@ -385,7 +421,8 @@ static void write_shard_node(struct endpoint_shown shown, enum cluster_health he
     reply_bulk_text(reply, "replication-offset");
     reply_integer(reply, 0); /* each slot counts its own effects, so there is no single offset */
     reply_bulk_text(reply, "health");
-    reply_bulk_text(reply, shard_health(node, health));
+    reply_bulk_text(reply, shard_health(node, health_of(members, index)));
+    write_zone(zone, reply);
 }
 
 int cluster_text_shards(struct cluster_text *text, const struct view *view, bool tls,
@@ -402,11 +439,10 @@ int cluster_text_shards(struct cluster_text *text, const struct view *view, bool
             reply_bulk_text(reply, "nodes");
             size_t replicas = count_replicas(text, view, tls, i);
             reply_array(reply, 1 + replicas);
-            write_shard_node(as_primary(&view->nodes[i], tls), health_of(members, i), reply);
+            write_shard_node(view, as_primary(&view->nodes[i], tls), members, reply);
             for (size_t j = 0; replicas > 0; j++) {
                 if (is_replica_of(text, view, tls, j, i)) {
-                    write_shard_node(as_replica(&view->nodes[j], tls), health_of(members, j),
-                                     reply);
+                    write_shard_node(view, as_replica(&view->nodes[j], tls), members, reply);
                     replicas--;
                 }
             }

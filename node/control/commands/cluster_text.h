@@ -30,7 +30,8 @@ enum cluster_health { CLUSTER_ALIVE, CLUSTER_SUSPECT, CLUSTER_DEAD };
 
 struct cluster_member {
     enum cluster_health health;
-    uint64_t heard_ms; /* wall clock; 0 = never, or this node itself */
+    uint64_t heard_ms;            /* wall clock; 0 = never, or this node itself */
+    char zone[ZONE_SIZE_MAX + 1]; /* that it tells clients; "" = that of the view, if any */
 };
 
 struct cluster_summary {
@@ -58,6 +59,7 @@ void cluster_text_destroy(struct cluster_text *text); /* NULL is allowed */
  * nothing was written.
  */
 int cluster_text_slots(struct cluster_text *text, const struct view *view, bool tls,
+                       const struct cluster_member *members,
                        struct reply_writer *reply) TORC_MUST_USE;
 int cluster_text_shards(struct cluster_text *text, const struct view *view, bool tls,
                         const struct cluster_member *members,

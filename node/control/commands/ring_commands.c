@@ -21,6 +21,14 @@ static void refuse_proposal(struct call *call, int error)
         reply_error(call->reply, "ERR the ring change is being cancelled already");
         return;
     case TORC_ENOTFOUND: reply_error(call->reply, "ERR no ring change is under way"); return;
+    case TORC_EVERSION:
+        reply_error(call->reply, "ERR the number of copies can be changed once all nodes of the "
+                                 "cluster run this release");
+        return;
+    case TORC_ETOOBIG:
+        reply_error(call->reply,
+                    "ERR there would be more copies than nodes that are up and have a weight");
+        return;
     case TORC_EINVAL:
         reply_error(call->reply, "ERR no node that is up would have a weight above 0");
         return;
@@ -33,11 +41,23 @@ static void make_proposal(struct call *call, struct ring_proposal *proposal)
 {
     struct node *node = worker_node(call->worker);
     const struct view *view = node_view(node);
+    const unsigned replicas_min = atomic_load(&node->config.min_replicas);
+    if (view != NULL && proposal->cancel && proposal->tag == view_weights_tag(view)) {
+        proposal->tag = view_ring_tag(view); /* a released torc-ring may cancel any change */
+    }
     int result = view == NULL ? TORC_EAGAIN : ring_proposal_check(proposal, view);
     if (view == NULL) {
         reply_error(call->reply, CALL_NOT_JOINED);
+    } else if (!view->changing && proposal->copies == view->copies) {
+        reply_ok(call->reply);
     } else if (result != TORC_OK) {
         refuse_proposal(call, result);
+    } else if (proposal->copies != 0 && proposal->copies < view->copies &&
+               proposal->copies <= replicas_min) {
+        reply_error(
+            call->reply,
+            "ERR with --min-replicas-to-write %u, all writes would be refused: lower that first",
+            replicas_min);
     } else {
         quorum_driver_propose_ring(&node->control->quorum_driver, proposal);
         reply_ok(call->reply);
@@ -116,6 +136,21 @@ void torc_ring_change_command(struct call *call)
         }
     }
     make_proposal(call, &proposal);
+}
+
+/* TORC.RING COPIES TAG NUMBER */
+void torc_ring_copies_command(struct call *call)
+{
+    struct ring_proposal proposal = {0};
+    uint64_t copies = 0;
+    if (!parse_tag(call->argv[2], &proposal.tag)) {
+        call_reply_syntax_error(call);
+    } else if (!parse_uint64(call->argv[3], &copies) || copies < 1 || copies > COPIES_MAX) {
+        reply_error(call->reply, "ERR the number of copies is 1 to %d", COPIES_MAX);
+    } else {
+        proposal.copies = (uint8_t)copies;
+        make_proposal(call, &proposal);
+    }
 }
 
 /* TORC.RING CANCEL TAG */

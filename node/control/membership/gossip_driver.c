@@ -52,7 +52,13 @@ static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, str
         snprintf(meta.client_ip, sizeof(meta.client_ip), "%s", config->announce_client_ip);
     }
     snprintf(meta.host, sizeof(meta.host), "%s", driver->thread->node->announce);
-    snprintf(meta.zone, sizeof(meta.zone), "%s", config->zone);
+    const size_t zone_size = strlen(driver->shown_zone);
+    const bool is_only_shown = config->zone[0] == '\0' && zone_size > 0;
+    if (!is_only_shown ||
+        (zone_size <= ZONE_SIZE_MAX && level_has(cluster_level, FEATURE_SHOWN_ZONES))) {
+        memcpy(meta.zone, driver->shown_zone, zone_size);
+        meta.zone_is_only_shown = is_only_shown;
+    }
     feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION, FEATURE_LEVEL);
     return member_meta_encode(&meta, out);
 }
@@ -141,12 +147,17 @@ void gossip_driver_ask_for_no_slots(struct gossip_driver *driver)
     driver->meta_is_outdated = true;
 }
 
-/* The meta may say more once the cluster's level has risen. Without memory, the next tick tries
- * again. */
+/* The meta may say more once the cluster's level has risen, or after CONFIG SET. Without memory,
+ * the next tick tries again. */
 static void update_meta(struct gossip_driver *driver)
 {
     struct node *node = driver->thread->node;
     const uint16_t level = node_feature_level(node);
+    char zone[SHOWN_ZONE_SIZE] = "";
+    if (strcmp(shown_zone(&node->config, zone), driver->shown_zone) != 0) {
+        memcpy(driver->shown_zone, zone, sizeof(zone));
+        driver->meta_is_outdated = true;
+    }
     if (node->gossip == NULL ||
         !(driver->meta_is_outdated || level_rises(driver->meta_level, level))) {
         return;
@@ -176,6 +187,7 @@ int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
     driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
     driver->address = options.address;
     driver->meta_level = view->level;
+    (void)shown_zone(&node->config, driver->shown_zone);
     int result = encode_meta(driver, view->level, &meta);
     options.meta = buf_bytes(&meta);
     struct gossip *gossip =

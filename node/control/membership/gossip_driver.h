@@ -6,6 +6,7 @@
 #define TORC_NODE_CONTROL_MEMBERSHIP_GOSSIP_DRIVER_H
 
 #include "base/attributes.h"
+#include "node/config/shown_zone.h"
 #include "ring/gossip.h"
 #include "ring/view.h"
 
@@ -22,9 +23,10 @@ struct gossip_driver {
     uint16_t meta_level; /* the cluster's level for which this node's meta was written */
     bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
     bool meta_is_outdated;
-    bool name_known;               /* this node's announced name has been resolved */
-    struct gossip_address address; /* to which gossip sends the other nodes */
-    uint64_t name_say_ms;          /* no warning about the name is logged before */
+    char shown_zone[SHOWN_ZONE_SIZE]; /* for the meta */
+    bool name_known;                  /* this node's announced name has been resolved */
+    struct gossip_address address;    /* to which gossip sends the other nodes */
+    uint64_t name_say_ms;             /* no warning about the name is logged before */
 };
 
 /* Creates the node's gossip for the cluster of this view. TORC_E..., logged. */

@@ -150,10 +150,11 @@ static bool fits(const struct joining *joining, const struct view *view,
                   node->config.state_dir);
         return false;
     }
-    if (view->copies != node->config.copies) {
+    if (view_target_copies(view) != node->config.copies) {
         log_info(&node->log,
-                 "the cluster keeps %u copies, as its founder has set; --copies %u has no effect",
-                 view->copies, node->config.copies);
+                 "the cluster keeps %u copies; --copies %u has no effect. To change the number, "
+                 "use: torc-ring copies N",
+                 view_target_copies(view), node->config.copies);
     }
     if (view->lease_ms != node->config.lease_ms) {
         log_info(

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <xxhash.h>
 
 #define LATE_LOOK_NS 1000000
 
@@ -24,6 +25,20 @@ static void map_peers(struct node *node, const struct view *view, uint16_t *peer
         if (!node_id_equal(&view->nodes[i].id, &node->id)) {
             struct peer *peer = peers_get(node->peers, &view->nodes[i].id);
             peers[i] = peer == NULL ? PEER_NONE : peer->index;
+        }
+    }
+}
+
+static void note_zones(struct node *node, const struct view *view, const uint16_t *peers)
+{
+    const int self = view_find(view, &node->id);
+    const char *own = self < 0 ? node->config.zone : view->nodes[self].zone;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const char *zone = view->nodes[i].zone;
+        if (peers[i] != PEER_NONE) {
+            struct peer *peer = peers_at(node->peers, peers[i]);
+            atomic_store(&peer->zone, zone[0] == '\0' ? 0 : XXH3_64bits(zone, strlen(zone)));
+            atomic_store(&peer->is_in_other_zone, strcmp(zone, own) != 0);
         }
     }
 }
@@ -134,7 +149,7 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
     assert(assigned.led + assigned.copied + node->late_slots.count <= SLOT_COUNT);
     atomic_store(&node->unserved_slots, assigned.unserved);
-    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->copies);
+    memory_slots_assigned(node, assigned.led, assigned.copied, view_most_copies(installed->view));
 }
 
 /* True if replies must no longer wait for the peer: the peer is down, removed or restarted, or was
@@ -201,6 +216,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
         return false;
     }
     map_peers(node, view, peers);
+    note_zones(node, view, peers);
     int self = find_self(node, view);
     assert(self < 0 || peers[self] == PEER_NONE);
     struct copy_view installed = {

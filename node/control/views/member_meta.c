@@ -12,6 +12,8 @@
 #define FLAG_WAITS 1
 #define FLAG_REPLICA_PORTS 2
 #define FLAG_CLIENT_IP 4
+#define FLAG_ZONE_ONLY_SHOWN 8
+#define FLAGS 15
 #define TLS_SUFFIX ".tls"
 #define TLS_DIGITS 8 /* two ports in hex */
 #define SENTINEL_SUFFIX ".s"
@@ -71,7 +73,8 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     write_u32(out, meta->weight);
     write_u8(out, (uint8_t)((meta->waits ? FLAG_WAITS : 0) |
                             (has_replica_ports(meta) ? FLAG_REPLICA_PORTS : 0) |
-                            (has_client_ip ? FLAG_CLIENT_IP : 0)));
+                            (has_client_ip ? FLAG_CLIENT_IP : 0) |
+                            (meta->zone_is_only_shown ? FLAG_ZONE_ONLY_SHOWN : 0)));
     write_bytes16(out, software_text);
     if (has_replica_ports(meta)) {
         write_u16(out, meta->replica_port);
@@ -119,8 +122,8 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
     out->weight = read_u32(&reader);
     uint8_t flags = read_u8(&reader);
     out->waits = (flags & FLAG_WAITS) != 0;
-    reader.failed =
-        reader.failed || (flags & ~(FLAG_WAITS | FLAG_REPLICA_PORTS | FLAG_CLIENT_IP)) != 0;
+    out->zone_is_only_shown = (flags & FLAG_ZONE_ONLY_SHOWN) != 0;
+    reader.failed = reader.failed || (flags & ~FLAGS) != 0;
     read_text16(&reader, out->software, MEMBER_SOFTWARE_SIZE_MAX);
     if ((flags & FLAG_REPLICA_PORTS) != 0) {
         out->replica_port = read_u16(&reader);

@@ -394,7 +394,9 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
                                          member->status == GOSSIP_DEAD};
     memcpy(fact->node.host, meta.host, sizeof(fact->node.host));
     memcpy(fact->node.client_ip, meta.client_ip, sizeof(fact->node.client_ip));
-    memcpy(fact->node.zone, meta.zone, sizeof(fact->node.zone));
+    if (!meta.zone_is_only_shown) {
+        memcpy(fact->node.zone, meta.zone, sizeof(fact->node.zone));
+    }
     return true;
 }
 

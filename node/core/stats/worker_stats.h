@@ -24,6 +24,7 @@ struct worker_stats {
     _Atomic uint64_t expanded, compress_ns, expand_ns;
     _Atomic uint64_t error_replies, protocol_errors, moved_replies;
     _Atomic uint64_t replica_reads;
+    _Atomic uint64_t commands_to_other_zones, bytes_to_other_zones;
     _Atomic uint64_t transactions_committed, transactions_restarted; /* over several slots */
     _Atomic uint64_t changes; /* writes in slots that the node leads */
     _Atomic uint64_t effects_sent, effects_applied, effects_refused;

@@ -146,7 +146,9 @@ static void reply_hello(struct call *call)
 {
     struct reply_writer *reply = call->reply;
     const bool has_role = !call->session->is_sentinel;
-    reply_map(reply, 7u + has_role);
+    char zone[SHOWN_ZONE_SIZE];
+    const bool has_zone = *shown_zone(&worker_node(call->worker)->config, zone) != '\0';
+    reply_map(reply, 7u + has_role + has_zone);
     reply_bulk_text(reply, "server");
     reply_bulk_text(reply, "redis");
     reply_bulk_text(reply, "version");
@@ -162,6 +164,10 @@ static void reply_hello(struct call *call)
     }
     reply_bulk_text(reply, "modules");
     modules_reply(reply, node_feature_level(worker_node(call->worker)));
+    if (has_zone) {
+        reply_bulk_text(reply, "availability_zone");
+        reply_bulk_text(reply, zone);
+    }
     reply_bulk_text(reply, "torc_version");
     reply_bulk_text(reply, TORC_VERSION);
 }

@@ -1,6 +1,7 @@
 #include "node/requests/execute/replica_read.h"
 
 #include "node/commands/handlers.h"
+#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -20,22 +21,40 @@ static bool is_turned_on(const struct node *node)
     return atomic_load_explicit(&node->config.replica_reads, memory_order_relaxed) != 0;
 }
 
-bool replica_may_read(const struct worker *worker, const struct slot *slot,
-                      const struct execution *execution)
+/* What the client's node and the replica both check. */
+static bool suits_replica(const struct worker *worker, const struct session *session,
+                          const struct command *command)
 {
     const struct node *node = worker->node;
-    if (!slot->copy.readable || !is_turned_on(node) || !worker->may_execute || worker->is_helper ||
-        execution->session->access != ACCESS_ANY || !command_suits_replica(execution->command) ||
-        execution->request_id != NULL || !worker_is_current(worker)) {
+    if (!is_turned_on(node) || !command_suits_replica(command)) {
         return false;
     }
     /* With BCAST, which reaches every node, a client may read on any of its connections. */
     const bool is_observed =
-        is_tracking(execution->session) ||
+        is_tracking(session) ||
         atomic_load_explicit(&node->listened_everywhere, memory_order_relaxed) != 0 ||
         (worker->all_events.classes & EVENT_MISS) != 0;
     /* This check is enough: no key moves before every node has seen the change of key groups. */
     return !is_observed && node_groups(node) == worker->groups.now && !worker->groups.is_changing;
+}
+
+bool replica_may_be_asked(const struct worker *worker, const struct session *session,
+                          const struct command *command)
+{
+    return session->access == ACCESS_ANY && worker->node->config.acks != ACKS_PRIMARY &&
+           suits_replica(worker, session, command);
+}
+
+bool replica_may_read(const struct worker *worker, const struct slot *slot,
+                      const struct execution *execution)
+{
+    if (!slot->copy.readable || !worker->may_execute || worker->is_helper) {
+        return false;
+    }
+    const struct session *session = execution->session;
+    const bool is_zone_read = session->access == ACCESS_BUS && session->readonly;
+    return (session->access == ACCESS_ANY || is_zone_read) && execution->request_id == NULL &&
+           worker_is_current(worker) && suits_replica(worker, session, execution->command);
 }
 
 bool replica_may_read_stale(const struct slot *slot, const struct execution *execution)
@@ -89,17 +108,40 @@ bool replica_recall_for(struct worker *thread, struct slot *slot, const struct e
            ignores_time(execution) || replica_recall_reads(thread, slot);
 }
 
-void replica_allow_reads(struct worker *worker, uint16_t index, uint16_t peer)
+/* The member that could have answered the peer's read; PEER_NONE = none. Slot lock held. */
+static uint16_t find_reader(const struct node *node, struct copy *copy, const struct peer *peer)
+{
+    if (copy_has_member(copy, peer->index)) {
+        return peer->index;
+    }
+    const uint64_t zone = atomic_load_explicit(&peer->zone, memory_order_relaxed);
+    if (zone == 0 || !atomic_load_explicit(&peer->is_in_other_zone, memory_order_relaxed) ||
+        !node_may_use(node, FEATURE_ZONE_READS)) {
+        return PEER_NONE;
+    }
+    for (size_t i = 0; i < copy->member_count; i++) {
+        const struct copy_member *member = &copy->members[i];
+        if (member->owner && atomic_load(&peers_at(node->peers, member->peer)->zone) == zone) {
+            return member->peer;
+        }
+    }
+    return PEER_NONE;
+}
+
+void replica_allow_reads(struct worker *worker, uint16_t index, const struct peer *peer)
 {
     struct slot *slot = &worker->node->slots[index];
-    if (is_turned_on(worker->node) && slot_try_lock(slot)) {
-        if (slot->copy.reads != READS_ANYWHERE && copy_has_member(&slot->copy, peer) &&
-            clock_coarse_ms() >= slot->unshared_until_ms) {
+    if (!is_turned_on(worker->node) || !slot_try_lock(slot)) {
+        return;
+    }
+    const uint16_t reader = find_reader(worker->node, &slot->copy, peer);
+    if (reader != PEER_NONE) {
+        if (slot->copy.reads != READS_ANYWHERE && clock_coarse_ms() >= slot->unshared_until_ms) {
             copy_share_reads(&slot->copy, &worker->adapter->copies);
         }
-        if (copy_may_allow_reads(&slot->copy, peer) && slot_is_acknowledged(slot)) {
-            copy_allow_reads(&slot->copy, &worker->adapter->copies, peer);
+        if (copy_may_allow_reads(&slot->copy, reader) && slot_is_acknowledged(slot)) {
+            copy_allow_reads(&slot->copy, &worker->adapter->copies, reader);
         }
-        slot_unlock(slot);
     }
+    slot_unlock(slot);
 }

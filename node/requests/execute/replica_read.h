@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 
+struct peer;
 struct worker;
 
 /* Keys expire by their primary's clock. A replica forwards reads of keys that expire within this
@@ -29,6 +30,9 @@ static inline bool command_suits_replica(const struct command *command)
     return (flags & (COMMAND_READONLY | barred)) == COMMAND_READONLY;
 }
 
+/* True if a client's command may be sent to a replica on another node: see machine/zone_read.h. */
+bool replica_may_be_asked(const struct worker *worker, const struct session *session,
+                          const struct command *command);
 /* True if the command may be tried at this replica. Each key must still pass copy_may_read. */
 bool replica_may_read(const struct worker *worker, const struct slot *slot,
                       const struct execution *execution);
@@ -43,8 +47,8 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot);
 bool replica_recall_for(struct worker *thread, struct slot *slot,
                         const struct execution *execution);
 
-/* At the primary, after a read that `peer` has forwarded: if the peer is a replica, allows it to
- * answer further reads itself. No slot lock may be held. */
-void replica_allow_reads(struct worker *worker, uint16_t slot, uint16_t peer);
+/* At the primary, after a read that `peer` has forwarded: allows that peer to answer further reads
+ * if it is a replica, or else a replica in its zone. No slot lock may be held. */
+void replica_allow_reads(struct worker *worker, uint16_t slot, const struct peer *peer);
 
 #endif

@@ -8,6 +8,7 @@
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/overtaking.h"
+#include "node/requests/machine/zone_read.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>
@@ -35,16 +36,21 @@ struct bundle {
     struct bundled_part parts[];
 };
 
-uint16_t bundle_peer_for(const struct request *parent, const struct execution *part)
+struct bundle_target bundle_target_for(const struct request *parent, const struct execution *part)
 {
     const struct worker *worker = parent->worker;
     const uint16_t peer = worker_known_leader(worker, part->slot);
     const bool may_leave = peer != PEER_NONE && !worker->routes[part->slot].recalled &&
-                           admit(worker, part->command, part->slot, false) == WAIT_NOTHING;
+                           admit(worker, part->command, part->slot, false) == WAIT_NOTHING &&
+                           !zone_read_holds(parent, part->slot);
     const bool is_plain = !parent->tracked && !part->is_rewritten &&
                           part->argc <= PART_ARGUMENTS_MAX &&
                           arguments_size(part->argv, part->argc) <= PART_BYTES_MAX;
-    return may_leave && is_plain ? peer : PEER_NONE;
+    if (!may_leave || !is_plain) {
+        return (struct bundle_target){PEER_NONE, false};
+    }
+    const uint16_t replica = zone_read_find_replica(parent, part->command, part->slot);
+    return (struct bundle_target){replica != PEER_NONE ? replica : peer, replica != PEER_NONE};
 }
 
 /* ---- responses ---- */
@@ -72,6 +78,7 @@ static struct request *make_child(const struct bundle *bundle, size_t at)
     child->request_id = sent->request_id;
     child->named_ms = sent->named_ms;
     child->target_sent = sent->target_sent;
+    child->is_zone_read = sent->is_zone_read;
     child->link_request.id = bundle_part_id(sent->link_request.id, at);
     child->link_request.deadline_ms = sent->link_request.deadline_ms;
     return child;
@@ -87,15 +94,19 @@ static void end_part(struct bundle *bundle, size_t at, int result, const struct 
     part->is_awaited = false;
     bundle->awaited--;
     worker_count_sent(bundle->request->worker, part->slot, -1);
-    if (result == TORC_OK && frame->flags == RESPONSE_DONE &&
-        frame->payload.size <= REPLY_BYTES_MAX) {
-        overtaking_note_answer(bundle->request->parent, part->slot);
-        bundle->type->take_reply(bundle->owner, part->index, frame->payload);
-        return;
-    }
-    struct request *child = make_child(bundle, at);
+    const bool is_small = result == TORC_OK && frame->flags == RESPONSE_DONE &&
+                          frame->payload.size <= REPLY_BYTES_MAX;
+    struct request *child = is_small ? NULL : make_child(bundle, at);
     if (child != NULL) {
         request_take_response(child, result, frame);
+        return;
+    }
+    if (bundle->request->is_zone_read) {
+        zone_read_end(bundle->request->parent, part->slot);
+    }
+    if (is_small) {
+        overtaking_note_answer(bundle->request->parent, part->slot);
+        bundle->type->take_reply(bundle->owner, part->index, frame->payload);
     } else {
         bundle->type->take_reply(bundle->owner, part->index,
                                  BYTES_LITERAL("-" REQUEST_REPLY_LOST "\r\n"));
@@ -104,9 +115,8 @@ static void end_part(struct bundle *bundle, size_t at, int result, const struct 
 
 static bool is_misplaced(const struct bundle *bundle, size_t at)
 {
-    const struct request *request = bundle->request;
     return bundle->parts[at].is_awaited &&
-           forward_is_misplaced(request->worker, bundle->parts[at].slot, request->target_sent);
+           forward_is_misplaced(bundle->request, bundle->parts[at].slot);
 }
 
 static void on_response(struct link_request *sent, int result, const struct frame *frame)
@@ -189,7 +199,8 @@ static void write_parts(struct bundle *bundle, struct split *split, const uint32
 }
 
 bool bundle_send(struct request *parent, const struct bundle_owner *type, void *owner,
-                 struct split *split, const uint32_t *parts, size_t count, uint16_t peer)
+                 struct split *split, const uint32_t *parts, size_t count,
+                 struct bundle_target target)
 {
     struct worker *worker = parent->worker;
     assert(count <= BUNDLE_PARTS_MAX);
@@ -210,14 +221,18 @@ bool bundle_send(struct request *parent, const struct bundle_owner *type, void *
     write_parts(bundle, split, parts, &table);
     request->context = bundle;
     request->link_request.done = on_response;
+    request->is_zone_read = target.is_zone_read;
     if (request->text.failed ||
-        !forward_send_bundle(request, parent, &table, peers_at(worker->node->peers, peer))) {
+        !forward_send_bundle(request, parent, &table, peers_at(worker->node->peers, target.peer))) {
         free(bundle);
         request_finish(request);
         return false;
     }
     for (size_t at = 0; at < count; at++) {
         worker_count_sent(worker, bundle->parts[at].slot, 1);
+        if (target.is_zone_read) {
+            zone_read_begin(parent);
+        }
     }
     request_wait(request, WAIT_PEER);
     return true;

@@ -32,13 +32,18 @@ struct bundle_owner {
     void (*take_reply)(void *owner, size_t part, struct bytes reply);
 };
 
-/* The peer to which this part may be sent in a bundle. PEER_NONE: the part must be sent alone. */
-uint16_t bundle_peer_for(const struct request *parent, const struct execution *part);
+struct bundle_target {
+    uint16_t peer;
+    bool is_zone_read; /* see zone_read.h */
+};
+
+/* Where this part may be sent in a bundle. PEER_NONE: the part must be sent alone. */
+struct bundle_target bundle_target_for(const struct request *parent, const struct execution *part);
 /* Sends up to BUNDLE_PARTS_MAX parts to the peer. False: nothing was sent, and the caller must send
  * each part alone. */
 bool bundle_send(struct request *parent, const struct bundle_owner *type, void *owner,
                  struct split *split, const uint32_t *parts, size_t count,
-                 uint16_t peer) TORC_MUST_USE;
+                 struct bundle_target target) TORC_MUST_USE;
 /* Call this after a newer view has come, like requests_follow_view. */
 void bundles_follow_view(struct worker *worker);
 

@@ -424,26 +424,27 @@ static void take_part(struct gather *gather, size_t index, struct execution *par
 struct outbound {
     size_t count;
     uint32_t indexes[OUTBOUND_MAX];
-    uint16_t peers[OUTBOUND_MAX];
+    struct bundle_target targets[OUTBOUND_MAX];
 };
 
 static void send_outbound(struct gather *gather, struct outbound *all, struct execution *part)
 {
     while (all->count > 0) {
-        const uint16_t peer = all->peers[0];
+        const struct bundle_target target = all->targets[0];
         uint32_t taken[BUNDLE_PARTS_MAX];
         size_t count = 0;
         for (size_t i = 0; i < all->count; i++) {
-            if (all->peers[i] == peer && count < BUNDLE_PARTS_MAX) {
+            if (all->targets[i].peer == target.peer &&
+                all->targets[i].is_zone_read == target.is_zone_read && count < BUNDLE_PARTS_MAX) {
                 taken[count++] = all->indexes[i];
             } else {
                 all->indexes[i - count] = all->indexes[i];
-                all->peers[i - count] = all->peers[i];
+                all->targets[i - count] = all->targets[i];
             }
         }
         all->count -= count;
         if (count > 1 && bundle_send(gather->request, &bundle_owner, gather, &gather->split, taken,
-                                     count, peer)) {
+                                     count, target)) {
             continue;
         }
         for (size_t i = 0; i < count; i++) {
@@ -502,12 +503,12 @@ void gather_keys(struct gather *gather, struct request *request, const struct ex
         take_part(gather, i, &part);
         part.hash = key_hash(part.argv[1]);
         order_note_if_read(request->connection, request, &part);
-        const uint16_t peer = bundle_peer_for(request, &part);
-        if (peer == PEER_NONE) {
+        const struct bundle_target target = bundle_target_for(request, &part);
+        if (target.peer == PEER_NONE) {
             gather_start_child(gather, &part, i, PEER_NONE);
         } else {
             outbound.indexes[outbound.count] = (uint32_t)i;
-            outbound.peers[outbound.count++] = peer;
+            outbound.targets[outbound.count++] = target;
         }
         if (outbound.count == OUTBOUND_MAX || gather->missing == 0) {
             send_outbound(gather, &outbound, &part);

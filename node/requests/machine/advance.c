@@ -30,6 +30,7 @@
 #include "node/requests/machine/redirect.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/machine/shared_read.h"
+#include "node/requests/machine/zone_read.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -261,6 +262,25 @@ static bool end_unblocked(struct request *request)
 
 /* ---- STATE_READY: who executes it ---- */
 
+/* True if it has sent the request to a replica in this zone. */
+static bool send_in_zone(struct request *request)
+{
+    const struct request *whole = whole_of(request);
+    const uint16_t replica = request->needs_primary || request->was_recalled
+                                 ? PEER_NONE
+                                 : zone_read_find_replica(whole, request->command, request->slot);
+    if (replica == PEER_NONE) {
+        return false;
+    }
+    struct peer *peer = peers_at(request->worker->node->peers, replica);
+    request->is_zone_read = true; /* sending looks at it */
+    request->is_zone_read = shared_read_join(request, peer) || forward_send(request, peer);
+    if (request->is_zone_read) {
+        zone_read_begin(whole);
+    }
+    return request->is_zone_read;
+}
+
 static bool send_to_peer(struct request *request, struct peer *peer)
 {
     if (TORC_UNLIKELY(
@@ -272,6 +292,9 @@ static bool send_to_peer(struct request *request, struct peer *peer)
         key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */
     }
     request->link_request.done = on_response;
+    if (TORC_UNLIKELY(request->worker->knows_zone_replicas) && send_in_zone(request)) {
+        return wait_for(request, WAIT_PEER);
+    }
     if (!shared_read_join(request, peer) && !forward_send(request, peer)) {
         return wait_for(request, WAIT_LEADER);
     }
@@ -414,6 +437,7 @@ static bool find_leader(struct request *request)
             route->has_copy || node_id_equal(&view->nodes[owners[i]].id, &worker->node->id);
     }
     worker->knows_leaders = true;
+    zone_read_learn_route(worker, request->slot);
     return send_to_peer(request, leader);
 }
 
@@ -601,6 +625,10 @@ static inline bool step_ready(struct request *request)
         worker->routes[request->slot].recalled) {
         reason = WAIT_EARLIER;
     }
+    if (reason == WAIT_NOTHING && zone_read_holds(whole_of(request), request->slot)) {
+        request->needs_primary = true; /* or a pipeline's reads of one slot would go one by one */
+        reason = WAIT_EARLIER;
+    }
     if (TORC_UNLIKELY(reason != WAIT_NOTHING)) {
         return hold(request, reason);
     }
@@ -739,9 +767,29 @@ static bool has_timed_out_twice(const struct request *request)
            clock_monotonic_ms() >= request->began_ms + 2 * request_timeout_ms(request->worker);
 }
 
+/* Turns a zone read that has no reply into a request for the primary. No later request of its
+ * client has passed it, so the slot's other requests need not be recalled. */
+static bool ask_primary(struct request *request, bool was_refused)
+{
+    request->needs_primary = true;
+    request_renew_deadline(request);
+    if (was_refused) {
+        request_enter(request, STATE_READY);
+        return true;
+    }
+    request_wait(request, WAIT_LEADER); /* the links may be closing */
+    requests_retry_slot(request->worker, request->slot);
+    return false;
+}
+
 static inline bool take_response(struct request *request, int result, const struct frame *frame)
 {
     const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
+    const bool was_zone_read = request->is_zone_read;
+    if (TORC_UNLIKELY(was_zone_read)) {
+        request->is_zone_read = false;
+        zone_read_end(whole_of(request), request->slot);
+    }
     if (TORC_LIKELY(status == RESPONSE_DONE) || status == RESPONSE_NOTED ||
         status == RESPONSE_CROSSED) {
         overtaking_note_answer(whole_of(request), request->slot);
@@ -760,6 +808,9 @@ static inline bool take_response(struct request *request, int result, const stru
     if (link_crashed_peer(link, &request->link_request)) {
         request->uncertain = false; /* the requester must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
+    }
+    if (was_zone_read) {
+        return ask_primary(request, result == TORC_OK);
     }
     if (status == RESPONSE_UNCERTAIN && has_timed_out_twice(request)) {
         return fail(request, unacknowledged);
@@ -826,7 +877,7 @@ static void on_helper_done(struct request *request, enum long_result result)
 /* True if the request was sent to a node that no longer leads its slot, or is no longer up. */
 static bool is_misplaced(void *context, const struct link_request *sent)
 {
-    struct worker *worker = context;
+    (void)context;
     const struct request *request = request_of_link_request(sent);
     if (sent->done != on_response) {
         return false; /* a bundle; or a PING: see remote_reads.c */
@@ -834,9 +885,8 @@ static bool is_misplaced(void *context, const struct link_request *sent)
     if (request->blocked != NULL && request->blocked->slots != NULL) {
         return blocking_has_moved_slot(request);
     }
-    return request->slot == FRAME_NO_SLOT
-               ? request_has_lost_node(request)
-               : forward_is_misplaced(worker, request->slot, request->target_sent);
+    return request->slot == FRAME_NO_SLOT ? request_has_lost_node(request)
+                                          : forward_is_misplaced(request, request->slot);
 }
 
 bool request_sent_is_abandoned(const struct link_request *sent)
@@ -849,7 +899,7 @@ bool request_sent_is_abandoned(const struct link_request *sent)
 void requests_follow_view(struct worker *worker)
 {
     if (worker->view != NULL) {
-        links_give_up(worker->links, is_misplaced, worker);
+        links_give_up(worker->links, is_misplaced, NULL);
     }
 }
 

@@ -65,6 +65,13 @@ static inline void requests_retry_slot(struct worker *worker, uint16_t slot)
         atomic_store(&worker->view_came, true);
     }
 }
+/* The same for the held requests of all slots. */
+static inline void requests_retry_held(struct worker *worker)
+{
+    if (worker->waits.held != NULL) {
+        atomic_store(&worker->view_came, true);
+    }
+}
 /* When the worker ends: fails the requests that are held or wait for replicas. */
 void requests_abandon(struct worker *worker);
 

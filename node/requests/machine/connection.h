@@ -114,6 +114,7 @@ struct connection {
     struct overtakers overtakers;
     struct connection_move move;
     size_t pending_count;
+    size_t zone_reads;        /* requests and parts that are at a replica: see zone_read.h */
     size_t reply_size;        /* recent average; estimates the size of the pending replies */
     uint16_t number;          /* see client_numbers.h */
     uint16_t borrowed_number; /* counts instead, while requests are unfinished; 0 = none */

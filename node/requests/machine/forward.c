@@ -11,6 +11,7 @@
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/requester.h"
+#include "node/requests/machine/zone_read.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -93,7 +94,7 @@ static uint16_t time_left_ms(const struct request *request)
 {
     const uint64_t age_ms = clock_coarse_ms() - request->began_ms;
     const uint64_t limit_ms = age_ms + OVERLOAD_LONG_WAIT_US / 1000;
-    return limit_ms < UINT16_MAX ? (uint16_t)limit_ms : UINT16_MAX;
+    return limit_ms < KEY_TERMS_WAIT_MS_MAX ? (uint16_t)limit_ms : KEY_TERMS_WAIT_MS_MAX;
 }
 
 /* Writes the key terms, unless all have their defaults. Returns the flag that announces them, or
@@ -101,7 +102,8 @@ static uint16_t time_left_ms(const struct request *request)
 static uint8_t write_key_terms(const struct request *request, bool comes_back, struct buf *before)
 {
     struct key_terms terms = {.database = request->database,
-                              .may_wait_ms = comes_back ? time_left_ms(request) : 0};
+                              .may_wait_ms = comes_back ? time_left_ms(request) : 0,
+                              .asks_replica = request->is_zone_read};
     if (node_may_use(request->worker->node, FEATURE_KEY_TERMS)) {
         terms.no_touch = request->no_touch;
         terms.groups_version = request->is_routed ? request->groups->version : 0;
@@ -145,7 +147,8 @@ static uint8_t write_head(struct request *request, const struct link *link, stru
     const bool comes_back = may_come_back(request, link);
     if (TORC_UNLIKELY(request_client_label(request).size > 0 || comes_back ||
                       request->database != 0 || request->no_touch || request->is_routed ||
-                      request->uncertain || request->is_repeated || request->switches_seen != 0)) {
+                      request->uncertain || request->is_repeated || request->switches_seen != 0 ||
+                      request->is_zone_read)) {
         flags |= write_key_terms(request, comes_back, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&
@@ -191,7 +194,11 @@ static inline bool send_to(struct request *request, const struct bundle_table *t
                                      buf_bytes(before), buf_bytes(&request->text)) == TORC_OK;
     buf_reset(before, SIZE_MAX);
     if (sent) {
-        stat_add(&worker->stats.commands_proxied, table != NULL ? table->count : 1);
+        const size_t count = table != NULL ? table->count : 1;
+        stat_add(&worker->stats.commands_proxied, count);
+        if (atomic_load_explicit(&peer->is_in_other_zone, memory_order_relaxed)) {
+            stat_add(&worker->stats.commands_to_other_zones, count);
+        }
     }
     if (TORC_UNLIKELY(window_is_full(&link->window, worker->overload.now_us))) {
         worker->has_full_link = true;
@@ -225,12 +232,18 @@ bool forward_waits_in_line(const struct request *request)
            window_moves(&link->window, worker->overload.now_us) && !link->window.was_empty;
 }
 
-bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer)
+bool forward_is_misplaced(const struct request *request, uint16_t slot)
 {
+    const struct worker *worker = request->worker;
     const struct view *view = worker->view;
+    const struct node_id *peer = &peers_at(worker->node->peers, request->target_sent)->id;
     uint16_t owners[COPIES_MAX];
-    return view_owners(view, slot, owners) > 0 &&
-           !node_id_equal(&view->nodes[owners[0]].id, &peers_at(worker->node->peers, peer)->id);
+    const size_t count = view_owners(view, slot, owners);
+    if (request->is_zone_read) {
+        return !view_list_has(owners, count, view_find(view, peer)) ||
+               zone_replica_is_silent(worker, request->target_sent);
+    }
+    return count > 0 && !node_id_equal(&view->nodes[owners[0]].id, peer);
 }
 
 /* ---- taking the response ---- */

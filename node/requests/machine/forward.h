@@ -34,8 +34,9 @@ bool forward_send_bundle(struct request *request, struct request *parent,
 /* True if a held request waits for others of its slot to come back from a peer that is working
  * through its queue. */
 bool forward_waits_in_line(const struct request *request);
-/* True if the worker's view says that another node than this peer leads the slot. */
-bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer);
+/* True if a request that was sent for this slot should not wait for that peer any longer: by the
+ * worker's view another node leads the slot, or a replica is not going to answer a zone read. */
+bool forward_is_misplaced(const struct request *request, uint16_t slot);
 /* Makes the peer's response the request's answer. `noted`: the peer tracks the keys that the
  * request has read. False: the response is malformed. */
 bool forward_take_reply(struct request *request, const struct frame *frame,

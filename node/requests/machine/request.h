@@ -188,6 +188,8 @@ struct request {
     bool uncertain;              /* an earlier attempt may have been executed */
     bool was_recalled;           /* an attempt came back without a reply */
     bool is_shared;              /* its result goes through shared_read_end */
+    bool is_zone_read;           /* it is at a replica: see zone_read.h */
+    bool needs_primary;          /* it may not become a zone read */
     uint8_t joined_count;        /* length of `joined` */
     bool is_repeated;            /* the client or the peer has sent this write before */
     uint16_t switches_seen;      /* see key_check_switches_seen */

@@ -31,7 +31,8 @@ static bool may_share(const struct request *request)
 static bool are_equal(const struct request *a, const struct request *b)
 {
     return a->database == b->database && a->protocol == b->protocol && a->no_touch == b->no_touch &&
-           a->groups == b->groups && bytes_equal(buf_bytes(&a->text), buf_bytes(&b->text));
+           a->groups == b->groups && a->is_zone_read == b->is_zone_read &&
+           bytes_equal(buf_bytes(&a->text), buf_bytes(&b->text));
 }
 
 /* The link's last request for the slot, if that has not left yet; else NULL. A bundle, or a request

@@ -450,6 +450,24 @@ static bool try_at_once(struct worker *worker, const struct frame *frame,
     return execute_at_once(worker, execution, false) == EXECUTED;
 }
 
+/* Answers at once, or refuses: see machine/zone_read.h. Its client has nothing else under way in
+ * the slot, so it may pass all that waits here, and its refusal concerns no other request. */
+static void serve_zone_read(struct bus_connection *bus, const struct frame *frame,
+                            struct execution *execution)
+{
+    execution->hash = key_hash(execution->argv[execution->command->first_key]);
+    bus->session.readonly = true;
+    const bool executed = !request_is_large(frame->payload.size) &&
+                          execute_in_slot(bus->worker, execution) == EXECUTED;
+    bus->session.readonly = false;
+    if (executed) {
+        answer_request(bus, frame, execution, true);
+    } else {
+        answer_reset(execution->answer, WORKER_BUFFER_KEPT);
+        bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
+    }
+}
+
 static void count_request(struct worker *worker, const struct command *command)
 {
     stat_add(&worker->stats.commands_from_peers, 1);
@@ -476,6 +494,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
     const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
     if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
         keyed != (frame->slot != FRAME_NO_SLOT) ||
+        (TORC_UNLIKELY(fields->keys.asks_replica) && !(keyed && command_suits_replica(command))) ||
         (keyed &&
          !key_check_routing(node_groups(worker->node), argv[command->first_key], frame->slot))) {
         return false;
@@ -505,6 +524,10 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         begin_blocking(bus, frame, &execution, &fields->terms);
         return true;
     }
+    if (TORC_UNLIKELY(fields->keys.asks_replica)) {
+        serve_zone_read(bus, frame, &execution);
+        return true;
+    }
     /* A read that has waited its time goes back to the node that can see its client. */
     const bool is_late =
         TORC_UNLIKELY(fields->keys.may_wait_ms != 0) && bus->waited_ms > fields->keys.may_wait_ms;
@@ -522,7 +545,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
     }
     const bool executed = try_at_once(worker, frame, &execution);
     if (executed && command_suits_replica(command) && keyed) {
-        replica_allow_reads(worker, frame->slot, bus->peer->index);
+        replica_allow_reads(worker, frame->slot, bus->peer);
     }
     answer_request(bus, frame, &execution, executed);
     return true;

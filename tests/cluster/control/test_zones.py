@@ -1,12 +1,16 @@
-"""A node that restarts with another --zone, as a pod does that moves to another machine."""
+"""Zones: what clients learn of them, which reads stay inside one, and what the loss of one does."""
 
 import json
 
 import pytest
 
-from persisted import probe
+from history import History, endpoints
+from node_figures import counter
+from persisted import ok, probe
+from recovery import status
 from ring_tool import address, well
-from torc_cluster import wait_until
+from torc_cluster import encode, pairs, parse_info, wait_until
+from zones import crossing_share, in_zones, total, wait_zones_known
 
 KEYS = 1000
 
@@ -14,11 +18,8 @@ KEYS = 1000
 @pytest.mark.failover
 @pytest.mark.parametrize("zones, new_zone, at_once", [("abc", "d", True), ("aabb", "b", False)])
 def test_another_zone_costs_no_key(new_cluster, zones, new_zone, at_once):
-    cluster = new_cluster(1, ["--threads", 1, "--zone", zones[0]], room=len(zones))
-    cluster.arguments = ["--threads", "1"]
-    for zone in zones[1:]:
-        cluster.add("--zone", zone)
-    cluster.wait_formed(60)
+    """As a pod does that moves to another machine."""
+    cluster = in_zones(new_cluster, zones, ["--threads", 1])
     node = cluster[1]
     assert node.ask("MSET", *(f"key:{number // 2}" for number in range(2 * KEYS))) == b"OK"
 
@@ -37,3 +38,80 @@ def test_another_zone_costs_no_key(new_cluster, zones, new_zone, at_once):
     wait_until(lambda: zone_in_view() == new_zone, 60)
     well(cluster, "add", address(node), "--yes", "--watch")
     assert node.ask("DBSIZE") == KEYS
+
+
+def shown_zones(node):
+    """In INFO, HELLO, CLUSTER SLOTS and CLUSTER SHARDS. None: the reply has no such field."""
+    own = node.direct_port
+    row = next(row[2] for row in node.ask("CLUSTER", "SLOTS") if row[2][1] == own)
+    shard = next(member for shard in node.ask("CLUSTER", "SHARDS")
+                 for member in map(pairs, pairs(shard)[b"nodes"]) if member[b"port"] == own)
+    return [parse_info(node.ask("INFO", "server"))["availability_zone"].encode(),
+            pairs(node.ask("HELLO", 2)).get(b"availability_zone"),
+            pairs(row[3]).get(b"availability-zone"), shard.get(b"availability-zone")]
+
+
+def test_clients_learn_the_zone(new_cluster):
+    cluster = new_cluster(1, ["--threads", 1], room=3)
+    cluster.add("--zone", "placed", "--availability-zone", "unused")
+    shown = cluster.add("--availability-zone", "a name with blanks")
+    cluster.wait_formed()
+    expected = [[b"", None, None, None], [b"placed"] * 4, [b"a name with blanks"] * 4]
+    wait_until(lambda: [shown_zones(node) for node in cluster.nodes] == expected)
+    wait_zones_known(cluster, 2)
+
+    before = status(shown)
+    ok(shown, "CONFIG", "SET", "availability-zone", "two\r\nrole:slave")
+    wait_until(lambda: shown_zones(shown) == [b"two??role:slave"] * 4)
+    ok(shown, "CONFIG", "SET", "availability-zone", "x" * 1000)
+    assert shown_zones(shown)[:2] == [b"x" * 127] * 2
+    after = status(shown)
+    assert after["epoch"] == before["epoch"] and [zone["zone"] for zone in after["zones"]] == ["placed"]
+
+
+def test_reads_stay_in_their_zone(new_cluster):
+    cluster = in_zones(new_cluster, "abcabc", ["--copies", 3, "--threads", 2])
+    keys = [f"key:{number}" for number in range(100)]
+    assert crossing_share(cluster, keys, 1, 100, 300) > 0.5
+    ok(cluster[0], "CONFIG", "SET", "replica-reads", "yes")
+    assert crossing_share(cluster, keys, 1, 100, 3000) < 0.1
+    assert crossing_share(cluster, keys, 20, 100, 300) < 0.1
+
+    # A read neither misses the write before it, nor sees the one behind it.
+    for node in cluster.nodes:
+        with node.raw() as raw:
+            ok(node, "MSET", *(word for key in keys for word in (key, 0)))
+            assert [raw.command("GET", key) for key in keys] == [b"0"] * len(keys)
+            raw.send(b"".join(encode("GET", key) + encode("INCR", key) + encode("GET", key) for key in keys))
+            assert [raw.reply() for _ in range(3 * len(keys))] == [b"0", 1, b"1"] * len(keys)
+
+    # Each write goes to two other zones.
+    before = total(cluster, "bytes_to_other_zones")
+    primary = cluster.primary("large")
+    ok(primary, "SET", "large", "x" * 1_000_000)
+    assert 2_000_000 < total(cluster, "bytes_to_other_zones") - before < 2_200_000
+    assert "torc_other_zones_sent_bytes_total" in probe(primary, "/metrics")[1]
+
+
+def test_no_bytes_cross_without_zones(new_cluster):
+    cluster = new_cluster(2, ["--threads", 1])
+    ok(cluster[0], "SET", "key", "value")
+    assert counter(cluster[0], "bytes_to_other_zones") == 0
+    assert status(cluster[0])["zones"] == [] and "zone" not in well(cluster, "status")
+
+
+@pytest.mark.failover
+def test_six_nodes_in_three_zones_lose_one(new_cluster):
+    cluster = in_zones(new_cluster, "abcabc", ["--copies", 3, "--threads", 2, "--replica-reads", "yes"])
+    wait_until(lambda: [zone["survives_loss"] for zone in status(cluster[0])["zones"]] == [True] * 3)
+    assert well(cluster, "status").count("survives") == 3
+    lost = cluster.nodes[2::3]
+    with History(endpoints(cluster, nodes=[node for node in cluster.nodes if node not in lost]), 1) as history:
+        history.wait_progress()
+        for node in lost:
+            node.pause()
+        for node in lost:
+            node.kill()
+        history.wait_progress(30)
+    history.check()
+    assert total(cluster, "replica_reads") > 0

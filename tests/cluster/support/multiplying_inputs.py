@@ -411,6 +411,7 @@ SERVER = [
     send("TORC.GROUP SIZE made", SOME_NAMES[:16]),
     send("TORC.GROUP REMOVE made"),
     send("TORC.RING CHANGE", "1" * 16, [NODE_ID, "REMOVE"] * 1000, error="0000"),
+    send("TORC.RING COPIES", "1" * 16, 4, error="ring"),
     send("TORC.RING CANCEL", "1" * 16, error="no ring change"),
     *each("TORC.CHECK START,TORC.CHECK STATUS"),
 ]

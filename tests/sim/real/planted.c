@@ -140,6 +140,9 @@ const struct planted_fault planted_faults[] = {
     [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
     [NEED_UNHEARD] = {"need-unheard", "workers-for-a-peer"},
     [MOVE_AMID_PARTS] = {"move-amid-parts", "moves-between-workers"},
+    [COPY_UNFILLED] = {"copy-unfilled", "copies-before-two-losses"},
+    [WRITE_PASSES_READ] = {"write-passes-read", "zone-reads"},
+    [READ_PASSES_WRITE] = {"read-passes-write", "zone-reads"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -714,6 +717,13 @@ REPLACE(struct view *, membership_next, const struct membership_input *input)
     struct member_state *states = (struct member_state *)(uintptr_t)input->states;
     for (size_t i = 0; i < input->view->node_count && is_planted(DEATHS_APART); i++) {
         states[i].died_ms = 0;
+    }
+    static uint8_t all_slots[SLOT_COUNT / 8];
+    for (size_t i = 0; i < input->view->node_count && is_planted(COPY_UNFILLED) &&
+                       input->view->copies_target != 0;
+         i++) {
+        states[i].ready = memset(all_slots, 0xff, sizeof(all_slots));
+        states[i].complete_epoch = input->view->epoch;
     }
     return __real_membership_next(input);
 }

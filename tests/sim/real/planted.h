@@ -116,6 +116,9 @@ enum {
     NEED_UNHEARD,       /* a node uses as many workers as its peers need */
     MOVE_AMID_PARTS,    /* a stream does not move between the parts of an operation */
     ALL_ADMITTED,       /* a worker that is behind admits few newcomers */
+    COPY_UNFILLED,      /* a slot counts a further copy only when that is filled */
+    WRITE_PASSES_READ,  /* a request waits for an earlier zone read of its connection */
+    READ_PASSES_WRITE,  /* a read behind another request in its slot is no zone read */
     FAULTS
 };
 

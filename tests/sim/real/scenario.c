@@ -2,6 +2,7 @@
 
 #include "tests/sim/real/balancing.h"
 #include "tests/sim/real/compression.h"
+#include "tests/sim/real/copies.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
@@ -136,6 +137,9 @@ void scenario_start_node(struct host *host)
 {
     char options[sizeof(scenario.options) + 128] = "";
     APPEND(options, "%s --threads %u", scenario.options, choose_threads());
+    if (scenario.zones > 0) {
+        APPEND(options, " --zone z%u", host->index % scenario.zones);
+    }
     for (unsigned i = 0; i < host->index; i++) {
         APPEND(options, "%s%s:%d", i == 0 ? " --join " : ",", host_at(i)->address, CLIENT_PORT);
     }
@@ -225,6 +229,9 @@ void scenario_end_load(struct client *client)
     trace("faults and load have ended");
     scenario_await_burst();
     join_actors(false);
+    if (scenario.changes_copies) {
+        copies_stop_changing(client);
+    }
     disks_await_stalls(); /* one that goes on may still cause a failover */
     healing_await(client);
     if (scenario.has_groups) {
@@ -259,6 +266,9 @@ static void work(struct client *client)
     if (scenario.has_groups) {
         groups_start();
     }
+    if (scenario.changes_copies) {
+        copies_start_changing();
+    }
     if (scenario.is_calm) {
         fiber_sleep(scenario.pause_max * 8);
         if (scenario.has_groups) {
@@ -285,6 +295,9 @@ static void *direct(void *argument)
     } else {
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
         scenario.has_groups = chance(0.1);
+        scenario.zones = chance(0.3) ? 2 : 0;
+        /* The memory workload computes how many keys fit from one number of copies. */
+        scenario.changes_copies = !scenario.memory_is_limited && chance(0.15);
         if (scenario.vanishing > 0 && chance(0.7)) {
             scenario.patience = draw(5 * MS, 250 * MS);
             scenario.command_time = chance(0.5) ? draw(20, 500) : 0;

@@ -25,9 +25,11 @@ struct scenario {
     enum phase phase;
     unsigned node_count; /* hosts on which a node has been started */
     unsigned copies;
-    unsigned threads;  /* workers of each node; 0 = the seed chooses at each start of a node */
-    unsigned database; /* of all clients */
-    uint64_t lease;    /* 0 = LEASE; only a script sets another */
+    unsigned zones;      /* among which the nodes are dealt; 0 = they have none */
+    bool changes_copies; /* see copies.h */
+    unsigned threads;    /* workers of each node; 0 = the seed chooses at each start of a node */
+    unsigned database;   /* of all clients */
+    uint64_t lease;      /* 0 = LEASE; only a script sets another */
     uint64_t wall_skew_max;
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */

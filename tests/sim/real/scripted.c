@@ -7,6 +7,7 @@
 #include "tests/sim/real/claims.h"
 #include "tests/sim/real/commits.h"
 #include "tests/sim/real/compression.h"
+#include "tests/sim/real/copies.h"
 #include "tests/sim/real/corks.h"
 #include "tests/sim/real/crowd.h"
 #include "tests/sim/real/disk.h"
@@ -36,6 +37,7 @@
 #include "tests/sim/real/turns.h"
 #include "tests/sim/real/waits.h"
 #include "tests/sim/real/watchers.h"
+#include "tests/sim/real/zone_reads.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -685,6 +687,12 @@ const struct script scripts[] = {
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},
     {"workers-for-a-peer", balancing_set_up, balancing_follows_a_peer},
     {"reads-of-a-hot-key", shared_reads_set_up, shared_reads_of_a_hot_key},
+    {"zone-reads", zone_reads_set_up, zone_reads_keep_order},
+    {"zone-reads-under-faults", zone_reads_set_up_faults, NULL},
+    {"zone-read-at-a-silent-replica", zone_reads_set_up_long_lease,
+     zone_reads_leave_a_silent_replica},
+    {"copies-under-faults", copies_set_up_faults, NULL},
+    {"copies-before-two-losses", copies_set_up_five_nodes, copies_before_two_losses},
     {"busy-with-preempted-scripts", busy_set_up, busy_with_preempted_scripts},
     {"busy-with-overruns", busy_set_up_one_worker, busy_with_overruns},
     {"busy-with-queues", busy_set_up, busy_with_queues},

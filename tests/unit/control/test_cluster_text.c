@@ -112,7 +112,7 @@ START_TEST(test_slots)
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2};
         struct view *view = views[(i - 1) / 2];
-        ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, view, false, NULL, &reply), TORC_OK);
         expect_slots(view, buf_bytes(&out));
         buf_deinit(&out);
     }
@@ -130,7 +130,7 @@ START_TEST(test_slots_of_one_node)
     struct buf out = {0};
     struct reply_writer reply = {.out = &out, .protocol = 3};
     buf_append_text(&out, "before");
-    ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
+    ck_assert_int_eq(cluster_text_slots(text, view, false, NULL, &reply), TORC_OK);
     buf_append(&out, "", 1);
     ck_assert_str_eq(buf_head(&out), "before*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n"
                                      ":8001\r\n$40\r\n0101010101010101010101010101010101010101\r\n"
@@ -149,7 +149,7 @@ START_TEST(test_slots_of_both_protocols)
     for (int i = 0; i < 4; i++) {
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2 + i % 2};
-        ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, view, false, NULL, &reply), TORC_OK);
         const char *end = i % 2 == 0 ? "*0\r\n" : "%0\r\n";
         ck_assert_mem_eq(buf_tail(&out) - 4, end, 4);
         buf_deinit(&out);
@@ -170,7 +170,7 @@ START_TEST(test_another_cluster)
     for (size_t i = 0; i < 4; i++) {
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2};
-        ck_assert_int_eq(cluster_text_slots(text, views[i % 2], false, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, views[i % 2], false, NULL, &reply), TORC_OK);
         expect_slots(views[i % 2], buf_bytes(&out));
         buf_deinit(&out);
     }

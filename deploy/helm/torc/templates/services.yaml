@@ -7,6 +7,12 @@ metadata:
   annotations: {{ toJson .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
+  # Clients get a pod in their own zone, if one is ready there.
+  {{- if semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version }}
+  trafficDistribution: PreferSameZone
+  {{- else if semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version }}
+  trafficDistribution: PreferClose
+  {{- end }}
   selector:
     {{- include "torc.selector" . | nindent 4 }}
   ports:
