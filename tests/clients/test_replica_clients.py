@@ -1,5 +1,8 @@
-"""Libraries that are set up to read from replicas find the replica ports, by Sentinel and as a cluster."""
+"""Libraries that are set up to read from replicas find the replica ports, by Sentinel and as a cluster.
 
+rueidis_zones.go needs a library that Debian lacks. Build it, and name it: TORC_ZONE_CLIENT=./rueidis_zones."""
+
+import os
 import pathlib
 import subprocess
 
@@ -12,6 +15,7 @@ from torc_cluster import PATIENCE, Cluster
 from zones import in_zones, total
 
 FOLDER = pathlib.Path(__file__).parent / "programs"
+ZONE_CLIENT = os.environ.get("TORC_ZONE_CLIENT", "").split() or ["node", FOLDER / "glide_zones.mjs"]
 KEYS = [f"key{number}" for number in range(30)]
 
 
@@ -60,12 +64,12 @@ def test_redis_cli_finds_the_cluster_in_order(nodes):
     assert done.stdout.count("1 additional replica") == 3 and "All nodes agree" in done.stdout
 
 
-def test_glide_reads_in_its_zone(new_cluster):
+def test_a_cluster_client_reads_in_its_zone(new_cluster):
     cluster = in_zones(new_cluster, "abc", [*OPTIONS, "--copies", 3, "--replica-reads", "yes"])
     wait_listed(cluster)
     cluster[0].client().mset({key: key for key in KEYS})
     for node, zone in zip(cluster.nodes, "abc"):
-        words = ["node", FOLDER / "glide_zones.mjs", cluster[0].direct_port, zone]
+        words = [*ZONE_CLIENT, cluster[0].direct_port, zone]
         assert run(*words) == KEYS  # a replica forwards its first read in a slot
         reset(cluster)
         before = total(cluster, "commands_to_other_zones")

@@ -10,10 +10,12 @@
 
 #define UNSHARED_MS 20 /* no replica reads after a recall, so that the waiting write can run */
 
-/* A replica may learn of a change later than the client that caches the key. */
-static bool is_tracking(const struct session *session)
+/* A replica may learn of a change later than the client that caches the key. With OPTIN or OPTOUT,
+ * each read says itself whether it is tracked. */
+static bool caches_all_reads(const struct session *session)
 {
-    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_TRACKING) != 0;
+    const unsigned modes = atomic_load_explicit(&session->modes, memory_order_relaxed);
+    return (modes & (SESSION_TRACKING | SESSION_OPTIN | SESSION_OPTOUT)) == SESSION_TRACKING;
 }
 
 static bool is_turned_on(const struct node *node)
@@ -31,7 +33,7 @@ static bool suits_replica(const struct worker *worker, const struct session *ses
     }
     /* With BCAST, which reaches every node, a client may read on any of its connections. */
     const bool is_observed =
-        is_tracking(session) ||
+        caches_all_reads(session) ||
         atomic_load_explicit(&node->listened_everywhere, memory_order_relaxed) != 0 ||
         (worker->all_events.classes & EVENT_MISS) != 0;
     /* This check is enough: no key moves before every node has seen the change of key groups. */
@@ -48,7 +50,7 @@ bool replica_may_be_asked(const struct worker *worker, const struct session *ses
 bool replica_may_read(const struct worker *worker, const struct slot *slot,
                       const struct execution *execution)
 {
-    if (!slot->copy.readable || !worker->may_execute || worker->is_helper) {
+    if (!slot->copy.readable || !worker->may_execute || worker->is_helper || execution->tracked) {
         return false;
     }
     const struct session *session = execution->session;
@@ -61,9 +63,9 @@ bool replica_may_read_stale(const struct slot *slot, const struct execution *exe
 {
     const struct session *session = execution->session;
     return session != NULL && session->readonly && session->access == ACCESS_DIRECT &&
-           !is_tracking(session) && (execution->command->flags & COMMAND_WRITE) == 0 &&
-           slot->copy.role == COPY_FOLLOWER && slot->copy.owner && slot->copy.attached &&
-           slot->copy.transactions == NULL;
+           !caches_all_reads(session) && !execution->tracked &&
+           (execution->command->flags & COMMAND_WRITE) == 0 && slot->copy.role == COPY_FOLLOWER &&
+           slot->copy.owner && slot->copy.attached && slot->copy.transactions == NULL;
 }
 
 bool replica_recall_reads(struct worker *thread, struct slot *slot)

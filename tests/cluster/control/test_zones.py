@@ -10,6 +10,7 @@ from persisted import ok, probe
 from recovery import status
 from ring_tool import address, well
 from torc_cluster import encode, pairs, parse_info, wait_until
+from tracking_client import resp3
 from zones import crossing_share, in_zones, total, wait_zones_known
 
 KEYS = 1000
@@ -115,3 +116,25 @@ def test_six_nodes_in_three_zones_lose_one(new_cluster):
         history.wait_progress(30)
     history.check()
     assert total(cluster, "replica_reads") > 0
+
+
+def test_only_reads_that_the_client_caches_leave_the_zone(new_cluster):
+    """rueidis always tracks with OPTIN."""
+    cluster = in_zones(new_cluster, "abab", ["--threads", 1, "--replica-reads", "yes"])
+    keys = [f"key:{number}" for number in range(40)]
+    cluster[0].client().mset(dict.fromkeys(keys, 1))
+    reader = resp3(cluster[0].port, "ON", "OPTIN")
+
+    def crossing(words):
+        before = total(cluster, "commands_to_other_zones")
+        for key in keys:
+            assert not words or reader.command(*words) == b"+OK"
+            assert reader.value(key) == "1"
+        return total(cluster, "commands_to_other_zones") - before
+
+    with reader.socket:
+        wait_until(lambda: crossing(()) == 0)
+        assert crossing(("CLIENT", "CACHING", "YES")) > 0
+        cluster[1].client().mset(dict.fromkeys(keys, 2))
+        told = set()
+        wait_until(lambda: told.update(reader.changes()) or told == set(keys))

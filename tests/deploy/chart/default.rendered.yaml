@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest d12f5c3b860242c1ed62c05f16015ab0. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 1b2ebd0369ecba8be1add055ea1e7c88. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -130,6 +130,7 @@ metadata:
   annotations: {}
 spec:
   type: ClusterIP
+  trafficDistribution: PreferSameZone
   selector:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"

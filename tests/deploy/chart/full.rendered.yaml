@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 993abb405f637ebb1279776229254629. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest a1ec83bed8348f7d3acb14e852f886ef. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -75,6 +75,7 @@ metadata:
   annotations: {"team":"a: b"}
 spec:
   type: LoadBalancer
+  trafficDistribution: PreferSameZone
   selector:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"

@@ -4,6 +4,7 @@
 #include "ring/view.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
 #define KEYS 200
@@ -13,6 +14,7 @@
 
 static struct fiber *changer;
 static uint64_t proposed_at;
+static unsigned written; /* acknowledged increments */
 
 /* 0 = cancel. The cluster may refuse. */
 static void propose(struct host *host, unsigned copies)
@@ -69,7 +71,14 @@ void copies_set_up_faults(void)
 
 void copies_set_up_five_nodes(void)
 {
-    scenario = (struct scenario){.node_count = 5, .copies = 2, .threads = 2};
+    scenario = (struct scenario){
+        .node_count = 5, .copies = 2, .threads = 2, .lease = 4 * LEASE, .pause_max = 20 * MS};
+}
+
+static void count_up(struct client *client)
+{
+    const struct reply *reply = client_call(client, "INCR count:%u", draw_index(KEYS));
+    written += outcome_of(client, reply) == OUTCOME_DONE;
 }
 
 static bool promises_three_copies(void)
@@ -91,19 +100,22 @@ void copies_before_two_losses(struct client *client)
         client_connect_to(client, host_at(i));
         must(client, client_call(client, "CONFIG SET migration-rate %d", KEYS * VALUE_SIZE / 10));
     }
-    faults_slow_all_links(5 * MS);
+    /* The voters can decide views much sooner than this node can fill its replicas. */
+    const unsigned first = draw_index(scenario.node_count);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        network_route(host_at(first), host_at(i))->delay = i == first ? 0 : LEASE / 3;
+    }
     propose(scenario_any_host(), 3);
-    unsigned written = 0;
-    for (const uint64_t began = world_now(); !promises_three_copies(); written++) {
+    scenario_add_client("writer", count_up);
+    for (const uint64_t began = world_now(); !promises_three_copies(); fiber_sleep(MS / 4)) {
         if (world_now() > began + CHANGE_LIMIT) {
             fail("healing", "the cluster does not reach three copies");
         }
-        must(client, client_call(client, "INCR count:%u", written % KEYS));
     }
-    const unsigned first = draw_index(scenario.node_count);
     host_kill(host_at(first), true);
     host_kill(host_at((first + 1 + draw_index(scenario.node_count - 1)) % scenario.node_count),
               true);
+    faults_slow_all_links(0);
     client_close(client);
     fiber_sleep(draw(MS, 4 * LEASE));
     scenario_end_load(client);
@@ -114,7 +126,7 @@ void copies_before_two_losses(struct client *client)
         }
         counted += must(client, client_call(client, "INCRBY count:%u 0", i))->number;
     }
-    if (counted != written) {
+    if (counted < written) {
         fail("copies", "of %u writes during the change, %lld are there", written,
              (long long)counted);
     }

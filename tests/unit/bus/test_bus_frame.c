@@ -188,7 +188,10 @@ START_TEST(test_key_terms)
     payload = buf_bytes(&out);
     ck_assert(bytes_equal(payload, BYTES_LITERAL("\377\7\144\0")));
     ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_OK);
-    ck_assert(decoded.database == 1023 && decoded.may_wait_ms == 100);
+    ck_assert(decoded.database == 1023 && decoded.may_wait_ms == 100 && !decoded.asks_replica);
+    payload = BYTES_LITERAL("\0\4\0\200");
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_OK);
+    ck_assert(decoded.asks_replica && decoded.may_wait_ms == 0);
     payload = BYTES_LITERAL("\0\0");
     ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
     buf_deinit(&out);

@@ -42,6 +42,38 @@ static void end(void)
     buf_deinit(&text);
 }
 
+/* Each node votes, and is in the zone of its letter. */
+static void begin_in_zones(const char *zones, unsigned copies)
+{
+    struct view *plain = made_view(3, strlen(zones), copies, 0);
+    struct view *made = view_clone(plain);
+    for (size_t i = 0; i < made->node_count; i++) {
+        memset(made->nodes[i].zone, zones[i], zones[i] == 'l' ? ZONE_SIZE_MAX : 1);
+        made->voters[made->voter_count++] = made->nodes[i].id;
+    }
+    ck_assert_int_eq(view_seal(made), 0);
+    view_release(plain);
+    begin(made);
+}
+
+START_TEST(says_what_the_loss_of_a_zone_would_do)
+{
+    static const struct {
+        const char *zones;
+        unsigned copies;
+        const char *row_of_a;
+    } cases[] = {{"abl", 2, "2 of 3           0  survives\n b "},
+                 {"aab", 3, "1 of 3           0  stops: no majority of voters\n b "},
+                 {"aabb", 2, "2 of 4           0  stops"},
+                 {"abc", 1, "  loses keys\n b "}};
+    begin_in_zones(cases[_i].zones, cases[_i].copies);
+    const char *shown = render(false);
+    shown_expect(shown, cases[_i].row_of_a);
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(counts_a_healthy_cluster)
 {
     begin(made_view(3, 3, 2, 0));
@@ -586,6 +618,7 @@ int main(void)
     tcase_add_test(tests, warns_of_imbalance);
     tcase_add_test(tests, warns_of_a_node_that_does_not_answer);
     tcase_add_test(tests, long_names_are_cut);
+    tcase_add_loop_test(tests, says_what_the_loss_of_a_zone_would_do, 0, 4);
     tcase_add_test(tests, shows_what_each_node_has);
     tcase_add_test(tests, who_answers_for_a_dead_node_is_counted_once);
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
