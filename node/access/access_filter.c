@@ -95,6 +95,12 @@ static bool check_anonymous(struct connection *connection, const struct invocati
     return false;
 }
 
+/* The database in which the session's next command will run. */
+static uint16_t next_database(const struct session *session)
+{
+    return session_in_multi(session) ? session->queued_database : atomic_load(&session->database);
+}
+
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
@@ -107,8 +113,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     login->user_changed = login->user_changed && session_in_multi(session);
     const struct command *command = prepared->command;
     const struct invocation request = {command, prepared->argv, prepared->request.count,
-                                       session_in_multi(session) ? session->queued_database
-                                                                 : atomic_load(&session->database)};
+                                       next_database(session)};
     const bool is_valid = prepared_is_valid(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
     bool passes = true;
     if (login->user == NULL) {
@@ -173,10 +178,12 @@ static void ended(struct node *node, struct session *session)
     login_end(session);
 }
 
-static bool forbids(const struct session *session, const struct command *command)
+static bool forbids(const struct session *session, const struct command *command,
+                    const struct bytes *head, size_t count)
 {
     const struct user *user = login_restricted_user(session);
-    return user != NULL && permit_lacks_command(user, command);
+    const struct invocation request = {command, head, count, next_database(session)};
+    return user != NULL && permit_denies_head(user, &request);
 }
 
 const struct session_filter access_filter = {.began = login_begin,

@@ -160,15 +160,40 @@ bool permit_command(const struct user *user, const struct command_table *table, 
     return permit_request(user, &request).denial == DENIED_NOTHING;
 }
 
-bool permit_lacks_command(const struct user *user, const struct command *command)
+/* Later arguments may ask for more permissions, as the GET of SET does, but never for fewer. */
+static bool lacks_early_key(const struct selector *selector, const struct invocation *head)
 {
-    const struct invocation request = {.command = command};
-    bool lacks = command->subcommands == NULL;
-    for (size_t i = 0; i < user->selector_count && lacks; i++) {
-        lacks = !has_command(&user->selectors[i], &request) &&
-                user->selectors[i].first_arguments.count == 0;
+    const struct command *command = head->command;
+    const size_t first = (size_t)command->first_key;
+    if (selector->all_keys || first == 0 || first >= head->argc) {
+        return false;
     }
-    return lacks;
+    const bool all_are_keys = command->last_key == -1 &&
+                              (command->flags & (COMMAND_KEY_COUNT | COMMAND_KEY_STREAMS)) == 0;
+    const size_t end = all_are_keys ? head->argc : first + 1;
+    unsigned access = key_access_narrow(command->access, command, head->argv, head->argc);
+    for (size_t i = first; i < end; i = command_key_next(command, i)) {
+        if (!has_key(selector, head->argv[i], access)) {
+            return true;
+        }
+        access = command->access_rest;
+    }
+    return false;
+}
+
+bool permit_denies_head(const struct user *user, const struct invocation *head)
+{
+    bool denies = head->command->subcommands == NULL;
+    for (size_t i = 0; i < user->selector_count && denies; i++) {
+        const struct selector *selector = &user->selectors[i];
+        const bool may_have_command =
+            has_command(selector, head) || (head->argc < 2 && selector->first_arguments.count > 0);
+        const bool lacks_channel = head->command->arguments == USES_ONE_CHANNEL && head->argc > 1 &&
+                                   !has_channel(selector, head->argv[1], false);
+        denies = !may_have_command || lacks_channel || lacks_early_key(selector, head) ||
+                 check_databases(&selector->databases, head).denial != DENIED_NOTHING;
+    }
+    return denies;
 }
 
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern)

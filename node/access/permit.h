@@ -37,8 +37,8 @@ struct verdict {
 struct verdict permit_request(const struct user *user, const struct invocation *request);
 /* For a command of the table that needs no arguments. */
 bool permit_command(const struct user *user, const struct command_table *table, const char *name);
-/* True if the user may not run the command with any arguments. */
-bool permit_lacks_command(const struct user *user, const struct command *command);
+/* True if the user may run no request that begins with these arguments. */
+bool permit_denies_head(const struct user *user, const struct invocation *head);
 /* A pattern is permitted only if a rule has exactly the same pattern. */
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern);
 /* True if the user may read every key of every database. */

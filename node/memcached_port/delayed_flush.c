@@ -143,8 +143,8 @@ static const char *find_fault(const struct call *call)
     if (call->session == NULL || !call->session->is_memcached) {
         return "ERR only the memcached port sends ITEM.FLUSH: use FLUSHDB";
     }
-    if (filters_forbid(node, call->session,
-                       command_find(node->commands, BYTES_LITERAL("flushdb")))) {
+    const struct bytes name = BYTES_LITERAL("flushdb");
+    if (filters_forbid(node, call->session, command_find(node->commands, name), &name, 1)) {
         return "NOPERM this user has no permissions to run the 'flushdb' command";
     }
     return node_feature_error(node, FEATURE_DELAYED_FLUSH,

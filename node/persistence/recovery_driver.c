@@ -14,6 +14,8 @@
 
 #define ASK_AGAIN_MS 50
 #define PLAN_AGAIN_MS 1000
+#define SCAN_AGAIN_MS 1000
+#define SYNC_PATIENCE_MS 10000 /* then a file that cannot be synced counts as damaged */
 #define SAY_PROGRESS_MS 2000
 #define SAY_WAITING_MS 30000
 
@@ -442,6 +444,10 @@ static bool follow_loader(struct persistence_driver *driver, uint64_t now_ms)
             end_load(driver, now_ms);
         } else if (recovery->loader.index != NULL) {
             say_damage(driver);
+        } else if (recovery->loader.result == TORC_EAGAIN) {
+            log_warning(&driver->node->log, "cannot sync the data files in %s: trying again",
+                        driver->node->config.data_dir);
+            recovery->scan_at_ms = now_ms + SCAN_AGAIN_MS;
         }
         enter(driver, RECOVERY_ASKING, now_ms);
         return atomic_load(&driver->node->stopping);
@@ -465,6 +471,21 @@ static void end_recovery(struct persistence_driver *driver, uint64_t now_ms)
     }
 }
 
+static void scan_when_due(struct persistence_driver *driver, uint64_t now_ms)
+{
+    struct recovery_driver *recovery = &driver->recovery;
+    if (now_ms < recovery->scan_at_ms) {
+        persistence_step_at(driver, recovery->scan_at_ms);
+        return;
+    }
+    log_info(&driver->node->log, "reading the data files in %s: %llu MB",
+             driver->node->config.data_dir, (unsigned long long)recovery->total_bytes >> 20);
+    enter(driver, RECOVERY_READING, now_ms);
+    recovery->loader.may_scan_again = now_ms < recovery->began_ms + SYNC_PATIENCE_MS;
+    loader_begin_scan(&recovery->loader);
+    persistence_step_at(driver, recovery->say_at_ms);
+}
+
 void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct recovery_driver *recovery = &driver->recovery;
@@ -476,11 +497,7 @@ void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms)
         return;
     }
     if (has_files(driver) && !knows_files(recovery)) {
-        log_info(&driver->node->log, "reading the data files in %s: %llu MB",
-                 driver->node->config.data_dir, (unsigned long long)recovery->total_bytes >> 20);
-        enter(driver, RECOVERY_READING, now_ms);
-        loader_begin_scan(&recovery->loader);
-        persistence_step_at(driver, recovery->say_at_ms);
+        scan_when_due(driver, now_ms);
         return;
     }
     if (!recovery->has_plan && recovery->stage == RECOVERY_NONE) {

@@ -28,8 +28,8 @@ struct recovery_driver {
     bool writes_thinned;       /* LOADING: the loader is done, and its checkpoint is not */
     struct holdings **answers; /* by view->nodes; owned. NULL while this node is not asking */
     size_t answer_count;
-    struct holdings own;                     /* this node's last answer */
-    uint64_t ask_at_ms, say_at_ms, began_ms; /* monotonic clock */
+    struct holdings own;                                 /* this node's last answer */
+    uint64_t ask_at_ms, scan_at_ms, say_at_ms, began_ms; /* monotonic clock */
 
     /* for INFO */
     uint64_t began_wall_ms;

@@ -146,8 +146,11 @@ static enum filtered before(struct connection *connection, const struct prepared
     return FILTER_ANSWERED;
 }
 
-static bool forbids(const struct session *session, const struct command *command)
+static bool forbids(const struct session *session, const struct command *command,
+                    const struct bytes *head, size_t count)
 {
+    (void)head;
+    (void)count;
     return session->is_replica &&
            (command->flags & (COMMAND_WRITE | COMMAND_SCRIPT)) == COMMAND_WRITE;
 }

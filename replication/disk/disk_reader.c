@@ -128,7 +128,8 @@ void segment_reader_skip(struct segment_reader *reader, uint64_t size)
 
 bool segment_error_is_damage(int error)
 {
-    return error != TORC_OK && error != TORC_ENOMEM && error != TORC_ECLOSED;
+    return error != TORC_OK && error != TORC_ENOMEM && error != TORC_ECLOSED &&
+           error != TORC_EAGAIN;
 }
 
 void segment_reader_deinit(struct segment_reader *reader)

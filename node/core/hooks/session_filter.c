@@ -4,11 +4,11 @@
 #include "node/core/worker.h"
 
 bool filters_forbid(const struct node *node, const struct session *session,
-                    const struct command *command)
+                    const struct command *command, const struct bytes *head, size_t count)
 {
     bool forbids = false;
     for (const struct session_filter *const *at = node->filters; *at != NULL && !forbids; at++) {
-        forbids = (*at)->forbids != NULL && (*at)->forbids(session, command);
+        forbids = (*at)->forbids != NULL && (*at)->forbids(session, command, head, count);
     }
     return forbids;
 }

@@ -48,8 +48,9 @@ struct session_filter {
     /* Called before `before`. True if the filter has set *place, as MULTI does for EXEC. */
     bool (*place)(const struct worker *worker, const struct session *session,
                   const struct command *command, struct place *place);
-    /* True if `before` will refuse the command, whatever its arguments. */
-    bool (*forbids)(const struct session *session, const struct command *command);
+    /* True if `before` will refuse a request that begins with these arguments, whatever follows. */
+    bool (*forbids)(const struct session *session, const struct command *command,
+                    const struct bytes *head, size_t count);
     /* Called after FILTER_REWRITE. NULL: there is no memory, and the filter has replied. */
     struct rewrite *(*rewrite)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
@@ -68,7 +69,7 @@ enum filtered filters_before(const struct node *node, struct connection *connect
 bool filters_place(const struct worker *worker, const struct session *session,
                    const struct command *command, struct place *place);
 bool filters_forbid(const struct node *node, const struct session *session,
-                    const struct command *command);
+                    const struct command *command, const struct bytes *head, size_t count);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
 void filters_began(struct worker *worker, struct session *session);

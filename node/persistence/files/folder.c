@@ -88,7 +88,12 @@ static int open_segment(void *context, uint32_t segment, uint64_t *size)
     segment_path(files->folder, segment, path);
     const int result = data_file_open(path, &files->fd, size);
     files->fd = result == TORC_OK ? files->fd : -1;
-    return result == TORC_OK && files->syncs ? data_file_sync(files->fd) : result;
+    if (result == TORC_OK && files->sync_error != 0 && data_file_sync(files->fd) != TORC_OK) {
+        /* The kernel may now take unwritten pages for clean, and let the next sync succeed. */
+        data_file_uncache(files->fd);
+        return files->sync_error;
+    }
+    return result;
 }
 
 static int read_segment(void *context, uint64_t offset, char *out, size_t size)

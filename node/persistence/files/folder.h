@@ -85,7 +85,9 @@ struct folder_source {
     struct disk_source source;
     const char *folder;
     int fd;
-    bool syncs; /* syncs each file first: a killed process may have left data in the page cache */
+    /* Unless this is 0, each file is synced first, since a killed process may have left data in the
+     * page cache. It is the result if that fails. */
+    int sync_error;
     /* Optional. Called before each read; false ends the reading. */
     bool (*goes_on)(void *context, size_t size);
     void *context;

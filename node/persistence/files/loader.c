@@ -42,7 +42,7 @@ static void scan(struct task *task, struct worker *helper, bool stopping)
     folder_source_init(&files, loader->node->config.data_dir);
     files.goes_on = before_read;
     files.context = &job;
-    files.syncs = true;
+    files.sync_error = loader->may_scan_again ? TORC_EAGAIN : TORC_EIO;
     loader->result = stopping ? TORC_ECLOSED
                               : disk_index_create(&files.source, manifest->first, manifest->last,
                                                   manifest->synced, &loader->index);

@@ -21,6 +21,8 @@ struct loader {
     _Atomic uint64_t read_bytes; /* by the present scan, or the present pass of a load */
     _Atomic unsigned pass;       /* of the present load; 1 is the first */
 
+    bool may_scan_again; /* a failed sync ends the scan with TORC_EAGAIN, and is no damage */
+
     /* for loader_begin_load */
     struct recovery_plan plan;
     struct recovery recovery;

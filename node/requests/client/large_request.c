@@ -18,6 +18,7 @@
  * filled: after YIELD_MS, or after STALL_MS if the request is large. */
 #define YIELD_MS 20
 #define STALL_MS 1000
+#define HEAD_ARGUMENTS_MAX 16 /* by which a request is judged while the rest arrives */
 
 /* Only the path for large requests checks whether older nodes accept the number of arguments. */
 static_assert(REQUEST_ARGUMENTS_LEVEL_0 == REQUEST_ARGUMENTS_MAX ||
@@ -110,19 +111,20 @@ static struct need need_of(const struct connection *connection, uint64_t size)
     const struct session *session = &connection->session;
     struct need need = {
         .account = ACCOUNT_CLIENT_REQUESTS, .bytes = (int64_t)size, .peak = (int64_t)size};
-    struct bytes head[2]; /* the command's name, and mostly its key */
-    if (connection->parser.parsed.count > 0) {
-        const size_t count = connection->parser.parsed.count > 1 ? 2 : 1;
+    struct bytes head[HEAD_ARGUMENTS_MAX];
+    const size_t arrived = connection->parser.parsed.count;
+    if (arrived > 0) {
+        const size_t count = arrived < HEAD_ARGUMENTS_MAX ? arrived : HEAD_ARGUMENTS_MAX;
         const struct command *command = request_peek(buf_bytes(&connection->in), head, count) > 0
                                             ? command_find(node->commands, head[0])
                                             : NULL;
-        if (command == NULL || filters_forbid(node, session, command)) {
+        if (command == NULL || filters_forbid(node, session, command, head, count)) {
             need.spared = (int64_t)ledger_watermark(node, WATERMARK_FULL);
             return need;
         }
         need.peak *= command_copies(command, session_in_multi(session));
         need.is_stored = (command->flags & COMMAND_DENYOOM) != 0 && command->first_key == 1 &&
-                         count == 2 && leads(connection->worker, head[1]);
+                         count >= 2 && leads(connection->worker, head[1]);
     }
     if (session_in_multi(session)) { /* its queue stays meanwhile */
         const uint64_t waiting = ledger_balance(&node->ledger, ACCOUNT_INPUT);

@@ -71,6 +71,20 @@ def test_a_request_that_is_forbidden_or_unknown_evicts_nothing(new_cluster):
     assert evicted_bytes(cluster) == before
 
 
+def test_a_request_for_a_forbidden_key_channel_or_database_evicts_nothing(new_cluster):
+    cluster = full_cluster(new_cluster, 1)
+    rules = "on nopass ~own:* %R~read:* resetchannels &own +@all".split()
+    assert cluster[0].ask("ACL", "SETUSER", "app", *rules) == b"OK"
+    assert cluster[0].ask("ACL", "SETUSER", "elsewhere", *rules, "db=1") == b"OK"
+    before = evicted_bytes(cluster)
+    for user, *words in [("app", "SET", "other"), ("app", "SET", "read:1"), ("app", "HSET", "other", "field"),
+                         ("app", "MSET", "own:1", 1, "other"), ("app", "PUBLISH", "other"),
+                         ("elsewhere", "SET", "own:1")]:
+        replies = all_replies(cluster[0], [("AUTH", user, "x"), (*words, QUARTER)])
+        assert isinstance(replies[1], Exception) and evicted_bytes(cluster) == before, words
+    assert all_replies(cluster[0], [("AUTH", "app", "x"), ("SET", "own:1", QUARTER)]) == [b"OK"] * 2
+
+
 def test_a_client_that_stalls_within_a_large_request_lets_the_next_one_pass(new_cluster):
     node = new_cluster(1, ["--memory", MEMORY, "--threads", 1])[0]
     request = encode("SET", "stalled", QUARTER)

@@ -312,6 +312,22 @@ static void fail_a_disk_under_a_script(struct client *client)
     scenario_end_load(client);
 }
 
+/* A node syncs its files before it reads them. It once took a failure of that for damage, and
+ * waited for its operator. */
+static void fail_syncs_at_a_start(struct client *client)
+{
+    must(client, client_call(client, "SET k 7"));
+    client_close(client);
+    host_kill(host_at(0), chance(0.5));
+    disk_misbehave(host_at(0), DISK_FAILS_SYNCS, 3 * SECOND);
+    scenario_start_node(host_at(0));
+    fiber_sleep(6 * SECOND); /* the node also has to write its slots again */
+    scenario_end_load(client);
+    if (must(client, client_call(client, "GET k"))->number != 7) {
+        fail("healing", "the key is lost");
+    }
+}
+
 static void with_one_copy(void)
 {
     scenario = (struct scenario){.node_count = 3, .copies = 1, .threads = 2};
@@ -596,6 +612,7 @@ const struct script scripts[] = {
     {"skip-before-a-sync", with_a_sync_for_each_write, skip_before_a_sync},
     {"refused-second-attempt", with_three_nodes, refuse_a_second_attempt},
     {"bad-disk-under-a-script", with_one_node_that_syncs, fail_a_disk_under_a_script},
+    {"bad-syncs-at-a-start", with_one_node_that_syncs, fail_syncs_at_a_start},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},

@@ -224,7 +224,7 @@ START_TEST(test_nodes)
     struct cluster_text *text = cluster_text_create();
     struct view *view = make_view(9, NODES, 2, NOBODY);
     struct cluster_member members[NODES] = {
-        {CLUSTER_ALIVE, 0}, {CLUSTER_SUSPECT, 123456}, {CLUSTER_DEAD, 99}};
+        {CLUSTER_ALIVE, 0, ""}, {CLUSTER_SUSPECT, 123456, ""}, {CLUSTER_DEAD, 99, ""}};
     struct buf out = {0};
     ck_assert_int_eq(cluster_text_nodes(text, view, false, members, &view->nodes[0].id, &out),
                      TORC_OK);

@@ -43,9 +43,9 @@ static void end(void)
 }
 
 /* Each node votes, and is in the zone of its letter. */
-static void begin_in_zones(const char *zones, unsigned copies)
+static void begin_in_zones(const char *zones, uint8_t copies)
 {
-    struct view *plain = made_view(3, strlen(zones), copies, 0);
+    struct view *plain = made_view(3, (unsigned)strlen(zones), copies, 0);
     struct view *made = view_clone(plain);
     for (size_t i = 0; i < made->node_count; i++) {
         memset(made->nodes[i].zone, zones[i], zones[i] == 'l' ? ZONE_SIZE_MAX : 1);
@@ -60,7 +60,7 @@ START_TEST(says_what_the_loss_of_a_zone_would_do)
 {
     static const struct {
         const char *zones;
-        unsigned copies;
+        uint8_t copies;
         const char *row_of_a;
     } cases[] = {{"abl", 2, "2 of 3           0  survives\n b "},
                  {"aab", 3, "1 of 3           0  stops: no majority of voters\n b "},
