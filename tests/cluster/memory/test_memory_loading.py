@@ -9,7 +9,7 @@ from memory_peak import LIMIT, MIB, assert_within, peak, send, send_well
 from persisted import MODES, is_ready, kill_all, ok, persisting, start, stop_all
 from released import NEW, each_of, from_level, released
 from ring_tool import run
-from torc_cluster import parse_info, wait_until
+from torc_cluster import BUILD, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
 PART = 5000  # bytes; a value has two parts
@@ -82,6 +82,16 @@ def test_copies_are_equal_after_nodes_got_different_limits(new_cluster, mode, en
         assert_within(node, limit)
     assert run(cluster, "check")[0] == 0
     assert present(cluster[0], names) and used(cluster[0]) > LIMIT / 2
+
+
+def test_a_worker_that_stands_still_in_a_purge_costs_no_keys(new_cluster):
+    """The pages that it is giving back are still resident, and the loader once took them for overhead."""
+    cluster = persisting(new_cluster, 1, "everysec", "--stuck-after-ms", -1, "--lease-ms", 20000)
+    node = cluster[0]
+    write(node, named("key", 150))
+    node.runner = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libslow-purge.so'}")
+    restart(cluster, kill_all, LIMIT)
+    assert used(node) > LIMIT / 2
 
 
 def test_evicted_keys_stay_away_after_a_second_crash(new_cluster):
