@@ -534,7 +534,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         close_abandoned(worker);
     }
     worker_follow_view(worker);
-    if (zone_has_silent_replica(worker)) {
+    if (zone_avoid_silent_replicas(worker)) {
         requests_follow_view(worker);
         bundles_follow_view(worker);
     }

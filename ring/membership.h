@@ -3,9 +3,9 @@
  * about its members. It decides nothing; the quorum proposes the view to the voters.
  *
  *      silent for a lease ─► down        heard again ─► syncing        holds all it owns ─► up
- *      new, another weight, or more or fewer copies ─► a target ring ─► slots move ─► the target
- * becomes current a key group is added or removed ─► the steps of key_groups.h every member reads a
- * higher feature level ─► the view has that level
+ *      new, another weight, other copies ─► a target ring ─► slots move ─► it becomes current
+ *      a key group is added or removed ─► the steps of key_groups.h
+ *      every member reads a higher feature level ─► the view has that level
  */
 #ifndef TORC_RING_MEMBERSHIP_H
 #define TORC_RING_MEMBERSHIP_H

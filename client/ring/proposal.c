@@ -78,9 +78,47 @@ static int find_shortage(const struct proposal *proposal, const struct summary *
     return is_known ? TORC_OK : TORC_ENOMEM;
 }
 
-static int check_copies(struct proposal *out, const struct summary *summary,
+/* Estimates what the node may not evict in the slots that it will lead. */
+static double count_led_unevictable(const struct proposal *proposal,
+                                    const struct proposal_input *input, size_t node)
+{
+    double held[2] = {0}; /* bytes in other slots, and in those of groups that keep their keys */
+    double led[2] = {0};
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const double bytes = (double)input->measure->slots[slot].bytes;
+        const bool is_kept = bytes > 0 && key_groups_use_slot(proposal->view->groups, slot, true);
+        held[is_kept] +=
+            view_list_has(owners, view_owners(proposal->view, slot, owners), (int)node) ? bytes : 0;
+        led[is_kept] +=
+            view_owners_target(proposal->next, slot, owners) > 0 && owners[0] == node ? bytes : 0;
+    }
+    const double others = (double)input->summary->nodes[node].info.memory_unevictable - held[true];
+    return led[true] + (others > 0 && held[false] > 0 ? led[false] * others / held[false] : 0);
+}
+
+/* A node has only one part in `copies` of its memory for the slots that it leads. Those may not fit
+ * although all its slots do, as when one has a large key group. */
+static void find_led_shortage(const struct proposal *proposal, const struct proposal_input *input,
+                              struct shortage *shortage)
+{
+    const unsigned copies = proposal->change.copies;
+    for (size_t i = 0; copies > proposal->view->copies && i < proposal->view->node_count; i++) {
+        const uint64_t room = input->summary->nodes[i].info.memory_for_keys;
+        const double needed = room == 0 || room == INFO_UNKNOWN
+                                  ? 0
+                                  : count_led_unevictable(proposal, input, i) * copies;
+        if (needed > (double)room + (double)shortage->bytes) {
+            *shortage = (struct shortage){.node = proposal->view->nodes[i].id,
+                                          .bytes = (uint64_t)needed - room};
+        }
+    }
+}
+
+static int check_copies(struct proposal *out, const struct proposal_input *input,
                         char error[RING_ERROR_SIZE])
 {
+    const struct summary *summary = input->summary;
     const unsigned copies = out->change.copies;
     for (size_t i = 0; copies < out->view->copies && i < out->view->node_count; i++) {
         const uint64_t replicas = summary->nodes[i].info.min_replicas;
@@ -92,8 +130,9 @@ static int check_copies(struct proposal *out, const struct summary *summary,
             return TORC_EINVAL;
         }
     }
-    struct shortage shortage;
+    struct shortage shortage = {0};
     const int result = find_shortage(out, summary, false, &shortage);
+    find_led_shortage(out, input, &shortage);
     if (result == TORC_OK && shortage.bytes > 0) {
         char id[ID_WIDTH + 1];
         char bytes[CELL_SIZE];
@@ -120,7 +159,7 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
         result = foretell(out, input);
     }
     if (result == TORC_OK && out->change.copies != 0) {
-        result = check_copies(out, input->summary, error);
+        result = check_copies(out, input, error);
     }
     if (result != TORC_OK) {
         proposal_deinit(out);

@@ -162,7 +162,8 @@ static void render_copies_warnings(struct buf *out, const struct proposal *propo
         char bytes[CELL_SIZE];
         cells_id(id, &proposal->eviction.node);
         cells_number(bytes, (double)proposal->eviction.bytes, 1024);
-        buf_append_format(out, "%s keys will be evicted: node %s lacks %s bytes of memory\n",
+        buf_append_format(out,
+                          "%s keys will be evicted at once: node %s lacks %s bytes of memory\n",
                           warning, id, bytes);
     }
     if (copies == 1) {

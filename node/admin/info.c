@@ -414,7 +414,7 @@ static void write_torc_view(struct buf *out, struct node *node)
         view == NULL ? 0ull : (unsigned long long)view->epoch,
         (unsigned long long)atomic_load(&node->control->report.complete_epoch),
         view == NULL ? 0u : (unsigned)view->level, view == NULL ? (size_t)0 : view->node_count,
-        view == NULL ? node->config.copies : view_least_copies(view),
+        view == NULL ? atomic_load(&node->config.copies) : view_least_copies(view),
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     buf_append_format(out, "worker_overrun_steps:%llu\r\n",

@@ -66,7 +66,8 @@ struct link {
     struct trunks *trunks;
     struct transport transport;
     enum link_state state;
-    bool is_bare; /* see trunks_connect */
+    bool is_bare;              /* see trunks_connect */
+    uint64_t avoided_until_us; /* by reads that have a choice: see requests/machine/zone_read.h */
     struct buf in;
     struct buf greeting; /* sent first; `out` is sent once the peer has answered it */
     struct buf out;

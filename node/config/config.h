@@ -83,7 +83,7 @@ struct config {
     char join[CONFIG_JOIN_SIZE_MAX + 1]; /* HOST:PORT[,HOST:PORT...]; "" = create a cluster */
     unsigned threads;                    /* default: the machine's cores, at most 16 */
     unsigned io;                         /* enum io_choice */
-    unsigned copies;                     /* default 2; counts only at a founder */
+    _Atomic uint32_t copies;             /* default 2; once in a cluster, the cluster's number */
     uint32_t weight;                     /* thousandths; default WEIGHT_UNIT */
     char zone[ZONE_SIZE_MAX + 1];
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1]; /* default "torc" */

@@ -237,7 +237,7 @@ static const struct config_option options[] = {
      .argument = "N",
      .group = CONFIG_GROUP_CLUSTER,
      .kind = CONFIG_INTEGER,
-     .storage = STORE_UNSIGNED,
+     .storage = STORE_ATOMIC_U32,
      AT(copies),
      .min = 1,
      .max = COPIES_MAX,

@@ -1,6 +1,7 @@
 #include "node/os/allocator.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,7 +116,9 @@ void allocator_describe(void (*write)(void *context, const char *text), void *co
     }
 }
 
-void allocator_purge(void)
+static pthread_mutex_t purge_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void purge(void)
 {
     if (mallctl != NULL) {
         /* 4096 means all arenas (MALLCTL_ARENAS_ALL). A failure does no harm. */
@@ -123,6 +126,21 @@ void allocator_purge(void)
     } else {
         malloc_trim(0);
     }
+}
+
+void allocator_purge(void)
+{
+    if (pthread_mutex_trylock(&purge_lock) == 0) {
+        purge();
+        pthread_mutex_unlock(&purge_lock);
+    }
+}
+
+void allocator_purge_fully(void)
+{
+    pthread_mutex_lock(&purge_lock);
+    purge();
+    pthread_mutex_unlock(&purge_lock);
 }
 
 void allocator_flush_thread(void)

@@ -20,8 +20,11 @@ bool allocator_is_known(void);
 bool allocator_stats(struct allocator_stats *stats);
 /* Passes the allocator's own report on, piece by piece. */
 void allocator_describe(void (*write)(void *context, const char *text), void *context);
-/* Makes the allocator return unused pages to the system at once. */
+/* Makes the allocator return unused pages to the system at once. If another thread is doing that,
+ * it returns while they may still be resident. */
 void allocator_purge(void);
+/* Like allocator_purge, but waits for that other thread. Not for workers. */
+void allocator_purge_fully(void);
 /* The bytes that this thread has allocated, less those that it has freed. Cheap. Always 0 if the
  * allocator has no statistics. */
 int64_t allocator_thread_bytes(void);

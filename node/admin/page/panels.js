@@ -70,7 +70,7 @@ const NODE_COLUMNS = [
   ['Slots', (node) => [format.whole(node.primary_slots), small(`${format.whole(node.replicaSlots)} as replica`)]],
   ['Commands/s', (_, now) => [format.count(now.commands), small(`${format.count(now.fromNodes)} from nodes`),
     small(format.plural(now.clients, 'client')),
-    now.toOtherZones > 0 ? small(`${format.bytes(now.toOtherZones)}/s to other zones`) : '']],
+    now.toOtherZones > 0 ? small(`${format.bytes(now.toOtherZones)}/s cross-zone`) : '']],
   ['p99', (_, now) => [format.nanoseconds(now.p99), small(`p50 ${format.nanoseconds(now.p50)}`)]],
   ['Memory', (_, now) => [format.bytes(now.memory), now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
   ['Keys', (_, now) => [format.count(now.keys), small(`hits ${format.percent(now.hitRatio)}`)]],

@@ -73,7 +73,7 @@ static struct view *found_cluster(struct joining *joining)
     node_id_generate(&view->cluster_id, &joining->thread->prng);
     view->epoch = 1;
     view->level = FEATURE_LEVEL;
-    view->copies = (uint8_t)config->copies;
+    view->copies = (uint8_t)atomic_load(&config->copies);
     view->lease_ms = config->lease_ms;
     view->databases = (uint16_t)atomic_load(&config->databases);
     view->keeps_older = config->keeps_older;
@@ -150,11 +150,12 @@ static bool fits(const struct joining *joining, const struct view *view,
                   node->config.state_dir);
         return false;
     }
-    if (view_target_copies(view) != node->config.copies) {
+    const unsigned copies = atomic_load(&node->config.copies);
+    if (view_target_copies(view) != copies) {
         log_info(&node->log,
-                 "the cluster keeps %u copies; --copies %u has no effect. To change the number, "
+                 "the cluster's number of copies is %u; --copies %u has no effect. To change it, "
                  "use: torc-ring copies N",
-                 view_target_copies(view), node->config.copies);
+                 view_target_copies(view), copies);
     }
     if (view->lease_ms != node->config.lease_ms) {
         log_info(

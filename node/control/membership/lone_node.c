@@ -104,7 +104,8 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
     const struct config *config = &lone->thread->node->config;
     return lone->state == LONE_WAITS && config->bootstrap &&
            (strcmp(remembered->cluster_name, config->cluster_name) != 0 ||
-            remembered->copies != config->copies || remembered->lease_ms != config->lease_ms ||
+            remembered->copies != atomic_load(&config->copies) ||
+            remembered->lease_ms != config->lease_ms ||
             remembered->databases != atomic_load(&config->databases) ||
             remembered->keeps_older != config->keeps_older);
 }

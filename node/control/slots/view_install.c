@@ -248,6 +248,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     pthread_mutex_lock(&node->view_lock);
     const struct view *before = node->view;
     node->view = view_retain(view);
+    atomic_store_explicit(&node->config.copies, view_least_copies(view), memory_order_relaxed);
     atomic_store_explicit(&node->config.databases, view->databases, memory_order_relaxed);
     atomic_store_explicit(&node->feature_level, view->level, memory_order_relaxed);
     atomic_store_explicit(&node->epoch, view->epoch, memory_order_release);

@@ -17,7 +17,6 @@
 #define MEASURE_SHARE 256  /* of --memory: measure again after so much growth */
 #define PASS_SHARE_MIN 32  /* of --memory: a pass may always load so much */
 #define DEFERRED_SHARE 4   /* of the active bytes: what a pass gives up when memory is short */
-#define OUTSIDE_SHARE 32   /* of --memory: the most that load.outside grows by itself */
 #define LANES_SHARE 32     /* of --memory: with less room than this, one thread loads */
 #define COMPRESS_SHARE 4   /* of --memory: with less room than this, a load compresses */
 #define NEEDED_FACTOR 1.05 /* a running node also needs buffers */
@@ -58,7 +57,6 @@ struct load {
      * weight is below 1 if values have spare room, whose pages are never touched. */
     int64_t overhead;
     double weight;
-    int64_t outside;       /* measure_outside, before the first pass */
     uint64_t loaded_bytes; /* of the slots that the filling has loaded, before they were thinned */
     struct load_eviction eviction;
 };
@@ -159,7 +157,7 @@ static void free_deleted(const struct load *load)
         activity_advance(&load->helper->activity);
     }
     allocator_flush_thread();
-    allocator_purge();
+    allocator_purge_fully();
 }
 
 /* A key that moves may begin a new page, so the old pages must go back as the keys move. */
@@ -173,7 +171,7 @@ static void compact_keys(struct load *load, struct keyspace *all)
             load->grown += moved * (keyspace_memory(keys) / keyspace_count(keys));
             if ((int64_t)load->grown >= watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE) {
                 load->grown = 0;
-                allocator_purge();
+                allocator_purge_fully();
             }
         }
     }
@@ -448,23 +446,12 @@ static void visit_active(struct load *load, loaded_slot_visitor *visit, void *co
     }
 }
 
-/* The resident bytes outside of the pages that the allocator has in use. */
-static int64_t measure_outside(int64_t resident)
-{
-    struct allocator_stats stats;
-    return allocator_stats(&stats) ? resident - (int64_t)stats.active : 0;
-}
-
-/* The resident size without freed memory, for which no key may be evicted. A purge does not wait
- * for a worker that is purging too, so freed pages may still be resident. */
+/* The resident size without freed memory, for which no key may be evicted. */
 static int64_t measure_at_rest(struct load *load)
 {
     const int64_t freeing = (int64_t)node_freeing(load->node);
-    allocator_purge();
-    const int64_t resident = measure(load);
-    const int64_t freed = measure_outside(resident) - load->outside -
-                          watermark_of(load, WATERMARK_LIMIT) / OUTSIDE_SHARE;
-    return resident - freeing - (freed > 0 ? freed : 0);
+    allocator_purge_fully();
+    return measure(load) - freeing;
 }
 
 /* Goes on after the first pass. */
@@ -638,7 +625,6 @@ int load_targets(struct loader *loader, struct worker *helper,
     choose_eviction(load);
     ledger_enter(load->node, ACCOUNT_LOADING, own_bytes);
     allocator_pause_background();
-    load->outside = measure_outside(measure(load));
     int result = run_pass(load, INFINITY);
     if (result == TORC_OK && !has_room(load, WATERMARK_FULL, 0)) {
         compact(load);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define LOOK_BACK_MAX 64 /* requests of a connection; any further one counts as in the slot */
+#define AVOID_US 2000000 /* then one read tries a silent replica again */
 
 /* ---- routes ---- */
 
@@ -55,29 +56,32 @@ void zone_read_learn_route(struct worker *worker, uint16_t slot)
 
 bool zone_replica_is_silent(const struct worker *worker, uint16_t peer)
 {
-    /* Once the link is empty, one read at a time tries the peer again. */
     const struct link *link = worker->links->by_peer[peer];
     return link != NULL && link->first != NULL &&
            window_is_silent(&link->window, worker->overload.now_us);
 }
 
-bool zone_has_silent_replica(const struct worker *worker)
+bool zone_avoid_silent_replicas(struct worker *worker)
 {
     struct peers *peers = worker->node->peers;
     const size_t count = worker->knows_zone_replicas ? atomic_load(&peers->count) : 0;
+    bool found = false;
     for (size_t i = 0; i < count; i++) {
         if (zone_replica_is_silent(worker, (uint16_t)i) &&
             !atomic_load(&peers_at(peers, (uint16_t)i)->is_in_other_zone)) {
-            return true;
+            worker->links->by_peer[i]->avoided_until_us = worker->overload.now_us + AVOID_US;
+            found = true;
         }
     }
-    return false;
+    return found;
 }
 
 static bool can_answer_soon(struct worker *worker, uint16_t peer)
 {
     struct link *link = links_get(worker->links, peer);
-    return link != NULL && link_is_open(link) && !zone_replica_is_silent(worker, peer) &&
+    return link != NULL && link_is_open(link) &&
+           worker->overload.now_us >= link->avoided_until_us &&
+           !zone_replica_is_silent(worker, peer) &&
            !window_is_full(&link->window, worker->overload.now_us);
 }
 

@@ -40,7 +40,8 @@ static inline bool zone_read_holds(const struct request *whole, uint16_t slot)
 
 /* True if the peer has left requests unanswered for so long that reads should ask the primary. */
 bool zone_replica_is_silent(const struct worker *worker, uint16_t peer);
-/* True if that holds for some peer in this zone. The caller then gives up misplaced requests. */
-bool zone_has_silent_replica(const struct worker *worker);
+/* Keeps reads away from such peers for a while. True if there are any: the caller then gives up
+ * misplaced requests. */
+bool zone_avoid_silent_replicas(struct worker *worker);
 
 #endif

@@ -91,7 +91,7 @@ def test_a_worker_that_stands_still_in_a_purge_costs_no_keys(new_cluster):
     write(node, named("key", 150))
     node.runner = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libslow-purge.so'}")
     restart(cluster, kill_all, LIMIT)
-    assert used(node) > LIMIT / 2
+    assert used(node) > LIMIT * 0.65
 
 
 def test_evicted_keys_stay_away_after_a_second_crash(new_cluster):

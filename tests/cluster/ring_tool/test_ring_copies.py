@@ -31,6 +31,7 @@ def old(request):
 def change(cluster, copies):
     well(cluster, "copies", copies, "--yes", "--watch")
     cluster.wait_formed()
+    wait_until(lambda: ok(cluster[0], "CONFIG", "GET", "copies")[1] == b"%d" % copies)
     assert [status(node)["copies"] for node in cluster.running()] == [copies] * len(cluster.running())
 
 
@@ -113,6 +114,15 @@ def test_numbers_that_the_cluster_does_not_allow(new_cluster):
     assert all(node.resident_bytes(peak=True) < 1.1 * (48 << 20) for node in cluster.nodes)
 
 
+def test_a_kept_group_must_fit_the_part_of_its_primary(new_cluster):
+    """All keys would fit each node. But the group's primary would have no room for writes."""
+    cluster = new_cluster(3, ["--threads", 1, "--memory", "48mb", "--copies", 1])
+    ok(cluster[0], "TORC.GROUP", "ADD", "small", "KEEP", "PREFIXES", "small:")
+    fill(cluster[0], 10_000)
+    wait_until(lambda: max(counter(node, "memory_unevictable_bytes") for node in cluster.nodes) > 10_000_000)
+    expect_refusal(cluster, 3, "lacks")
+
+
 @pytest.mark.failover
 def test_five_nodes_go_to_three_copies_lose_two_and_go_back(new_cluster):
     cluster = new_cluster(5, ["--copies", 2, "--threads", 2])
@@ -132,7 +142,7 @@ def test_five_nodes_go_to_three_copies_lose_two_and_go_back(new_cluster):
         for node in cluster.nodes[3:]:
             node.start().wait_answers()
         wait_recovered(cluster, after=before)
-        assert "the cluster keeps 3 copies" in cluster[4].log() and "torc-ring copies" in cluster[4].log()
+        assert "number of copies is 3" in cluster[4].log() and "torc-ring copies" in cluster[4].log()
         healed = time.monotonic()
         change(cluster, 2)
         history.wait_progress()

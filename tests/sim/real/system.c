@@ -197,6 +197,10 @@ REPLACE(void, allocator_purge, void)
 {
 }
 
+REPLACE(void, allocator_purge_fully, void)
+{
+}
+
 REPLACE(void, cgroup_limits_read, const char *root, struct cgroup_limits *out)
 {
     (void)root;

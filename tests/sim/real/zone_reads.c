@@ -152,9 +152,12 @@ void zone_reads_leave_a_silent_replica(struct client *client)
         const uint64_t began = world_now();
         network_route(host_at(0), neighbour)->cuts++;
         must(client, client_call(client, "GET n%u", counter));
+        for (unsigned i = 0; i < 10; i++) { /* only the first read has to wait */
+            must(client, client_call(client, "GET n%u", counter));
+        }
         network_route(host_at(0), neighbour)->cuts--;
         if (world_now() > began + 2 * WINDOW_SILENCE_US) {
-            fail("zone reads", "a read waits %.0f ms for a replica",
+            fail("zone reads", "reads wait %.0f ms for a replica",
                  (double)(world_now() - began) / MS);
         }
     }
