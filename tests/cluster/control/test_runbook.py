@@ -375,15 +375,15 @@ def test_a_backup_is_restored(new_cluster, section, tmp_path):
 
 
 @pytest.mark.parametrize("goes_back", [False, True])
-def test_more_copies_or_an_older_release(new_cluster, section, goes_back):
+def test_more_databases_or_an_older_release(new_cluster, section, goes_back):
     cluster, written = filled(new_cluster, 1, None, room=2)
     page = section("Change what the founder has set", cluster)
-    page.sees(cluster.add("--copies", 3))
+    page.sees(cluster.add("--databases", 32))
     cluster.wait_formed()
-    new = new_cluster(3, ["--copies", 3], **({"program": released(COMMITS[-1]).node} if goes_back else {}))
+    new = new_cluster(3, ["--databases", 32], **({"program": released(COMMITS[-1]).node} if goes_back else {}))
     page.machines["10.0.1.1"] = new[0]
     page.step()
-    assert contents(new[0]) == written and len(new.copies(slot_of("text"))) == 3
+    assert contents(new[0]) == written and ok(new[0], "SELECT", 31) == b"OK"
 
 
 def test_two_clusters_become_one(new_cluster, section):
