@@ -83,6 +83,8 @@ void info_read(struct node_info *out, struct bytes text)
         {"migration_bytes_sent:", &out->sent_bytes},
         {"migration_keys_sent:", &out->sent_keys},
         {"migration_slots_waiting:", &out->slots_waiting},
+        {"refill_slots_left:", &out->refill_slots},
+        {"refill_seconds_left:", &out->refill_seconds},
         {"migration_pause_us_p99:", &out->pause_us_p99},
         {"migration_pause_us_max:", &out->pause_us_max},
         {"migration_rate_limit:", &out->rate_limit},

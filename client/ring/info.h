@@ -41,11 +41,12 @@ struct node_info {
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
     uint64_t ops_per_second;
-    uint64_t evicted_queues; /* lists and streams without an expiry */
-    uint64_t sent_bytes;     /* by migrations, since the node began */
-    uint64_t sent_keys;      /* likewise */
-    uint64_t slots_waiting;  /* slots that it still has to hand over */
-    uint64_t pause_us_p99;   /* of writes to a slot that changes hands */
+    uint64_t evicted_queues;               /* lists and streams without an expiry */
+    uint64_t sent_bytes;                   /* by migrations, since the node began */
+    uint64_t sent_keys;                    /* likewise */
+    uint64_t slots_waiting;                /* slots that it still has to hand over */
+    uint64_t refill_slots, refill_seconds; /* that it has yet to send; 0 s = not known */
+    uint64_t pause_us_p99;                 /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
     uint64_t min_replicas; /* --min-replicas-to-write */
     uint64_t rate_limit;   /* bytes a second of its migrations; 0 = none */

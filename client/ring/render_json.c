@@ -108,7 +108,11 @@ json_t *render_status_json(const struct summary *summary)
                                      persist_mode_name((enum persist_mode)view->persistence.mode),
                                      "persist_age_ms", json_parts_count(summary->persist_age_ms)));
     more = json_parts_join(more, render_groups_json(view));
-    more = json_parts_join(more, json_pack("{s:o}", "zones", zones_json(view)));
+    more = json_parts_join(
+        more, json_pack("{s:o, s:I, s:o}", "zones", zones_json(view), "refill_slots_left",
+                        (json_int_t)summary->refill_slots, "refill_seconds_left",
+                        json_parts_count(summary->refill_seconds > 0 ? summary->refill_seconds
+                                                                     : INFO_UNKNOWN)));
     return json_parts_join(out, more);
 }
 

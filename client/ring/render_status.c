@@ -289,6 +289,13 @@ static void render_head(struct buf *out, const struct summary *summary, struct l
                           progress->slots_moved, progress->slots_total,
                           cells_colour(look, COLOUR_NONE));
     }
+    if (summary->refill_slots > 0) {
+        char duration[CELL_SIZE];
+        cells_duration(duration, (double)summary->refill_seconds);
+        buf_append_format(out, "refills: %llu slots to send",
+                          (unsigned long long)summary->refill_slots);
+        buf_append_format(out, summary->refill_seconds == 0 ? "\n" : ", about %s left\n", duration);
+    }
 }
 
 void render_status(struct buf *out, const struct summary *summary, struct look look)

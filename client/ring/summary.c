@@ -160,6 +160,10 @@ static void add_up(struct summary *summary)
         summary->keys += known(info->keys);
         summary->memory_bytes += known(info->memory_bytes);
         summary->disk_bytes += known(info->disk_bytes);
+        summary->refill_slots += known(info->refill_slots);
+        if (known(info->refill_seconds) > summary->refill_seconds) {
+            summary->refill_seconds = info->refill_seconds;
+        }
         if (info->persist_age_ms < summary->persist_age_ms) { /* some nodes learn of a save late */
             summary->persist_age_ms = info->persist_age_ms;
         }

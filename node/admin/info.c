@@ -25,6 +25,7 @@
 #include "node/memory/memory_report.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
+#include "node/replicas/refills.h"
 #include "node/scripts/library_set.h"
 #include "node/scripts/script_cache.h"
 #include "node/search/search.h"
@@ -463,6 +464,9 @@ static void write_migration(struct buf *out, struct node *node, const struct cal
                       (unsigned long long)atomic_load(&node->ledger.histories),
                       (unsigned long long)moves.pauses, (unsigned long long)moves.pause_us_p99,
                       (unsigned long long)moves.pause_us_max);
+    const struct refills_left left = refills_left(node);
+    buf_append_format(out, "refill_slots_left:%u\r\nrefill_seconds_left:%u\r\n", left.slots,
+                      left.seconds);
 }
 
 static void write_torc(struct buf *out, struct node *node, const struct call *call)

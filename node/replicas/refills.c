@@ -378,6 +378,32 @@ static uint64_t send_some(struct worker *worker, struct refill_set *set, uint64_
     return sent;
 }
 
+static void note_left(struct refills *refills, uint64_t now_us)
+{
+    const uint32_t left = refills->pending.count;
+    if (left > atomic_load_explicit(&refills->left, memory_order_relaxed)) {
+        refills->began_count = left;
+        refills->began_us = now_us;
+    }
+    const uint64_t done = refills->began_count - left;
+    const uint64_t left_us = done == 0 ? 0 : (now_us - refills->began_us) / done * left;
+    atomic_store_explicit(&refills->left, left, memory_order_relaxed);
+    atomic_store_explicit(&refills->seconds_left, (uint32_t)((left_us + 999999) / 1000000),
+                          memory_order_relaxed);
+}
+
+struct refills_left refills_left(const struct node *node)
+{
+    struct refills_left all = {0};
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const struct refills *refills = node->workers[i]->refills;
+        const uint32_t seconds = atomic_load_explicit(&refills->seconds_left, memory_order_relaxed);
+        all.slots += atomic_load_explicit(&refills->left, memory_order_relaxed);
+        all.seconds = seconds > all.seconds ? seconds : all.seconds;
+    }
+    return all;
+}
+
 void refills_step(struct worker *worker, uint64_t busy_us)
 {
     struct refills *refills = worker->refills;
@@ -423,7 +449,7 @@ void refills_step(struct worker *worker, uint64_t busy_us)
         uint64_t rest_us = (refills->sent_us - now_us) * REST_FACTOR;
         refills->rest_until_us = refills->sent_us + (rest_us < REST_US_MAX ? rest_us : REST_US_MAX);
     }
-    atomic_store_explicit(&refills->left, refills->pending.count, memory_order_relaxed);
+    note_left(refills, now_us);
     refills->again = has_turn(&refills->urgent) ||
                      (has_turn(&refills->pending) && (!with_clients || sent == 0) && may_begin);
 }

@@ -42,6 +42,10 @@ struct refills {
     _Atomic uint64_t marked[REFILL_PLACES / 64];
 
     _Atomic uint32_t left; /* any thread may read: slots that recently had members to attach */
+    _Atomic uint32_t
+        seconds_left;     /* likewise: until they are done, at the pace so far; 0 = not known */
+    uint32_t began_count; /* `left` when it last grew */
+    uint64_t began_us;    /* when that was; monotonic clock */
 
     bool again;                /* call refills_step again at once */
     struct refill_set pending; /* slots that may have members to attach */
@@ -80,6 +84,12 @@ void refills_note_due(struct node *node, uint16_t slot);
  * for a replica that is out of reach. While there are clients it is lower, because their writes are
  * acknowledged only after everything in front of them in the stream. `worker` may be NULL. */
 size_t refills_backlog_max(const struct worker *worker);
+/* What all workers of the node have yet to send. Any thread. */
+struct refills_left {
+    uint32_t slots;
+    uint32_t seconds; /* 0 = not known */
+};
+struct refills_left refills_left(const struct node *node);
 /* Does a round of refills if one is due. `busy_us`: the time since the worker woke. */
 void refills_step(struct worker *worker, uint64_t busy_us);
 

@@ -12,7 +12,7 @@ from everything import FUNCTIONS, GROUPS, INDEXES, add_groups, contents, fill
 from persisted import arguments, data_files, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
 from released import COMMITS, released
 from ring_tool import address, run, run_at
-from torc_cluster import BUILD, PATIENCE, ROOT, slot_of, wait_until
+from torc_cluster import BUILD, PATIENCE, ROOT, wait_until
 
 pytestmark = pytest.mark.failover
 
