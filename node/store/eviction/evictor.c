@@ -147,6 +147,43 @@ static void keep_if_better(const struct look *look, unsigned queue,
     look->evictor->best_count[queue] = count;
 }
 
+static struct look begin_look(struct evictor *evictor, const struct eviction *eviction,
+                              uint64_t now_ms)
+{
+    const uint32_t key_count = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
+    return (struct look){
+        .evictor = evictor,
+        .eviction = eviction,
+        .now_ms = now_ms,
+        .window = key_count == 0                 ? 1
+                  : key_count < SMALL_WINDOW_MAX ? (int64_t)key_count
+                                                 : SMALL_WINDOW_MAX,
+        .wanted = wanted_queue(evictor, eviction),
+    };
+}
+
+static inline void consider(const struct look *look, const struct evictor_candidate *candidate)
+{
+    struct evictor *evictor = look->evictor;
+    unsigned queue = 0;
+    if (evictor->policy == EVICTION_S3FIFO) {
+        queue = (candidate->stamp & STAMP_MAIN) != 0;
+        int64_t share = queue == 0 ? SHARE_ONE : 0;
+        evictor->small_seen += (share - evictor->small_seen) / look->window;
+    }
+    evictor->seen += queue == look->wanted;
+    keep_if_better(look, queue, candidate);
+}
+
+void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
+                   const struct evictor_candidate *candidates, size_t count, uint64_t now_ms)
+{
+    const struct look look = begin_look(evictor, eviction, now_ms);
+    for (size_t i = 0; i < count; i++) {
+        consider(&look, &candidates[i]);
+    }
+}
+
 static void pull_object(void *context, const struct object *object)
 {
     (void)context;
@@ -174,14 +211,7 @@ static void look_at_object(void *context, const struct object *object)
         .slot = look->keys->slot,
         .database = (uint16_t)keyspace_number(look->keys),
     };
-    unsigned queue = 0;
-    if (evictor->policy == EVICTION_S3FIFO) {
-        queue = (candidate.stamp & STAMP_MAIN) != 0;
-        int64_t share = queue == 0 ? SHARE_ONE : 0;
-        evictor->small_seen += (share - evictor->small_seen) / look->window;
-    }
-    evictor->seen += queue == look->wanted;
-    keep_if_better(look, queue, &candidate);
+    consider(look, &candidate);
 }
 
 void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms)
@@ -192,18 +222,8 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
         evictor_skip(evictor);
         return;
     }
-    const struct eviction *eviction = keyspace_store(keys)->eviction;
-    uint32_t key_count = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
-    struct look look = {
-        .evictor = evictor,
-        .keys = keys,
-        .eviction = eviction,
-        .now_ms = now_ms,
-        .window = key_count == 0                 ? 1
-                  : key_count < SMALL_WINDOW_MAX ? (int64_t)key_count
-                                                 : SMALL_WINDOW_MAX,
-        .wanted = wanted_queue(evictor, eviction),
-    };
+    struct look look = begin_look(evictor, keyspace_store(keys)->eviction, now_ms);
+    look.keys = keys;
     uint64_t next = 0;
     if (!eviction_only_volatile(evictor->policy) || keyspace_expiry_count(keys) > 0) {
         (void)keyspace_scan(keys, place, EVICTOR_LOOK, pull_object, NULL);
@@ -220,15 +240,24 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
     }
 }
 
-unsigned evictor_choose(struct evictor *evictor, const struct store *store)
+bool evictor_pick(struct evictor *evictor, const struct eviction *eviction)
 {
-    unsigned queue = wanted_queue(evictor, store->eviction);
+    unsigned queue = wanted_queue(evictor, eviction);
     queue = evictor->best_count[queue] == 0 ? 1 - queue : queue;
-    assert(evictor->best_count[queue] > 0);
+    if (evictor->best_count[queue] == 0) {
+        return false;
+    }
     evictor->chosen = evictor->best[queue][--evictor->best_count[queue]];
     evictor->passed = 0;
     evictor->looked = 0;
     evictor->seen = 0;
+    return true;
+}
+
+unsigned evictor_choose(struct evictor *evictor, const struct store *store)
+{
+    const bool has_candidate = evictor_pick(evictor, store->eviction);
+    assert(has_candidate);
     return evictor->chosen.slot;
 }
 
@@ -243,17 +272,20 @@ static struct object *find_candidate(struct keyspace *keys,
                : NULL;
 }
 
-/* True if the object has another chance: it goes to the main queue, or once more through it. */
-static bool spare(struct eviction *eviction, struct object *object)
+uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
 {
-    uint32_t stamp = object_stamp(object);
-    uint32_t hits = stamp_hits(stamp);
-    if ((stamp & STAMP_MAIN) == 0 ? hits < HITS_PROMOTING : hits == 0) {
-        return false;
+    const uint32_t stamp = evictor->chosen.stamp;
+    if (evictor->policy == EVICTION_S3FIFO) {
+        /* With another chance it goes to the main queue, or once more through it. */
+        const uint32_t hits = stamp_hits(stamp);
+        const bool is_main = (stamp & STAMP_MAIN) != 0;
+        if (is_main ? hits > 0 : hits >= HITS_PROMOTING) {
+            return stamp_of(STAMP_MAIN, is_main ? hits - 1 : 0, eviction_clock(eviction));
+        }
+        eviction_remember(eviction, stamp, evictor->chosen.hash);
     }
-    hits = (stamp & STAMP_MAIN) == 0 ? 0 : hits - 1;
-    object_set_stamp(object, stamp_of(STAMP_MAIN, hits, eviction_clock(eviction)));
-    return true;
+    evictor->evicted++;
+    return 0;
 }
 
 struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, uint64_t now_ms)
@@ -268,26 +300,29 @@ struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, ui
     *keys = there;
     if (chosen->stamp == 0) {
         object_set_stamp(object, eviction_touch(eviction, 0, object, now_ms));
-    }
-    if (evictor->policy == EVICTION_S3FIFO) {
-        if (chosen->stamp == 0 || spare(eviction, object)) {
+        if (evictor->policy != EVICTION_TTL && !is_random(evictor->policy)) {
             return NULL;
         }
-        eviction_remember(eviction, chosen->stamp, chosen->hash);
-    } else if (chosen->stamp == 0 && evictor->policy != EVICTION_TTL &&
-               !is_random(evictor->policy)) {
+    }
+    const uint32_t next_stamp = evictor_judge(evictor, eviction);
+    if (next_stamp != 0) {
+        object_set_stamp(object, next_stamp);
         return NULL;
     }
-    evictor->evicted++;
     return object;
 }
 
-bool evictor_due(struct evictor *evictor, const struct store *store)
+bool evictor_fit_is_due(struct evictor *evictor, const struct eviction *eviction)
 {
-    uint32_t keys = atomic_load_explicit(&store->eviction->key_count, memory_order_relaxed);
+    uint32_t keys = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
     if (keys != 0 && evictor->evicted < 32 + keys / 8) {
         return false;
     }
     evictor->evicted = 0;
     return true;
+}
+
+bool evictor_due(struct evictor *evictor, const struct store *store)
+{
+    return evictor_fit_is_due(evictor, store->eviction);
 }

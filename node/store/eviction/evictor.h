@@ -85,4 +85,19 @@ struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, ui
 /* True once so many keys were evicted that the caller should call store_fit_eviction. */
 bool evictor_due(struct evictor *evictor, const struct store *store);
 
+/* ---- the same steps for a caller that keeps keys and stamps itself, without a store ---- */
+
+struct eviction; /* see keys/stamps.h */
+
+/* In place of evictor_look: shows it some keys that may be evicted. */
+void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
+                   const struct evictor_candidate *candidates, size_t count, uint64_t now_ms);
+/* Sets evictor->chosen to the best candidate. False: there is none. */
+bool evictor_pick(struct evictor *evictor, const struct eviction *eviction);
+/* For the chosen key, if it is unchanged. 0: the caller now deletes it. Otherwise it gets another
+ * chance, with this stamp. */
+uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction);
+/* True once so many keys were evicted that the caller should call eviction_resize. */
+bool evictor_fit_is_due(struct evictor *evictor, const struct eviction *eviction);
+
 #endif

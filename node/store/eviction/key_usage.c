@@ -15,18 +15,7 @@ static bool tells_time(enum stamp_kind kind)
 
 void store_set_eviction(struct store *store, enum eviction_policy policy, bool limited)
 {
-    enum stamp_kind kind = STAMP_SECONDS;
-    switch (policy) {
-    case EVICTION_S3FIFO: kind = STAMP_QUEUES; break;
-    case EVICTION_LRU:
-    case EVICTION_VOLATILE_LRU: kind = STAMP_FINE; break;
-    case EVICTION_LFU:
-    case EVICTION_VOLATILE_LFU: kind = STAMP_FREQUENCY; break;
-    case EVICTION_NONE:
-    case EVICTION_TTL:
-    case EVICTION_RANDOM:
-    case EVICTION_VOLATILE_RANDOM: break;
-    }
+    const enum stamp_kind kind = stamp_kind_of(policy);
     /* Whoever selects LFU may only want to know what is used often. */
     bool noted = limited || kind == STAMP_FREQUENCY;
     eviction_set_kind(store->eviction, noted ? kind : STAMP_SECONDS);

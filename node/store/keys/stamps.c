@@ -39,6 +39,23 @@ void eviction_deinit(struct eviction *eviction)
     ghosts_deinit(&eviction->main);
 }
 
+enum stamp_kind stamp_kind_of(enum eviction_policy policy)
+{
+    enum stamp_kind kind = STAMP_SECONDS;
+    switch (policy) {
+    case EVICTION_S3FIFO: kind = STAMP_QUEUES; break;
+    case EVICTION_LRU:
+    case EVICTION_VOLATILE_LRU: kind = STAMP_FINE; break;
+    case EVICTION_LFU:
+    case EVICTION_VOLATILE_LFU: kind = STAMP_FREQUENCY; break;
+    case EVICTION_NONE:
+    case EVICTION_TTL:
+    case EVICTION_RANDOM:
+    case EVICTION_VOLATILE_RANDOM: break;
+    }
+    return kind;
+}
+
 void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind)
 {
     if (kind != eviction_kind(eviction)) {
@@ -106,11 +123,7 @@ static uint32_t touch_queues(struct eviction *eviction, uint32_t stamp, const st
     if (TORC_UNLIKELY(stamp == 0)) {
         return touch_first(eviction, object);
     }
-    uint32_t hits = stamp_hits(stamp);
-    hits = hits == STAMP_HITS_MAX ? hits : hits + 1;
-    /* In the small queue it starts anew, in the main one it keeps its place. */
-    uint32_t time = (stamp & STAMP_MAIN) != 0 ? stamp & STAMP_TIME : eviction_clock(eviction);
-    return stamp_of(stamp & STAMP_MAIN, hits, time);
+    return stamp_after_hit(eviction, stamp);
 }
 
 /* Uniform below the bound; threads that draw at once may draw the same. */
@@ -156,6 +169,12 @@ uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct 
     case STAMP_FREQUENCY: return touch_frequency(eviction, stamp, now_ms);
     }
     return stamp_of_time(eviction, now_ms);
+}
+
+uint32_t eviction_admit(struct eviction *eviction, uint64_t hash, uint64_t now_ms)
+{
+    return eviction_kind(eviction) == STAMP_QUEUES ? admit(eviction, hash)
+                                                   : eviction_touch(eviction, 0, NULL, now_ms);
 }
 
 uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms)

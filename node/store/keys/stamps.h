@@ -82,15 +82,29 @@ static inline uint32_t eviction_clock(const struct eviction *eviction)
     return atomic_load_explicit(&eviction->clock, memory_order_relaxed);
 }
 
+/* eviction_touch with STAMP_QUEUES, for a key that is not new. */
+static inline uint32_t stamp_after_hit(const struct eviction *eviction, uint32_t stamp)
+{
+    const uint32_t hit =
+        stamp_hits(stamp) == STAMP_HITS_MAX ? stamp : stamp + (1u << STAMP_HITS_SHIFT);
+    /* In the small queue it starts anew, in the main one it keeps its place. */
+    return (stamp & STAMP_MAIN) != 0 ? hit : (hit & ~STAMP_TIME) | eviction_clock(eviction);
+}
+
 void eviction_init(struct eviction *eviction);
 void eviction_deinit(struct eviction *eviction);
+/* The stamps that a policy needs. */
+enum stamp_kind stamp_kind_of(enum eviction_policy policy);
 /* Changes what stamps mean. Existing stamps are misread until their objects are accessed. */
 void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind);
 /* Adapts clock, steps and ghosts to the number of keys that may be evicted. */
 void eviction_resize(struct eviction *eviction, size_t key_count);
-/* Returns the new stamp of an object that is accessed now; `stamp` is its present one. */
+/* Returns the new stamp of an object that is accessed now; `stamp` is its present one. The object
+ * is read only if that is 0, and the stamps are STAMP_QUEUES. */
 uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct object *object,
                         uint64_t now_ms);
+/* The first stamp of a key with that hash, for a caller that has no object. */
+uint32_t eviction_admit(struct eviction *eviction, uint64_t hash, uint64_t now_ms);
 /* The time since the last access, from a stamp of STAMP_SECONDS or STAMP_FINE. */
 uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t now_ms);
 /* The stamp of an object that was last accessed then. */
