@@ -36,7 +36,8 @@ add_room(core torc_commands ${LIBEV})
 add_room(bus torc_core torc_security)
 add_room(replicas torc_bus)
 add_room(compression torc_core)
-add_room(memory torc_replicas torc_compression)
+add_room(usage torc_compression m)
+add_room(memory torc_replicas torc_usage)
 add_room(hotkeys torc_core)
 add_room(requests torc_memcached torc_memory torc_hotkeys PkgConfig::HIREDIS PkgConfig::XXHASH)
 add_room(access torc_requests PkgConfig::OPENSSL PkgConfig::XXHASH)
@@ -60,7 +61,7 @@ add_room(admin torc_memcached_port torc_sentinel torc_pubsub torc_scripts torc_s
 set(hot_sources
   commands/call.c commands/common.c commands/string/string_get.c commands/string/string_set.c core/headroom.c
   core/slots/prefetch.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
-  requests/machine/forward.c requests/machine/request.c store/keys/keyspace.c store/table/object.c)
+  requests/machine/forward.c requests/machine/request.c store/keys/keyspace.c store/table/object.c usage/sampling.c)
 # A canary in each function that takes the address of a local variable would cost them 3 %. Here only
 # functions with an array of characters get one.
 if(TORC_HARDEN)

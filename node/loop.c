@@ -65,6 +65,7 @@
 #include "node/transactions/blocking/pop_queue.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/multi/transaction_commands.h"
+#include "node/usage/usage.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -512,6 +513,7 @@ static void tick_for_node(struct worker *worker, uint64_t now_ms)
     replica_room_tick(worker, now_ms);
     snapshot_tick(worker->node, now_ms);
     delayed_flush_tick(worker, now_ms);
+    usage_tick(worker->node);
 }
 
 static void tick_for_sockets(struct worker *worker, uint64_t now_ms)

@@ -40,6 +40,7 @@
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/batch/watched_keys.h"
 #include "node/transactions/commit/coordinator.h"
+#include "node/usage/usage.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -72,7 +73,8 @@ static int create_parts(struct node *node)
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
         sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK ||
-        compression_create(node) != TORC_OK || search_create(node) != TORC_OK) {
+        compression_create(node) != TORC_OK || search_create(node) != TORC_OK ||
+        usage_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -152,6 +154,7 @@ static void destroy_parts(struct node *node)
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);
     free(node->key_stats);
+    usage_destroy(node);
     totals_base_deinit(&node->totals_base);
     command_table_destroy(node->commands);
     free(node->slots);

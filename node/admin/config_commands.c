@@ -15,6 +15,7 @@
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/resp/number.h"
+#include "node/usage/usage.h"
 #include "ring/settings.h"
 
 #include <stdio.h>
@@ -349,6 +350,7 @@ void config_set_command(struct call *call)
 void config_resetstat_command(struct call *call)
 {
     node_stats_reset(worker_node(call->worker));
+    usage_reset(worker_node(call->worker));
     reply_ok(call->reply);
 }
 

@@ -10,6 +10,7 @@
 #include "node/resp/info_text.h"
 #include "node/search/search.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/usage.h"
 
 #include <inttypes.h>
 
@@ -117,6 +118,8 @@ void figures_write(struct buf *out, struct node *node, bool keyspace)
     write_big_keys(out, node);
     write_group_slots(out, node);
     search_write_figures(out, node);
+    usage_write_curve(out, node);
+    (keyspace ? usage_write_named_prefixes : usage_write_prefixes_so_far)(out, node);
     group_advice_write(&node->key_stats->advice, clock_monotonic_ms(), out);
 }
 

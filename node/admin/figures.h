@@ -12,7 +12,8 @@
 struct buf;
 struct node;
 
-/* `keyspace`: also count the keys of each database, which locks every slot in turn. */
+/* `keyspace`, for the metrics: also count the keys of each database and of each named prefix, which
+ * locks every slot in turn. Otherwise the text has the prefixes that the node has found itself. */
 void figures_write(struct buf *out, struct node *node, bool keyspace);
 
 #endif

@@ -548,6 +548,7 @@ static const struct {
     {"cluster", "Cluster", write_cluster, false},
     {"torc", "Torc", write_torc, false},
     {"load", "Load", info_write_load, false},
+    {"curve", "Curve", info_write_curve, true},
     {"migration", "Migration", write_migration, false},
     {"search", "Search", write_search, false},
     {"security", "Security", write_security, false},
@@ -621,7 +622,7 @@ void info_command(struct call *call)
     if (call->session->is_sentinel) {
         write_for_sentinel(&text, call);
         call_reply_text(call, &text);
-    } else if (!info_asks_others(call)) {
+    } else if (!info_answers_prefixes(call) && !info_asks_others(call)) {
         info_write_sections(&text, call, true);
         write_advice(&text, call);
         call_reply_text(call, &text);

@@ -50,6 +50,8 @@ const struct plain_metric plain_metrics[] = {
      "Resident memory beyond keys and values."},
     {"used_memory_scripts", "redis_memory_used_scripts_bytes", GAUGE, "Memory of cached scripts."},
     {"maxmemory", "redis_memory_max_bytes", GAUGE, "Memory limit; 0 = none."},
+    {"curve_reads", "torc_curve_reads", GAUGE,
+     "Recent reads on which torc_curve_hit_ratio rests: its weight among the nodes."},
     {"total_system_memory", "redis_total_system_memory_bytes", GAUGE, "Memory of the machine."},
     {"mem_clients_normal", "redis_mem_clients_normal", GAUGE,
      "Bytes of replies that clients have not read."},
@@ -257,6 +259,9 @@ const struct plain_metric plain_metrics[] = {
     {0},
 };
 
+#define CURVE_POINT "curve_point", "factor", "factor"
+#define NAMED_PREFIX "named_prefix", "prefix", "prefix"
+
 const struct labeled_metric labeled_metrics[] = {
     {"cmdstat_", "cmd", NULL, {"calls", "redis_commands_total", COUNTER, "Calls executed."}},
     {"cmdstat_",
@@ -272,6 +277,21 @@ const struct labeled_metric labeled_metrics[] = {
      NULL,
      {"failed_calls", "redis_commands_failed_calls_total", COUNTER, "Calls that failed."}},
     {"errorstat_", "err", NULL, {"count", "redis_errors_total", COUNTER, "Error replies."}},
+    {CURVE_POINT, {"memory", "torc_curve_memory_bytes", GAUGE, "--memory times the factor."}},
+    {CURVE_POINT,
+     {"hit_ratio", "torc_curve_hit_ratio", GAUGE,
+      "Predicted hit ratio of the recent reads, with --memory times the factor."}},
+    {NAMED_PREFIX, {"keys", "torc_prefix_keys", GAUGE, "Keys that the node leads; estimated."}},
+    {NAMED_PREFIX, {"bytes", "torc_prefix_bytes", GAUGE, "Memory of those keys; estimated."}},
+    {NAMED_PREFIX,
+     {"lasting", "torc_prefix_keys_without_expiry", GAUGE,
+      "Those keys that never expire; estimated."}},
+    {NAMED_PREFIX, {"reads", "torc_prefix_reads_total", COUNTER, "Reads of keys; estimated."}},
+    {NAMED_PREFIX,
+     {"hits", "torc_prefix_hits_total", COUNTER, "Reads that found their key; estimated."}},
+    {NAMED_PREFIX, {"writes", "torc_prefix_writes_total", COUNTER, "Writes of keys; estimated."}},
+    {NAMED_PREFIX,
+     {"evictions", "torc_prefix_evictions_total", COUNTER, "Evicted keys; estimated."}},
     {"db", "db", NULL, {"keys", "redis_db_keys", GAUGE, "Keys that the node leads."}},
     {"db", "db", NULL, {"expires", "redis_db_keys_expiring", GAUGE, "Keys with an expiry."}},
     {"replica",

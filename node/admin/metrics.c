@@ -73,13 +73,17 @@ static struct bytes label_of(const struct labeled_metric *row, const struct info
 static void write_labeled(struct buf *out, const struct labeled_metric *row, struct bytes figures)
 {
     struct info_line line;
-    write_metric_heading(out, &row->metric);
+    bool has_heading = false;
     while (info_text_next(&figures, &line)) {
         if (!info_line_starts_with(&line, row->prefix)) {
             continue;
         }
         const struct bytes value = info_text_item(line.value, row->metric.field);
         if (value.size > 0) {
+            if (!has_heading) {
+                write_metric_heading(out, &row->metric);
+                has_heading = true;
+            }
             buf_append_text(out, row->metric.name);
             buf_append_text(out, "{");
             write_label(out, row->label, label_of(row, &line));

@@ -23,6 +23,9 @@
 #define CONFIG_USER_LINES_SIZE_MAX 16384 /* about a hundred users */
 #define CONFIG_GROUP_LINES_SIZE_MAX 4096
 #define CONFIG_HOSTS_SIZE_MAX 1023
+#define CONFIG_PREFIXES_MAX 16 /* of --metrics-prefixes; each sample is compared with all */
+#define CONFIG_PREFIX_SIZE_MAX 63
+#define CONFIG_PREFIXES_SIZE_MAX (CONFIG_PREFIXES_MAX * (CONFIG_PREFIX_SIZE_MAX + 1) - 1)
 #define CONFIG_SENTINEL_NAME_SIZE_MAX 127
 
 /* Default distance of the other ports from the client port. */
@@ -124,6 +127,7 @@ struct config {
     char group_lines[CONFIG_GROUP_LINES_SIZE_MAX + 1]; /* likewise: see group_line.h */
 
     char http_hosts[CONFIG_HOSTS_SIZE_MAX + 1]; /* NAME[,NAME...]: see admin/http_hosts.h */
+    char metrics_prefixes[CONFIG_PREFIXES_SIZE_MAX + 1]; /* PREFIX[,PREFIX...] */
 
     _Atomic uint32_t databases; /* default 16; once in a cluster, the value of its founder */
     _Atomic int persist;        /* enum persist_mode; once in a cluster, that of the view */

@@ -1,5 +1,6 @@
 #include "node/config/config_checks.h"
 
+#include "base/text.h"
 #include "node/config/config.h"
 #include "node/resp/number.h"
 
@@ -100,6 +101,29 @@ bool config_check_join(struct bytes text)
 bool config_check_http_hosts(struct bytes text)
 {
     return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
+}
+
+static bool check_prefix(struct bytes text)
+{
+    return text.size > 0 && text.size <= CONFIG_PREFIX_SIZE_MAX && config_check_word(text);
+}
+
+bool config_check_prefixes(struct bytes text)
+{
+    struct bytes seen[CONFIG_PREFIXES_MAX];
+    size_t count = 0;
+    for (struct bytes rest = text; rest.size > 0; count++) {
+        if (count == CONFIG_PREFIXES_MAX) {
+            return false;
+        }
+        seen[count] = text_take_until(&rest, ',');
+        for (size_t i = 0; i < count; i++) {
+            if (bytes_equal(seen[i], seen[count])) {
+                return false;
+            }
+        }
+    }
+    return check_list(text, check_prefix);
 }
 
 bool config_check_mode(struct bytes text)

@@ -23,5 +23,7 @@ bool config_check_mode(struct bytes text);
 bool config_check_join(struct bytes text);
 /* Any number of hosts, with commas between them; or "*". */
 bool config_check_http_hosts(struct bytes text);
+/* Up to CONFIG_PREFIXES_MAX different words, with commas between them. */
+bool config_check_prefixes(struct bytes text);
 
 #endif

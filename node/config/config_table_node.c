@@ -1,4 +1,5 @@
 /* The options of how a node works: its resources, its users, and what it records. */
+#include "node/config/config_checks.h"
 #include "node/config/config_table.h"
 #include "node/config/event_classes.h"
 
@@ -140,6 +141,18 @@ static const struct config_option options[] = {
      .initial = "",
      .help = "events of keys that are published, by Redis's letters, e.g. KEA for all (default: "
              "none)"},
+    {.name = "metrics-prefixes",
+     .argument = "PREFIX[,...]",
+     .group = CONFIG_GROUP_OPERATION,
+     .kind = CONFIG_TEXT,
+     .storage = STORE_CHARS,
+     AT(metrics_prefixes),
+     .max = CONFIG_PREFIXES_SIZE_MAX,
+     .check = config_check_prefixes,
+     .expected = "up to 16 different prefixes with commas between them, each of 1 to 63 printable "
+                 "ASCII characters without spaces",
+     .initial = "",
+     .help = "prefixes of keys whose size and use the metrics show (default none)"},
     {.name = "client-output-buffer-limit",
      .argument = "LIMITS",
      .group = CONFIG_GROUP_RESOURCE,

@@ -54,6 +54,7 @@ struct session_filter;
 struct sentinel;
 struct snapshot;
 struct tracking;
+struct usage;
 struct watched_keys;
 struct worker;
 
@@ -156,6 +157,7 @@ struct node {
     struct copy_audit *copy_audit;
     struct compression *compression;
     struct key_stats *key_stats;
+    struct usage *usage; /* see usage/usage.h */
     struct observe *observe;
     struct search *search;     /* see search/search.h */
     struct sentinel *sentinel; /* NULL without --sentinel-port */

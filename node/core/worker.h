@@ -154,6 +154,17 @@ struct worker_tracking {
     bool is_over_limit;                    /* more keys are tracked than allowed */
 };
 
+/* Belongs to usage/: which calls the thread samples. */
+struct worker_usage {
+    _Atomic uint32_t threshold; /* see hit_curve_threshold; any thread, but it seldom changes */
+    int32_t countdown;          /* uses of keys that pass before the next sample for the prefixes */
+    uint32_t gap;               /* the mean with which the countdown was drawn */
+    uint32_t noise;
+    uint32_t
+        repeats; /* of the last use of a key of the curve's sample, which the next identifies */
+    uint64_t last_use;
+};
+
 /* The key groups, as a worker routes by them: see requests/machine/moving_keys.h and groups/. */
 struct worker_groups {
     const struct key_groups *now;    /* changes with the worker's view, so never within a batch */
@@ -214,6 +225,7 @@ struct worker {
 
     /* this worker */
     struct activity activity; /* other threads read a part: see activity.h */
+    struct worker_usage usage;
     struct worker_stats stats;
     struct command_stats command_stats;
     struct listener listeners[LISTENER_COUNT];

@@ -6,6 +6,7 @@
 #include "node/replicas/snapshot.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
+#include "node/usage/sampling.h"
 
 #define QUEUE_WARNING_PAUSE_MS 600000
 /* Limits of one call: evictions, and steps of some hundred nanoseconds each. */
@@ -100,6 +101,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     if (victim != NULL) {
         *bytes += object_memory(victim);
         note_if_queue(worker, keys, victim);
+        usage_note_eviction(worker, victim);
         if (snapshot_is_on(node)) {
             snapshot_before_changes(worker, slot);
         }

@@ -14,6 +14,7 @@
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/usage.h"
 #include "ring/slot.h"
 
 #include <stdio.h>
@@ -336,6 +337,7 @@ static void flush(struct call *call, bool all)
         complete = flush_slot(&visit, &slots[i], i, all);
     }
     listeners_flushed_all(worker_node(call->worker), call->worker);
+    usage_forget(worker_node(call->worker), all ? USAGE_ALL_DATABASES : call->database);
     if (complete && all) {
         disk_want_snapshot(worker_node(call->worker), call->answer);
     }

@@ -5,6 +5,7 @@
 #include "node/requests/execute/rewrite.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/usage.h"
 #include "ring/slot.h"
 
 #include <limits.h>
@@ -111,6 +112,10 @@ void torc_swapslot_command(struct call *call)
         return;
     }
     keyspace_swap(first, second);
+    if (call->worker != NULL) {
+        usage_forget(worker_node(call->worker), a);
+        usage_forget(worker_node(call->worker), b);
+    }
     call->changes_databases = true;
     call_effect_verbatim(call);
     reply_ok(call->reply);

@@ -25,6 +25,7 @@
 #include "node/requests/execute/read_keys.h"
 #include "node/requests/execute/replica_read.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/sampling.h"
 #include "replication/copy_transaction.h"
 
 #include <assert.h>
@@ -502,6 +503,9 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
         end_call(slot, execution, &call, run.mode, before);
         count_refusal(worker, &call, before);
+        if (run.no_memory) {
+            usage_note_refusal(&call);
+        }
         return CALL_REPLIED;
     }
     if (!snapshot_is_on(worker->node) || snapshot_admits(slot, &call)) {
@@ -526,6 +530,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
             run.mode != RUN_STEP) {
             outcome_publish_unchanged(slot, execution, &call, before);
         }
+        usage_note_call(worker, &call, NULL);
         count_call(worker, &call, before);
     } else if (run.mode != RUN_STEP) {
         call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* a retry counts them */

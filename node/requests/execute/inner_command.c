@@ -7,6 +7,7 @@
 #include "node/replicas/snapshot.h"
 #include "node/requests/execute/locked_read.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/sampling.h"
 
 /* A script may read without end. Beyond so many bytes, the key log records only changes. */
 #define LOGGED_READS_BYTES_MAX (4u * 1024 * 1024)
@@ -57,7 +58,9 @@ void inner_command_run(struct call *call, const struct command *command, const s
         reply_drop(reply, savepoint);
     }
     log_keys(&one);
-    if (one.outcome == CALL_BLOCKS) {
+    if (one.outcome == CALL_REPLIED && one.worker != NULL) {
+        usage_note_call(one.worker, &one, call);
+    } else if (one.outcome == CALL_BLOCKS) {
         one.outcome = CALL_REPLIED;
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }

@@ -8,6 +8,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"
+#include "node/usage/sampling.h"
 
 #include <string.h>
 
@@ -118,6 +119,7 @@ static void touch(const struct call *call, struct slot *slot, struct use use, ui
     struct object *object = keys == NULL ? NULL : keyspace_find(keys, use.key, hash);
     if (object != NULL) {
         keyspace_touch(keys, object, call->now_ms);
+        usage_note_replica_hit(call->worker, keys, use.key, hash);
     }
     slot_unlock(slot);
 }

@@ -14,6 +14,7 @@
 #include "node/store/keys/databases.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "node/transactions/plan/transaction_plan.h"
+#include "node/usage/usage.h"
 
 #define CLEARED_AT_ONCE 256 /* keys */
 #define STEPS_EACH_KEY 8    /* the cost of deleting a key, with its journal entry and effect */
@@ -144,13 +145,16 @@ static void discard_keyspace(struct call *call)
 /* torc.clearslot key db|all|discard */
 void torc_clearslot_command(struct call *call)
 {
+    const bool all = call_argument_is(call, 2, "all");
+    if (call->worker != NULL) {
+        usage_forget(call->worker->node, all ? USAGE_ALL_DATABASES : keyspace_number(call->keys));
+    }
     if (call_argument_is(call, 2, "discard")) {
         discard_keyspace(call);
         return;
     }
     struct keyspace *selected = call->keys;
     struct keyspace *first = keyspace_find_in(selected, 0);
-    const bool all = call_argument_is(call, 2, "all");
     const size_t count = all ? databases_count(first) : keyspace_count(selected);
     if (call_defer(call, count * STEPS_EACH_KEY) || snapshot_defers_flush(call)) {
         return;

@@ -69,6 +69,8 @@ def test_every_metric_that_is_named_anywhere_exists(secured):
     files = [DEPLOY / "alerts.yml", DEPLOY / "grafana.json", ROOT / "docs" / "monitoring.md",
              ROOT / "node" / "admin" / "metric_table.c"]
     named = set(METRIC.findall(DASHBOARD_763 + " " + " ".join(file.read_text() for file in files)))
+    # Those need --memory or --metrics-prefixes: see test_usage.py.
+    named = {name for name in named if not name.startswith(("torc_curve_", "torc_prefix_"))}
     # A field of INFO in the table, and a metric that needs persistence: see test_persistence_commands.py.
     assert named - metrics.names == {"torc_feature_level", "torc_cluster_persist_age_seconds"}
     assert all(family.documentation and family.samples for family in metrics.families)

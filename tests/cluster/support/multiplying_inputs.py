@@ -384,6 +384,8 @@ SERVER = [
     send("CONFIG REWRITE", error="not supported"),
     send("INFO", ["everything"] * OFTEN),
     send("INFO everything"),
+    send("INFO", ["prefixes"] * OFTEN),
+    long("INFO prefixes", times=4),
     *each("LATENCY HISTOGRAM,LATENCY RESET", ["client"] * OFTEN),
     *each("SLOWLOG GET -1,SLOWLOG LEN,SLOWLOG RESET,COMMANDLOG GET -1 SLOW,COMMANDLOG LEN SLOW,"
           "COMMANDLOG RESET SLOW,LATENCY DOCTOR,LATENCY LATEST,LATENCY HISTORY command,CONFIG RESETSTAT,"

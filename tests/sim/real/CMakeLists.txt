@@ -12,6 +12,10 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
                            DISK_RESERVE=32768u CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
+# So that samples take little of a --memory of 4 MiB, and meet their limits.
+file(GLOB usage_sources CONFIGURE_DEPENDS ${top}/node/usage/*.c)
+set_source_files_properties(${usage_sources} PROPERTIES
+                            COMPILE_DEFINITIONS "CURVE_KEYS_MAX=64;SAMPLE_QUEUE_SIZE=32;PREFIX_ROWS_MAX=24")
 set_source_files_properties(${top}/node/transactions/commit/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
 set_source_files_properties(${top}/node/transactions/commit/coordinator.c PROPERTIES

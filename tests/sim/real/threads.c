@@ -174,6 +174,18 @@ REPLACE(int, pthread_mutex_lock, pthread_mutex_t *mutex)
     return 0;
 }
 
+REPLACE(int, pthread_mutex_trylock, pthread_mutex_t *mutex)
+{
+    struct queue *queue = (struct queue *)mutex;
+    fiber_preempt();
+    if (queue->owner != NULL) {
+        return EBUSY;
+    }
+    queue->owner = fiber_self();
+    note_holder(mutex);
+    return 0;
+}
+
 REPLACE(int, pthread_mutex_unlock, pthread_mutex_t *mutex)
 {
     struct queue *queue = (struct queue *)mutex;

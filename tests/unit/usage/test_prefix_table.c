@@ -1,0 +1,185 @@
+#include "node/usage/prefix_table.h"
+
+#include "base/prng.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LONG_WORDS "aaaaaaaaaaaaaaaaaaaa:bbbbbbbbbbbbbbbbbbbb:"
+
+static const struct {
+    const char *name, *pattern, *kind;
+    const char *inside, *kind_inside;
+} names[] = {
+    {"session:a7f3c9e1", "session:*", "session:", "session:", "session:"},
+    {"session:deadbeef12", "session:deadbeef*", "session:", "session:", "session:deadbeef"},
+    {"shop:job:17:log", "shop:job:*:log", "shop:job:", "shop:job:", "shop:job:*:log"},
+    {"user:42:cart:7", "user:*:cart:*", "user:", "user:", "user:*:cart:"},
+    {"user:{42}:cart", "user:*:cart", "user:", "user:*:", "user:*:cart"},
+    {"user:alice", "user:alice", "user:", "user:", "user:alice"},
+    {"mail:bo@example.org:seen", "mail:*:seen", "mail:", "ma", "mail:"},
+    {"v2:i18n:de", "v2:i18n:de", "v2:i18n:", "v2:i18n:", "v2:i18n:de"},
+    {"sess_9f8e7d:data", "sess_*:data", "sess_", "sess_", "sess_*:data"},
+    {"sess_f9e8d7:data", "sess_*:data", "sess_", "", "sess_"},
+    {"img/thumb/1234.png", "img/thumb/*.png", "img/thumb/", "img/", "img/thumb/"},
+    {"item1234", "item*", "item", "item", "item"},
+    {"leaderboard", "leaderboard", "leaderboard", "", "leaderboard"},
+    {"12345", "*", "", "", ""},
+    {"", "", "", "", ""},
+    {LONG_WORDS "cccccccccccccccccccccccc:d", LONG_WORDS "*", LONG_WORDS, "", LONG_WORDS},
+};
+
+static void assert_text(const char *text, size_t size, const char *expected)
+{
+    ck_assert_msg(bytes_equal((struct bytes){text, size}, bytes_of(expected)), "%.*s is not %s",
+                  (int)size, text, expected);
+}
+
+START_TEST(a_name_has_its_pattern_and_kind)
+{
+    char text[PATTERN_SIZE_MAX];
+    const struct bytes pattern = {text, key_pattern_of(bytes_of(names[_i].name), text)};
+    assert_text(text, pattern.size, names[_i].pattern);
+    assert_text(text, key_pattern_kind(pattern, 0), names[_i].kind);
+    assert_text(text, key_pattern_kind(pattern, strlen(names[_i].inside)), names[_i].kind_inside);
+}
+END_TEST
+
+static void add(struct prefix_table *table, struct bytes name, enum prefix_figure figure,
+                double amount)
+{
+    char text[PATTERN_SIZE_MAX];
+    prefix_table_at(table, (struct bytes){text, key_pattern_of(name, text)})->of[figure] += amount;
+}
+
+static struct prefix_table *kinds_of(const struct prefix_table *table, struct bytes inside)
+{
+    struct prefix_table *kinds = calloc(1, sizeof(*kinds));
+    prefix_table_add_kinds(kinds, table, inside);
+    prefix_table_finish(kinds, inside);
+    ck_assert_uint_le(kinds->count, PREFIX_KINDS_MAX);
+    return kinds;
+}
+
+/* `kind` NULL: of all rows. */
+static double sum_of(const struct prefix_table *table, const char *kind, enum prefix_figure figure)
+{
+    double sum = 0;
+    for (size_t i = 0; i < table->count; i++) {
+        if (kind == NULL || bytes_equal(prefix_row_text(&table->rows[i]), bytes_of(kind))) {
+            sum += table->rows[i].figures.of[figure];
+        }
+    }
+    return sum;
+}
+
+/* A word that does not look like an id. */
+static const char *word(struct prng *prng, char out[9])
+{
+    for (size_t i = 0; i < 8; i++) {
+        out[i] = (char)('a' + prng_below(prng, 26));
+    }
+    out[8] = '\0';
+    return out;
+}
+
+/* Two fifths of the names have a first part of their own, and two fifths a second part. */
+START_TEST(kinds_keep_their_exact_counts_among_a_million_prefixes)
+{
+    static const char *const kinds[] = {"", "user:", "shop:job:", "shop:page:", "late:"};
+    enum { NAMES = 1200000 };
+    struct prefix_table *table = calloc(1, sizeof(*table));
+    double exact[COUNT(kinds)] = {0};
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (size_t i = 0; i < NAMES; i++) {
+        const uint64_t draw = prng_below(&prng, 100);
+        const size_t kind = draw < 40 ? 0 : draw < 80 ? 1 : draw < 95 ? 2 : 3 + (i > NAMES / 2);
+        char name[64];
+        char letters[9];
+        if (kind < 2) {
+            (void)snprintf(name, sizeof(name), "%s%s:profile", kinds[kind], word(&prng, letters));
+        } else {
+            (void)snprintf(name, sizeof(name), "%s%zu", kinds[kind], i);
+        }
+        add(table, bytes_of(name), PREFIX_READS, 1);
+        exact[kind]++;
+    }
+    struct prefix_table *found = kinds_of(table, BYTES_LITERAL(""));
+    for (size_t i = 0; i < COUNT(kinds); i++) {
+        ck_assert_double_eq_tol(sum_of(found, kinds[i], PREFIX_READS), exact[i], exact[i] / 100);
+    }
+    ck_assert_double_eq(sum_of(found, NULL, PREFIX_READS), NAMES);
+    for (size_t i = 0; i < found->count; i++) {
+        const struct bytes text = prefix_row_text(&found->rows[i]);
+        ck_assert(!bytes_begin_with(text, BYTES_LITERAL("user:")) || text.size == strlen("user:"));
+    }
+    free(found);
+    free(table);
+}
+END_TEST
+
+START_TEST(one_large_key_stays_among_many_small_ones)
+{
+    struct prefix_table *table = calloc(1, sizeof(*table));
+    struct prng prng;
+    char letters[9];
+    prng_init(&prng, 1);
+    add(table, BYTES_LITERAL("board:all"), PREFIX_KEYS, 1);
+    add(table, BYTES_LITERAL("board:all"), PREFIX_BYTES, 1e6);
+    for (size_t i = 0; i < 20000; i++) {
+        add(table, bytes_of(word(&prng, letters)), PREFIX_KEYS, 1);
+        add(table, bytes_of(letters), PREFIX_BYTES, 100);
+    }
+    struct prefix_table *found = kinds_of(table, BYTES_LITERAL("board:"));
+    ck_assert_uint_eq(found->count, 1);
+    ck_assert_double_eq(sum_of(found, "board:all", PREFIX_BYTES), 1e6);
+    free(found);
+    free(table);
+}
+END_TEST
+
+START_TEST(no_names_lose_a_count_or_overrun_a_row)
+{
+    static const char alphabet[] = "aab1::/_*{@\0\xff";
+    const struct bytes inside = {"a", (size_t)_i % 2};
+    struct prefix_table *table = calloc(1, sizeof(*table));
+    struct prng prng;
+    prng_init(&prng, (uint64_t)_i);
+    for (size_t i = 0; i < 20000; i++) {
+        char name[80];
+        const size_t size = prng_below(&prng, sizeof(name));
+        for (size_t at = 0; at < size; at++) {
+            name[at] = alphabet[prng_below(&prng, _i < 2 ? 6 : sizeof(alphabet) - 1)];
+        }
+        add(table, (struct bytes){name, size}, PREFIX_WRITES, 1);
+    }
+    struct prefix_table *found = kinds_of(table, inside);
+    ck_assert_double_eq(sum_of(table, NULL, PREFIX_WRITES), 20000);
+    ck_assert(inside.size > 0 || sum_of(found, NULL, PREFIX_WRITES) == 20000);
+    for (size_t i = 0; i < found->count; i++) {
+        ck_assert(bytes_begin_with(prefix_row_text(&found->rows[i]), inside));
+    }
+    free(found);
+    free(table);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("prefix_table");
+    TCase *tests = tcase_create("all");
+    tcase_set_timeout(tests, 300);
+    tcase_add_loop_test(tests, a_name_has_its_pattern_and_kind, 0, COUNT(names));
+    tcase_add_test(tests, kinds_keep_their_exact_counts_among_a_million_prefixes);
+    tcase_add_test(tests, one_large_key_stays_among_many_small_ones);
+    tcase_add_loop_test(tests, no_names_lose_a_count_or_overrun_a_row, 0, 4);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_NORMAL);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
