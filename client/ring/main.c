@@ -30,6 +30,8 @@ static enum exit_code run(struct session *session)
     switch (session->options->verb) {
     case RING_STATUS: return verb_status(session);
     case RING_SLOTS: return verb_slots(session);
+    case RING_PREFIXES: return verb_prefixes(session);
+    case RING_CURVE: return verb_curve(session);
     case RING_PLAN: return verb_plan(session);
     case RING_CHANGE: return verb_change(session);
     case RING_CANCEL: return verb_cancel(session);

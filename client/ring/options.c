@@ -16,7 +16,7 @@
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, group, "    \
     "import, "                                                                                     \
-    "compare, export"
+    "compare, export, prefixes, curve"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
 #define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_READERS "redis, valkey, redis-7.0"
@@ -68,6 +68,9 @@ const char *ring_options_help(void)
            "\n"
            "  status               the nodes, what each has, and what is wrong\n"
            "  slots KEY...         slot, primary and replicas of each key\n"
+           "  prefixes [PREFIX]    the largest and the busiest kinds of key, or those\n"
+           "                       inside one prefix\n"
+           "  curve                the hit ratio that more or less --memory would give\n"
            "  plan CHANGE          what a change would move, how much, how long, and the\n"
            "                       balance before and after; CHANGE is one of these:\n"
            "  add NODE [W]         give a node that has no slots its share, or weight W\n"
@@ -299,6 +302,19 @@ static int parse_export(struct ring_options *out, const struct words *words,
     return TORC_OK;
 }
 
+static int parse_prefixes(struct ring_options *out, const struct words *words,
+                          char error[RING_ERROR_SIZE])
+{
+    out->verb = RING_PREFIXES;
+    out->prefix = words->count > 1 ? words->words[1] : "";
+    if (words->count > 2) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "prefixes: too many arguments; accepted: prefixes [PREFIX]");
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
 /* `words` are those behind "group". */
 static int parse_group(struct ring_options *out, const struct words *words,
                        char error[RING_ERROR_SIZE])
@@ -355,6 +371,12 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
     }
     if (strcmp(verb, "check") == 0) {
         return parse_bare(out, RING_CHECK, &words, error);
+    }
+    if (strcmp(verb, "prefixes") == 0) {
+        return parse_prefixes(out, &words, error);
+    }
+    if (strcmp(verb, "curve") == 0) {
+        return parse_bare(out, RING_CURVE, &words, error);
     }
     if (strcmp(verb, "group") == 0) {
         return parse_group(out, &rest, error);

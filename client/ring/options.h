@@ -17,6 +17,8 @@
 enum ring_verb {
     RING_STATUS,
     RING_SLOTS,
+    RING_PREFIXES,
+    RING_CURVE,
     RING_PLAN,
     RING_CHANGE,
     RING_CANCEL,
@@ -83,6 +85,7 @@ struct ring_options {
     bool version;
     char **keys; /* of RING_SLOTS; borrowed from argv */
     int key_count;
+    const char *prefix;           /* of RING_PREFIXES; "" = all keys. Borrowed from argv */
     struct change_request change; /* of RING_PLAN and RING_CHANGE */
     struct group_request group;   /* of RING_GROUP_CHANGE */
     struct import_request import; /* of RING_IMPORT and RING_COMPARE */

@@ -85,7 +85,8 @@ int session_print_json(json_t *json, bool one_line)
     if (json == NULL) {
         return TORC_ENOMEM;
     }
-    char *text = json_dumps(json, one_line ? JSON_COMPACT : JSON_INDENT(2));
+    char *text =
+        json_dumps(json, (one_line ? JSON_COMPACT : JSON_INDENT(2)) | JSON_REAL_PRECISION(15));
     json_decref(json);
     if (text == NULL) {
         return TORC_ENOMEM;

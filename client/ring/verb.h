@@ -10,6 +10,8 @@
 
 enum exit_code verb_status(struct session *session);
 enum exit_code verb_slots(struct session *session);
+enum exit_code verb_prefixes(struct session *session);
+enum exit_code verb_curve(struct session *session);
 enum exit_code verb_plan(struct session *session);
 enum exit_code verb_change(struct session *session);
 enum exit_code verb_cancel(struct session *session);

@@ -201,7 +201,7 @@ OPTIONS = ("--server --json --help --version "
 
 
 @pytest.mark.parametrize("line, offered", [
-    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check group import "
+    ("torc-ring ", "status slots prefixes curve plan add drain weight remove rebalance cancel watch check group import "
                    "compare export"),
     ("torc-ring group ", "add list remove"),
     ("torc-ring group add jobs rq: --", OPTIONS + " --keep --rest --yes"),
