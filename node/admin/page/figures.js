@@ -19,7 +19,7 @@ export function parseFigures(text) {
   return { epoch: Number(preamble.epoch), periodMs: Number(preamble.period_ms), servedBy: preamble.served_by, byNode };
 }
 
-function items(list) {
+export function items(list) {
   return list ? Object.fromEntries(list.split(',').map((item) => item.split('='))) : {};
 }
 

@@ -6,6 +6,7 @@ import { parseFigures, summarize } from './figures.js';
 import * as format from './format.js';
 import * as panels from './panels.js';
 import { drawRing } from './ring.js';
+import * as usage from './usage.js';
 import { warningsOf } from './warnings.js';
 
 const HISTORY_MS = 5 * 60 * 1000;
@@ -75,6 +76,8 @@ function showFigures() {
   update(byId('tiles'), panels.tiles(state.histories.get(selected?.id ?? ALL_NODES)));
   update(byId('moves'), panels.moves(cluster));
   update(byId('nodes'), panels.nodeTable(cluster, selected));
+  update(byId('curve'), usage.curve(nodes));
+  update(byId('prefixes'), usage.prefixes(nodes));
   update(byId('hot-keys'), panels.hotKeys(nodes));
   update(byId('big-keys'), panels.bigKeys(nodes));
   update(byId('commands'), panels.commands(nodes));

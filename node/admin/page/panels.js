@@ -8,11 +8,11 @@ import { healthOf } from './warnings.js';
 
 const RANKED_MAX = 10;
 
-const note = (text) => html('p', { class: 'note' }, text);
+export const note = (text) => html('p', { class: 'note' }, text);
 const small = (...parts) => html('small', {}, parts.filter(Boolean).join(' · '));
 const nodeName = (node) => html('span', { class: `dot ${node?.color ?? 'no-owner'}` }, node?.address ?? 'no node');
 
-function bar(ratio) {
+export function bar(ratio) {
   const width = format.percent(Math.min(1, ratio));
   return svg('svg', { class: 'bar', 'aria-hidden': true }, svg('rect', { width, height: '100%' }));
 }

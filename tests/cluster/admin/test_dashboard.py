@@ -65,6 +65,23 @@ def test_a_healthy_cluster(cluster, browser):
     assert browser.get_log("browser") == []
 
 
+def test_the_curve_and_the_prefixes(new_cluster, browser):
+    cluster = new_cluster(2, ["--memory", "1gb"])
+    browser.show(cluster[0])
+    browser.wait_for("#curve", "Not enough reads")
+    client = cluster[0].client()
+    client.mset({f"<img/src=x>:{number}": "v" for number in range(500)} | {"big:1": "x" * 100_000})
+    repeat(cluster[0], 12000, "STRLEN", "big:1")
+    repeat(cluster[1], 12000, "STRLEN", "big:1")
+    browser.wait_for("#curve p", "Half the memory would cost nothing")
+    assert browser.texts("#curve text.today") == ["1 GiB", "today 100%"]
+    wait_until(lambda: browser.texts("#prefixes code") == ["big:", "<img/src=x>:"] and
+               browser.texts("#prefixes td[data-label=Keys]") == ["1", "500"], 20)
+    browser.resize(320)
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 320
+    assert browser.get_log("browser") == []
+
+
 def test_search_indexes_are_shown_while_there_are_any(cluster, browser):
     cluster[0].ask("FT.CREATE", MARKUP, "SCHEMA", "colour", "TAG", "price", "NUMERIC")
     cluster[0].ask("HSET", "key", "colour", "red")

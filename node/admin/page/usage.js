@@ -1,0 +1,110 @@
+// Who uses the memory, and what more or less of it would do. torc-ring adds the nodes up in the same way.
+
+import { html, svg } from './dom.js';
+import { items, sum } from './figures.js';
+import * as format from './format.js';
+import { bar, note } from './panels.js';
+
+const READS_MIN = 10000;
+const ROWS_EACH = 6; // by bytes, and by uses
+const [LEFT, RIGHT, TOP, BOTTOM] = [36, 292, 18, 170];
+
+const fresh = (nodes) => nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
+
+// ---- the curve ----
+
+function change(verb, ratio) {
+  const points = Number((100 * ratio).toFixed(ratio < 0.0995 ? 1 : 0));
+  return `${verb} ${points > 0 ? format.plural(points, 'point') : 'nothing'}`;
+}
+
+// The horizontal axis is logarithmic. The vertical one spans whole tenths.
+function picture(points, today) {
+  const low = Math.min(9, Math.floor(10 * points[0].ratio));
+  const high = Math.max(low + 1, Math.ceil(10 * points.at(-1).ratio));
+  const x = ({ factor }) => LEFT + (RIGHT - LEFT) * (Math.log2(factor) + 2) / 4;
+  const y = (ratio) => BOTTOM - (BOTTOM - TOP) * (10 * ratio - low) / (high - low);
+  const grid = Array.from({ length: high - low + 1 }, (_, i) => (low + i) / 10).flatMap((ratio) => [
+    svg('line', { x1: LEFT, x2: RIGHT, y1: y(ratio), y2: y(ratio) }),
+    svg('text', { class: 'ratio', x: LEFT - 6, y: y(ratio) + 3 }, format.percent(ratio))]);
+  const describe = (point) => `${format.bytes(point.memory)}: ${format.percent(point.ratio)}`;
+  const marked = (point) => (point === today ? 'today' : '');
+  return svg('svg', { viewBox: '0 0 320 190', role: 'img', 'aria-label': points.map(describe).join(', ') }, grid,
+    points.filter(({ factor }) => Number.isInteger(Math.log2(factor))).map((point) =>
+      svg('text', { class: marked(point), x: x(point), y: BOTTOM + 15 }, format.bytes(point.memory))),
+    svg('polyline', { points: points.map((point) => `${x(point)},${y(point.ratio)}`).join(' ') }),
+    points.map((point) => svg('circle', { class: marked(point), cx: x(point), cy: y(point.ratio), r: point === today ? 4.5 : 2.5 },
+      svg('title', {}, describe(point)))),
+    svg('text', { class: 'today ratio', x: x(today), y: y(today.ratio) - 8 }, `today ${format.percent(today.ratio)}`));
+}
+
+export function curve(nodes) {
+  const all = fresh(nodes);
+  if (all.length === 0) return note('No node has reported.');
+  if (!all.every((figures) => figures.now.curve_reads)) return note('A node runs an older release, which has no curve.');
+  const limited = all.filter((figures) => figures.value('curve_memory') > 0);
+  if (limited.length === 0) return note('Without --memory no key is evicted, so there is no curve.');
+  const reads = sum(all, (figures) => figures.value('curve_reads'));
+  if (reads < READS_MIN) return note('Not enough reads seen yet.');
+  if (!limited.every((figures) => figures.value('curve_has_enough_keys'))) return note('Not enough keys seen yet.');
+  const misses = sum(all, (figures) => figures.value('curve_misses'));
+  const lists = limited.map((figures) => figures.list('curve_point'));
+  const points = lists[0].map(({ factor }, i) => ({
+    factor: Number(factor),
+    memory: sum(lists, (list) => Number(list[i].memory)) / lists.length,
+    ratio: Math.max(0, Math.min(1, 1 - (misses + sum(lists, (list) => Number(list[i].extra_misses))) / reads)),
+  }));
+  const [half, today, twice] = [0.5, 1, 2].map((wanted) => points.find(({ factor }) => factor === wanted));
+  return [
+    html('p', {}, `Half the memory would ${change('cost', today.ratio - half.ratio)}, `,
+      `and twice the memory would ${change('gain', twice.ratio - today.ratio)}.`),
+    picture(points, today),
+    note('Against the --memory of each node.'),
+  ];
+}
+
+// ---- prefixes ----
+
+const SIZES = ['keys', 'bytes', 'lasting'];
+const USES = ['reads', 'hits', 'writes', 'evictions'];
+
+const COLUMNS = [
+  ['Keys', (row) => format.count(row.keys)],
+  ['Bytes', (row, total) => [format.bytes(row.bytes), bar(row.bytes / (total || 1))]],
+  ['No expiry', (row) => format.percent(row.lasting / row.keys)],
+  ['Reads/s', (row) => format.count(row.reads)],
+  ['Hit ratio', (row) => format.percent(row.hits / row.reads)],
+  ['Writes/s', (row) => format.count(row.writes)],
+  ['Evictions/s', (row) => format.count(row.evictions)],
+];
+
+const total = (name, rows) =>
+  ({ name, ...Object.fromEntries([...SIZES, ...USES].map((field) => [field, sum(rows, (row) => Number(row[field]))])) });
+
+function rowsOf(figures) {
+  const seconds = Math.max(1, items(figures.now.prefixes).period_ms / 1000);
+  return figures.list('prefix').map((row) => ({ ...row, ...Object.fromEntries(USES.map((field) => [field, row[field] / seconds])) }));
+}
+
+export function prefixes(nodes) {
+  const all = fresh(nodes);
+  if (all.length === 0) return note('No node has reported.');
+  if (!all.every((figures) => figures.now.curve_reads)) return note('A node runs an older release, which knows no prefixes.');
+  if (!all.every((figures) => figures.now.prefixes)) return note('Counting keys…');
+  const rows = [...Map.groupBy(all.flatMap(rowsOf), ({ name }) => name)].map(([name, parts]) => total(name, parts));
+  if (rows.length === 0) return note('No keys.');
+  const top = (valueOf) => rows.filter((row) => row.name && valueOf(row) > 0).toSorted((a, b) => valueOf(b) - valueOf(a)).slice(0, ROWS_EACH);
+  const listed = new Set([...top((row) => row.bytes), ...top((row) => row.reads + row.writes)]);
+  const others = rows.filter((row) => !listed.has(row));
+  const shown = [...[...listed].sort((a, b) => b.bytes - a.bytes), ...(others.length > 0 ? [total('', others)] : [])];
+  const bytes = sum(rows, (row) => row.bytes);
+  const line = (row) => html('tr', {},
+    html('th', { scope: 'row' }, row.name ? html('code', {}, format.keyName(row.name)) : 'all others'),
+    COLUMNS.map(([label, cell]) => html('td', { 'data-label': label }, cell(row, bytes))));
+  return [
+    html('table', {},
+      html('thead', {}, html('tr', {}, ['Prefix', ...COLUMNS.map(([label]) => label)].map((label) => html('th', { scope: 'col' }, label)))),
+      html('tbody', {}, shown.map(line))),
+    note('Bytes of one copy. Rates of the last 5 to 10 minutes. torc-ring prefixes PREFIX looks inside one.'),
+  ];
+}
