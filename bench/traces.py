@@ -6,19 +6,25 @@ trace's distinct objects, which all have one size. Each server gets what so many
 take in Torc, above what it takes when empty. Lower is better.
 
 With --corpus the values are real ones, and Torc also runs with --compress auto.
+
+The second table checks torc-ring curve: what it predicts for half and for twice
+the --memory, beside the hit ratio of a node that has it. There the size is that
+of the smallest of the three nodes. `--only curve` leaves the first table out.
 """
 
 import argparse
 import contextlib
 import functools
+import json
 import pathlib
+import subprocess
 import time
 
 import corpora
 import harness
 import servers
 from report import Report
-from servers import Target, Words
+from servers import Target, Words, torc_cluster
 
 TORC_POLICIES = ("s3fifo", "lru", "lfu", "random")
 RELEASE_POLICIES = ("allkeys-lru", "allkeys-lfu")
@@ -26,6 +32,7 @@ VALUE_MAX = 65536
 FLIGHT_SHARE = 64  # of the objects that fit, at most one is in flight: order is what matters
 FLIGHT_MAX = 64
 SETTLE_SECONDS = 0.5  # after which a server knows what it takes when empty
+CURVE_COLUMNS = ("`--memory`, MiB", "half: predicted", "half: real", "twice: predicted", "twice: real")
 
 
 def used_bytes(server: Target) -> int:
@@ -70,6 +77,29 @@ class Trace:
             server.command("CONFIG", "SET", "maxmemory", limit)
             return replay(server, self.path, self.values, objects)
 
+    def hit_ratios(self, percent: float, policy: str) -> dict[str, float]:
+        """The figures of CURVE_COLUMNS. There is no prediction if the node has not seen enough."""
+        objects = int(self.objects * percent / 100)
+        with servers.start_torc() as server:
+            time.sleep(SETTLE_SECONDS)
+            memory = 2 * (used_bytes(server) + int(objects * self.object_bytes))
+        figures: dict[str, float] = {CURVE_COLUMNS[0]: memory >> 20}
+        with servers.start_torc("--eviction", policy, "--memory", memory) as server:
+            replay(server, self.path, self.values, objects)
+            predicted = curve_of(server)
+        for name, other in (("half", memory // 2), ("twice", memory * 2)):
+            with servers.start_torc("--eviction", policy, "--memory", other) as server:
+                figures[f"{name}: real"] = 1 - replay(server, self.path, self.values, objects)
+            if other in predicted:
+                figures[f"{name}: predicted"] = predicted[other]
+        return figures
+
+
+def curve_of(server: servers.Server) -> dict[int, float]:
+    said = subprocess.check_output([torc_cluster.BUILD / "client" / "torc-ring", "-s",
+                                    f"{servers.LOOPBACK}:{server.port}", "curve", "--json"])
+    return {point["memory"]: float(point["hit_ratio"]) for point in json.loads(said)["points"]}
+
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     starts = {f"{name} `{policy}`": functools.partial(servers.start_release, program, "--maxmemory-policy",
@@ -79,12 +109,18 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
                for policy in options.policies}
     if options.corpus:
         starts["Torc `--compress auto`"] = functools.partial(servers.start_torc, "--compress", "auto")
+    trace_of = functools.cache(lambda path: Trace(path.resolve(), options))
+    rows = [(f"{path.name.split('.')[0]}, {percent:g} %", path, percent)
+            for path in options.traces for percent in options.sizes]
     report.table("miss ratio", starts)
-    for path in options.traces:
-        trace = Trace(path.resolve(), options)
-        for percent in options.sizes:
-            report.row(f"{path.name.split('.')[0]}, {percent:g} %",
-                       {name: trace.miss_ratio(start(), percent) for name, start in starts.items()})
+    for label, path, percent in rows:
+        if report.wants(label):
+            trace = trace_of(path)
+            report.row(label, {name: trace.miss_ratio(start(), percent) for name, start in starts.items()})
+    report.table("hit ratio", CURVE_COLUMNS)
+    for label, path, percent in rows:
+        if report.wants(f"curve of {label}"):
+            report.row(f"curve of {label}", trace_of(path).hit_ratios(percent, options.policies[0]))
 
 
 def share(word: str) -> float:
@@ -104,5 +140,6 @@ if __name__ == "__main__":
     benchmark.add_argument("--policies", nargs="+", choices=TORC_POLICIES, default=TORC_POLICIES[:1],
                            help="of Torc (s3fifo)")
     benchmark.add_argument("--corpus", choices=corpora.MAKERS, help="of the values; see bench/corpora.py")
+    benchmark.only()
     benchmark.peers(servers.VALKEY)
     benchmark.run(measure)

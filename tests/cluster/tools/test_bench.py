@@ -237,7 +237,9 @@ def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
 
 
 def test_the_default_eviction_misses_less_than_redis(tables, control_program):
-    [rows] = tables("traces", "--server", control_program)
+    rows, curves = tables("traces", "--server", control_program)
+    curve = curves["curve of web12, 30 %"]
+    assert all(abs(curve[f"{name}: predicted"] - curve[f"{name}: real"]) < 0.05 for name in ("half", "twice"))
     *theirs, ours = rows["web12, 30 %"].values()
     assert ours < min(theirs) and ours <= 1.03 * 0.1950  # the simulated S3-FIFO of bench/traces/README.md
 
