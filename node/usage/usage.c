@@ -13,7 +13,8 @@
 
 #define MEMORY_MAX 0x1p50 /* more than any machine has, and far from an overflow */
 #define PLAIN_PER_KEPT_MAX 1000
-#define TICK_MS 50 /* a worker may tick a thousand times a second */
+#define OVERHEAD_SHARE 16 /* of further memory, about one part in so many goes to the overhead */
+#define TICK_MS 50        /* a worker may tick a thousand times a second */
 
 static_assert(CONFIG_PREFIX_SIZE_MAX <= PATTERN_NAME_SIZE, "a sample has so much of a name");
 
@@ -152,13 +153,16 @@ static double plain_per_kept(struct node *node)
     return kept > 0 && plain > 0 ? fmin(plain / kept, PLAIN_PER_KEPT_MAX) : 1;
 }
 
-/* What a --memory would leave for keys, with today's overhead. A node whose overhead alone fills it
- * evicts nearly all of them. */
+/* What a --memory would leave for keys. A part of the overhead grows and shrinks with them. A node
+ * whose overhead alone fills it evicts nearly all of them. */
 static double room_in(double memory, const struct books *books)
 {
     const int64_t limit = (int64_t)fmin(memory, MEMORY_MAX);
-    const int64_t most = budget_watermark(limit, WATERMARK_FULL) - books->overhead;
-    return fmax(fmin((double)budget_room_for_keys(limit, books->overhead), (double)most), 0);
+    const int64_t change = (limit - books->overhead - books->kept) / OVERHEAD_SHARE;
+    const int64_t least = books->overhead / 2;
+    const int64_t overhead = books->overhead + change > least ? books->overhead + change : least;
+    const int64_t most = budget_watermark(limit, WATERMARK_FULL) - overhead;
+    return fmax(fmin((double)budget_room_for_keys(limit, overhead), (double)most), 0);
 }
 
 /* With any --memory the copied slots have the same share. */

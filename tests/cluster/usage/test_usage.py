@@ -104,6 +104,7 @@ def test_the_curve_heeds_copies_and_the_overhead(new_cluster, mode):
     assert found[128] == found[512] == 1
     # Without copies half the memory would hold all, and without the overhead four fifths.
     fitting = (2 * 64 * MB - total(cluster, "used_memory_overhead")) / total(cluster, "used_memory")
+    fitting += (1 - fitting) / 16  # fewer keys have less overhead
     assert found[32] < found[64] == pytest.approx(fitting, abs=0.12)
     assert "Half the memory would cost" in well(cluster, "curve")
     assert scrape(cluster[0]).value("torc_curve_hit_ratio", factor="0.5") < 0.9
