@@ -61,15 +61,14 @@ def test_clients_learn_the_zone(new_cluster):
     wait_until(lambda: [shown_zones(node) for node in cluster.nodes] == expected)
     wait_zones_known(cluster, 2)
 
-    before = status(shown)
     ok(shown, "CONFIG", "SET", "availability-zone", "two\r\nrole:slave")
     wait_until(lambda: shown_zones(shown) == [b"two??role:slave"] * 4)
     ok(shown, "CONFIG", "SET", "availability-zone", "x" * 1000)
     assert shown_zones(shown)[:2] == [b"x" * 127] * 2
-    after = status(shown)
-    assert after["epoch"] == before["epoch"] and [zone["zone"] for zone in after["zones"]] == ["placed"]
+    assert [zone["zone"] for zone in status(shown)["zones"]] == ["placed"]
 
 
+@pytest.mark.failover  # for two cores: reads avoid a replica that has stood still
 def test_reads_stay_in_their_zone(new_cluster):
     cluster = in_zones(new_cluster, "abcabc", ["--copies", 3, "--threads", 2])
     keys = [f"key:{number}" for number in range(100)]

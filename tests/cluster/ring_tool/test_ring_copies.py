@@ -90,15 +90,17 @@ def test_the_plan_and_the_way_back(new_cluster):
 
 
 def test_numbers_that_the_cluster_does_not_allow(new_cluster):
-    cluster = new_cluster(3, ["--threads", 1, "--memory", "48mb", "--eviction", "none"])
+    cluster = new_cluster(3, ["--threads", 1])
     for words in [], [0], [5], ["3x"], [3, 3], [""]:
         code, _, err = run(cluster, "copies", *words, "--yes")
         assert code == USAGE and "1 to 4" in err
     expect_refusal(cluster, 4, "needs 4 nodes")
     ok(cluster[0], "CONFIG", "SET", "min-replicas-to-write", 1)
     expect_refusal(cluster, 1, "--min-replicas-to-write 1")
-    ok(cluster[0], "CONFIG", "SET", "min-replicas-to-write", 0)
 
+
+def test_full_nodes_refuse_more_copies_unless_they_may_evict(new_cluster):
+    cluster = new_cluster(3, ["--threads", 1, "--memory", "48mb", "--eviction", "none"])
     fill(cluster[0], 50_000)
     count = ok(cluster[0], "DBSIZE")
     wait_until(lambda: counter(cluster[0], "memory_unevictable_bytes") > 1000 * count / 2)
