@@ -201,7 +201,8 @@ void curve_write_summary(struct buf *out, const struct curve *curve)
         buf_append_format(out, "The nodes have not seen enough yet: %.0f of %d reads.",
                           curve->reads, CURVE_READS_MIN);
     } else if (curve->lacks_keys) {
-        buf_append_text(out, "The nodes have not seen enough yet: each needs about 1000 keys.");
+        buf_append_text(out,
+                        "The nodes have not seen enough yet: each needs about 1000 keys in use.");
     } else {
         buf_append_text(out, "Half the memory would cost ");
         write_change(out, ratio_at(curve, 1) - ratio_at(curve, 0.5));

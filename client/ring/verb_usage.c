@@ -75,6 +75,12 @@ static int print_prefixes(const struct session *session, struct prefix_list *lis
         return session_print_json(render_prefixes_json(list), false);
     }
     struct buf text = {0};
+    const struct bytes inside = prefix_name_bytes(&list->inside);
+    if (!bytes_equal(inside, bytes_of(session->options->prefix))) {
+        buf_append_text(&text, "Ids are not told apart, so this is the inside of ");
+        cells_key(&text, inside);
+        buf_append_text(&text, "\n\n");
+    }
     render_prefixes(&text, list);
     const int result = session_print(&text);
     buf_deinit(&text);

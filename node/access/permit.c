@@ -160,18 +160,21 @@ bool permit_command(const struct user *user, const struct command_table *table, 
     return permit_request(user, &request).denial == DENIED_NOTHING;
 }
 
-/* Later arguments may ask for more permissions, as the GET of SET does, but never for fewer. */
+/* Options may ask for more permissions, as the GET of SET does, but never for fewer. */
 static bool lacks_early_key(const struct selector *selector, const struct invocation *head)
 {
     const struct command *command = head->command;
     const size_t first = (size_t)command->first_key;
-    if (selector->all_keys || first == 0 || first >= head->argc) {
+    int64_t count = 0;
+    if (selector->all_keys || first == 0 || first >= head->argc ||
+        ((command->flags & COMMAND_MAY_LACK_KEYS) != 0 &&
+         !(parse_int64(head->argv[first - 1], &count) && count > 0))) {
         return false;
     }
     const bool all_are_keys = command->last_key == -1 &&
                               (command->flags & (COMMAND_KEY_COUNT | COMMAND_KEY_STREAMS)) == 0;
     const size_t end = all_are_keys ? head->argc : first + 1;
-    unsigned access = key_access_narrow(command->access, command, head->argv, head->argc);
+    unsigned access = key_access_narrow(command->access, command, head->argv, first + 1);
     for (size_t i = first; i < end; i = command_key_next(command, i)) {
         if (!has_key(selector, head->argv[i], access)) {
             return true;

@@ -37,7 +37,7 @@ struct entry {
     uint32_t life;   /* ticks from the write that set the expiry until then; 0 = none */
     uint32_t expiry; /* at the node, as last seen; a tick, as the two below; 0 = none */
     uint16_t next;   /* in its bucket, or among the free entries: an index + 1; 0 = none */
-    uint16_t database;
+    uint16_t database, slot;
     uint8_t holders; /* a bit for each model that has the key; 0 = the entry is free */
     bool is_protected;
     bool awaits_refill; /* the node has missed the key, and nobody has written it since */
@@ -372,6 +372,7 @@ static void follow_size(struct hit_curve *curve, struct entry *entry, const stru
         }
     }
     entry->size = use->size;
+    entry->slot = use->slot;
     entry->is_protected = (use->flags & USE_PROTECTED) != 0;
 }
 
@@ -490,6 +491,17 @@ void hit_curve_forget(struct hit_curve *curve, const uint64_t *databases)
     }
     if (curve->key_count == 0 && curve->setting.memory != 0) {
         set_threshold(curve, CURVE_THRESHOLD_MAX);
+    }
+}
+
+void hit_curve_keep_slots(struct hit_curve *curve,
+                          bool (*leads)(const void *context, uint16_t slot), const void *context)
+{
+    for (uint32_t i = 0; i < curve->used; i++) {
+        struct entry *entry = &curve->entries[i];
+        if (entry->holders != 0 && !leads(context, entry->slot)) {
+            drop(curve, entry, false);
+        }
     }
 }
 

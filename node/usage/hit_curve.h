@@ -44,6 +44,7 @@ struct sampled_use {
     uint32_t size;                 /* bytes; 0 = the key does not exist */
     uint16_t database;
     uint16_t flags; /* enum use_flag */
+    uint16_t slot;
 };
 
 struct curve_setting {
@@ -94,6 +95,9 @@ void hit_curve_note_miss(struct hit_curve *curve, bool at_replica);
 void hit_curve_count(struct hit_curve *curve, struct curve_counts counts);
 /* Drops the keys of the databases whose bits are set. `databases` has DATABASES_MAX bits. */
 void hit_curve_forget(struct hit_curve *curve, const uint64_t *databases);
+/* Drops the keys of the slots that the node no longer leads. */
+void hit_curve_keep_slots(struct hit_curve *curve,
+                          bool (*leads)(const void *context, uint16_t slot), const void *context);
 /* Zeroes the counts. The models keep their keys. */
 void hit_curve_reset(struct hit_curve *curve);
 

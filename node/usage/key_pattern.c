@@ -1,9 +1,12 @@
 #include "node/usage/key_pattern.h"
 
+#include "base/text.h"
+
 #include <stdint.h>
 
 #define ID_DIGITS_MIN 3 /* "v2", "s3" and "i18n" are words */
 #define WORD_SIZE_MAX 31
+#define UUID_SIZE 36
 #define MIXED_WORD_SIZE_MAX 15 /* of a word with a digit */
 
 enum { COLON = 1, MINOR = 2, DIGIT = 4, FOREIGN = 8 };
@@ -50,8 +53,9 @@ static size_t stem_size(struct bytes part, bool is_last)
         digits += class_of(part.data[at]) == DIGIT;
         seen |= class_of(part.data[at]);
     }
-    const bool is_numbered = stem + digits == part.size;
-    if (is_numbered && (is_last || digits >= ID_DIGITS_MIN)) {
+    const bool ends_tag = part.data[part.size - 1] == '}';
+    const bool is_numbered = stem + digits + ends_tag == part.size;
+    if (is_numbered && (is_last || ends_tag || digits >= ID_DIGITS_MIN)) {
         return stem;
     }
     if (digits < ID_DIGITS_MIN && part.size <= MIXED_WORD_SIZE_MAX && (seen & FOREIGN) == 0) {
@@ -76,6 +80,15 @@ static size_t end_of_part(struct bytes name, size_t start, unsigned separator)
     return start;
 }
 
+/* Its groups would count as parts, and some of them as words. */
+static bool begins_with_uuid(struct bytes name, size_t start)
+{
+    const char *at = name.data + start;
+    return name.size - start >= UUID_SIZE && at[8] == '-' && at[13] == '-' && at[18] == '-' &&
+           at[23] == '-' && text_hex_value(at[0]) >= 0 && text_hex_value(at[7]) >= 0 &&
+           text_hex_value(at[UUID_SIZE - 1]) >= 0;
+}
+
 size_t key_pattern_of(struct bytes name, char out[PATTERN_SIZE_MAX])
 {
     const bool is_cut = name.size >= PATTERN_SIZE_MAX;
@@ -84,10 +97,14 @@ size_t key_pattern_of(struct bytes name, char out[PATTERN_SIZE_MAX])
     const unsigned separator = first_colon < name.size ? COLON : MINOR;
     size_t size = 0;
     for (size_t start = 0, end = 0; start < name.size || is_cut; start = ++end) {
-        end = start == 0 && separator == COLON ? first_colon : end_of_part(name, start, separator);
+        const bool is_uuid = begins_with_uuid(name, start);
+        end = start == 0 && separator == COLON
+                  ? first_colon
+                  : end_of_part(name, is_uuid && separator == MINOR ? start + UUID_SIZE : start,
+                                separator);
         const struct bytes part = {name.data + start, end - start};
         const bool is_last = end == name.size;
-        const size_t stem = is_last && is_cut ? 0 : stem_size(part, is_last);
+        const size_t stem = is_uuid || (is_last && is_cut) ? 0 : stem_size(part, is_last);
         for (size_t i = 0; i < (stem == SIZE_MAX ? part.size : stem); i++) {
             out[size++] = part.data[i];
         }
@@ -100,6 +117,17 @@ size_t key_pattern_of(struct bytes name, char out[PATTERN_SIZE_MAX])
         out[size++] = name.data[end];
     }
     return size;
+}
+
+size_t key_pattern_of_prefix(struct bytes prefix, char out[PATTERN_SIZE_MAX])
+{
+    if (prefix.size == 0 || prefix.size + 1 >= PATTERN_SIZE_MAX) {
+        return key_pattern_of(prefix, out);
+    }
+    char name[PATTERN_SIZE_MAX];
+    memcpy(name, prefix.data, prefix.size);
+    name[prefix.size] = separator_of(prefix) == COLON ? ':' : '.';
+    return key_pattern_of((struct bytes){name, prefix.size + 1}, out) - 1;
 }
 
 size_t key_pattern_parent(struct bytes pattern)

@@ -18,6 +18,8 @@
 
 /* Writes the pattern, and returns its size. */
 size_t key_pattern_of(struct bytes name, char out[PATTERN_SIZE_MAX]);
+/* Likewise for the beginning of some names. Its last part need not be theirs. */
+size_t key_pattern_of_prefix(struct bytes prefix, char out[PATTERN_SIZE_MAX]);
 
 /* The following return the size of a beginning of the pattern. */
 

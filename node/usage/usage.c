@@ -211,6 +211,14 @@ static void follow_locked(struct node *node, const struct curve_setting *setting
     }
 }
 
+static bool leads(const void *context, uint16_t slot)
+{
+    const struct worker *worker = context;
+    uint16_t owners[COPIES_MAX];
+    return view_owners(worker->view, slot, owners) > 0 &&
+           node_id_equal(&worker->view->nodes[owners[0]].id, &worker->node->id);
+}
+
 void usage_tick(struct node *node)
 {
     struct usage *usage = node->usage;
@@ -222,6 +230,11 @@ void usage_tick(struct node *node)
     if (pthread_mutex_trylock(&usage->lock) == 0) {
         usage->tick_at_ms = now_ms + TICK_MS;
         follow_locked(node, &setting);
+        const struct worker *worker = node->workers[0];
+        if (worker->view != NULL && worker->view->epoch != usage->epoch) {
+            usage->epoch = worker->view->epoch;
+            hit_curve_keep_slots(usage->curve, leads, worker);
+        }
         pthread_mutex_unlock(&usage->lock);
     }
 }

@@ -50,12 +50,13 @@ void usage_write_curve(struct buf *out, struct node *node)
 
 /* ---- prefixes ---- */
 
-static void write_figures(struct buf *out, const struct prefix_figures *figures)
+static void write_figures(struct buf *out, const struct prefix_figures *figures, size_t first)
 {
     static const char *const names[PREFIX_FIGURES] = {"keys", "bytes",  "lasting",  "reads",
                                                       "hits", "writes", "evictions"};
-    for (size_t i = 0; i < PREFIX_FIGURES; i++) {
-        buf_append_format(out, "%s%s=%lld", i == 0 ? "" : ",", names[i], llround(figures->of[i]));
+    for (size_t i = first; i < PREFIX_FIGURES; i++) {
+        buf_append_format(out, "%s%s=%lld", i == first ? "" : ",", names[i],
+                          llround(figures->of[i]));
     }
 }
 
@@ -81,7 +82,7 @@ static void write_kinds(struct buf *out, struct node *node, const struct census 
     info_text_end_with_name(out, inside);
     for (size_t i = 0; i < kinds->count; i++) {
         buf_append_format(out, "prefix%zu:", i);
-        write_figures(out, &kinds->rows[i].figures);
+        write_figures(out, &kinds->rows[i].figures, PREFIX_KEYS);
         info_text_end_with_name(out, prefix_row_text(&kinds->rows[i]));
     }
     free(kinds);
@@ -107,7 +108,7 @@ void usage_write_prefixes(struct buf *out, struct node *node, struct bytes insid
 {
     char text[PATTERN_SIZE_MAX];
     struct counting counting = {calloc(1, sizeof(struct prefix_table)),
-                                {text, key_pattern_of(inside, text)}};
+                                {text, key_pattern_of_prefix(inside, text)}};
     struct census census;
     if (counting.table == NULL) {
         out->failed = true;
@@ -178,7 +179,8 @@ void usage_write_named_prefixes(struct buf *out, struct node *node)
     (void)census_go_on(&census, node, SIZE_MAX, count_named, &counting);
     for (size_t i = 0; i < usage->named_count; i++) {
         buf_append_format(out, "named_prefix%zu:", i);
-        write_figures(out, &counting.sums[i]);
+        /* A busy slot may have all keys of a prefix. A gap in a chart misleads less than a zero. */
+        write_figures(out, &counting.sums[i], census.busy_slots == 0 ? PREFIX_KEYS : PREFIX_READS);
         /* The option allows neither a comma nor a control character. */
         buf_append_format(out, ",prefix=%.*s\r\n", (int)usage->names[i].size, usage->names[i].data);
     }

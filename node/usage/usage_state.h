@@ -30,6 +30,7 @@ struct usage {
 
     _Atomic uint8_t gap; /* `lock` to write; it seldom changes */
     uint64_t tick_at_ms; /* worker 0; monotonic clock */
+    uint64_t epoch;      /* worker 0: of the view whose slots the curve has */
 
     /* any thread */
     struct sample_queue queue;

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct prefix_table *tables = calloc(2, sizeof(*tables));
     struct bytes rest = {(const char *)data, size};
     char first[PATTERN_SIZE_MAX];
-    const struct bytes inside = {first, key_pattern_of(text_take_line(&rest), first)};
+    const struct bytes inside = {first, key_pattern_of_prefix(text_take_line(&rest), first)};
     assert(tables != NULL);
     while (rest.size > 0) {
         char text[PATTERN_SIZE_MAX];

@@ -85,6 +85,13 @@ def test_a_request_for_a_forbidden_key_channel_or_database_evicts_nothing(new_cl
     assert all_replies(cluster[0], [("AUTH", "app", "x"), ("SET", "own:1", QUARTER)]) == [b"OK"] * 2
 
 
+def test_a_script_without_keys_gets_room(new_cluster):
+    cluster = full_cluster(new_cluster, 1)
+    assert cluster[0].ask("ACL", "SETUSER", "app", "on", "nopass", "~own:*", "+@all") == b"OK"
+    script = ("EVAL", "return #ARGV", 0, "no key", QUARTER[:len(QUARTER) // 2])
+    assert all_replies(cluster[0], [("AUTH", "app", "x"), script]) == [b"OK", 2]
+
+
 def test_a_client_that_stalls_within_a_large_request_lets_the_next_one_pass(new_cluster):
     node = new_cluster(1, ["--memory", MEMORY, "--threads", 1])[0]
     request = encode("SET", "stalled", QUARTER)

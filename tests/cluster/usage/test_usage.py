@@ -128,6 +128,25 @@ def test_a_full_node_shows_its_evictions_and_what_more_memory_would_gain(new_clu
     assert found[64] < 0.85 and found[256] > 0.9
 
 
+def test_the_curve_forgets_slots_that_have_moved(new_cluster):
+    def sampled():
+        return int(parse_info(cluster[0].ask("INFO", "curve"))["curve_sampled_keys"])
+
+    cluster = new_cluster(1, ["--memory", 128 * MB, "--threads", 1], room=2)
+    write(cluster, "key:", 20000, 10)
+    before = sampled()
+    cluster.add()
+    wait_until(lambda: 0 < sampled() < 0.7 * before, 60)
+
+
+def test_an_argument_may_end_in_a_word_with_a_digit(new_cluster):
+    cluster = new_cluster(1)
+    cluster[0].client().mset({"cache:v2:page:1": 1, "s3:object:1": 1, "user:7:cart": 1})
+    assert list(prefixes(cluster, "cache:v2")) == ["cache:v2:page:"]
+    assert list(prefixes(cluster, "s3")) == ["s3:object:"]
+    assert "the inside of user:*:\n" in well(cluster, "prefixes", "user:7:")
+
+
 def test_each_way_to_read_counts_once(new_cluster):
     cluster = new_cluster(1)
     send_all(cluster[0], [("MSET", f"{{a}}{kind}:1", "v") for kind in ("many", "script", "multi", "cross")])

@@ -344,7 +344,7 @@ START_TEST(test_summary)
         replicated[owners[1]]++;
     }
     struct cluster_member members[NODES] = {
-        {CLUSTER_ALIVE, 0}, {CLUSTER_SUSPECT, 0}, {CLUSTER_DEAD, 0}};
+        {CLUSTER_ALIVE, 0, ""}, {CLUSTER_SUSPECT, 0, ""}, {CLUSTER_DEAD, 0, ""}};
     ck_assert_int_eq(cluster_text_summary(text, view, members, &view->nodes[1].id, &summary),
                      TORC_OK);
     ck_assert_uint_eq(summary.slots_assigned, SLOT_COUNT);
