@@ -75,7 +75,7 @@ static void describe(struct sampled_use *use, const struct worker *thread, struc
     const struct object *object =
         keyspace_find_with_expiry(keys, key, use->hash, &use->expire_at_ms);
     use->now_ms = thread->now_wall_ms;
-    use->slot = keys->slot;
+    use->slot = keyspace_slot(keys);
     use->database = (uint16_t)keyspace_number(keys);
     if (object != NULL && !object_expired_at(use->expire_at_ms, use->now_ms)) {
         const size_t size = object_plain_memory(object) + KEY_TABLE_BYTES;

@@ -102,7 +102,7 @@ static void end_part(struct bundle *bundle, size_t at, int result, const struct 
         return;
     }
     if (bundle->request->is_zone_read) {
-        zone_read_end(bundle->request->parent, part->slot);
+        request_end_zone_read(bundle->request->parent, part->slot);
     }
     if (is_small) {
         overtaking_note_answer(bundle->request->parent, part->slot);

@@ -767,6 +767,16 @@ static bool has_timed_out_twice(const struct request *request)
            clock_monotonic_ms() >= request->began_ms + 2 * request_timeout_ms(request->worker);
 }
 
+void request_end_zone_read(const struct request *whole, uint16_t slot)
+{
+    /* A request may also be held for a zone read in another slot: see zone_read_holds. */
+    if (zone_read_end(whole)) {
+        requests_retry_held(whole->worker);
+    } else {
+        requests_retry_slot(whole->worker, slot);
+    }
+}
+
 /* Turns a zone read that has no reply into a request for the primary. No later request of its
  * client has passed it, so the slot's other requests need not be recalled. */
 static bool ask_primary(struct request *request, bool was_refused)
@@ -788,7 +798,7 @@ static inline bool take_response(struct request *request, int result, const stru
     const bool was_zone_read = request->is_zone_read;
     if (TORC_UNLIKELY(was_zone_read)) {
         request->is_zone_read = false;
-        zone_read_end(whole_of(request), request->slot);
+        request_end_zone_read(whole_of(request), request->slot);
     }
     if (TORC_LIKELY(status == RESPONSE_DONE) || status == RESPONSE_NOTED ||
         status == RESPONSE_CROSSED) {

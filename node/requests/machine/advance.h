@@ -54,6 +54,8 @@ void blocking_collect(struct worker *worker);
 /* Call after a newer view came. Recalls requests sent to nodes that no longer lead the slot, and
  * sends them to the new leaders. */
 void requests_follow_view(struct worker *worker);
+/* A zone read in that slot has come back, with or without a reply: see zone_read.h. */
+void request_end_zone_read(const struct request *whole, uint16_t slot);
 /* Delivers the replies that the replicas have acknowledged. */
 void requests_check_acks(struct worker *worker);
 /* Retries the held requests, and fails the requests whose deadline has passed. */

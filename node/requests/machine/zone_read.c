@@ -3,7 +3,6 @@
 #include "node/bus/links.h"
 #include "node/core/peers.h"
 #include "node/requests/execute/replica_read.h"
-#include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/long_command.h"
 
@@ -135,17 +134,9 @@ void zone_read_begin(const struct request *whole)
     whole->connection->zone_reads++;
 }
 
-void zone_read_end(const struct request *whole, uint16_t slot)
+bool zone_read_end(const struct request *whole)
 {
     struct connection *connection = whole->connection;
-    if (connection != NULL) {
-        assert(connection->zone_reads > 0);
-        connection->zone_reads--;
-    }
-    /* may_follow can hold a request for a zone read in another slot. */
-    if (connection == NULL || connection->zone_reads == 0) {
-        requests_retry_held(whole->worker);
-    } else {
-        requests_retry_slot(whole->worker, slot);
-    }
+    assert(connection == NULL || connection->zone_reads > 0);
+    return connection == NULL || --connection->zone_reads == 0;
 }

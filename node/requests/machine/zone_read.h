@@ -25,9 +25,10 @@ void zone_read_learn_route(struct worker *worker, uint16_t slot);
 /* The peer to which the command may go as a zone read. PEER_NONE: it goes to the primary. */
 uint16_t zone_read_find_replica(const struct request *whole, const struct command *command,
                                 uint16_t slot);
-/* A request or a part was sent as a zone read; it has come back, with or without a reply. */
+/* A request or a part was sent as a zone read. */
 void zone_read_begin(const struct request *whole);
-void zone_read_end(const struct request *whole, uint16_t slot);
+/* For request_end_zone_read. True if the connection has no other one under way. */
+bool zone_read_end(const struct request *whole);
 
 /* The slow path of zone_read_holds. */
 bool zone_read_may_be_ahead(const struct request *whole, uint16_t slot);
