@@ -6,6 +6,9 @@ foreach(source ${sources})
   get_filename_component(target ${source} NAME_WE)
   string(REGEX REPLACE "^fuzz_([a-z]+)_.*$" "\\1" library ${target})
   string(REGEX REPLACE "^fuzz_[a-z]+_(.*)$" "\\1" what ${target})
+  if(target STREQUAL fuzz_whole_node)
+    set(library resp) # the nodes are in sim_real
+  endif()
   if(NOT TARGET torc_${library})
     continue()
   endif()
@@ -17,9 +20,18 @@ foreach(source ${sources})
     set(mutations 20000)
     if(what MATCHES "^(view|quorum|gossip|wire|profile|segments)$")
       set(mutations 5000) # each of these takes a millisecond under a sanitizer
+    elseif(what STREQUAL node)
+      set(mutations 100) # each has dozens of commands
     endif()
     add_test(NAME fuzz-smoke/${what} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${what}
                                              ${mutations} ${first_seed})
   endif()
   target_link_libraries(${target} PRIVATE torc_${library} PkgConfig::HIREDIS PkgConfig::XXHASH m)
 endforeach()
+
+add_dependencies(fuzz_whole_node sim_real)
+target_compile_definitions(fuzz_whole_node PRIVATE SIMULATOR_PATH="$<TARGET_FILE:sim_real>"
+                           NODE_WORDS_PATH="${CMAKE_CURRENT_SOURCE_DIR}/node_words.txt")
+if(TORC_FUZZ)
+  target_compile_options(fuzz_whole_node PRIVATE -fno-sanitize=fuzzer-no-link) # only the node's edges count
+endif()

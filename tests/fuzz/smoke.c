@@ -15,6 +15,9 @@
 #define MUTATIONS_DEFAULT 20000
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+/* NULL unless the target has mutations of its own. */
+size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsigned seed)
+    __attribute__((weak));
 
 struct seed {
     uint8_t *data;
@@ -56,6 +59,10 @@ static size_t mutate(struct prng *prng, const struct seed *seeds, size_t count, 
     size_t size = from->size;
     memcpy(out, from->data, size);
     for (uint64_t changes = 1 + prng_below(prng, 8); changes > 0; changes--) {
+        if (LLVMFuzzerCustomMutator != NULL) {
+            size = LLVMFuzzerCustomMutator(out, size, INPUT_SIZE_MAX, (unsigned)prng_next(prng));
+            continue;
+        }
         size_t at = size == 0 ? 0 : (size_t)prng_below(prng, size);
         switch (prng_below(prng, 5)) {
         case 0: /* flip a bit */

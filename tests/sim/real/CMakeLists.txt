@@ -30,6 +30,10 @@ set_source_files_properties(${top}/node/core/headroom.c PROPERTIES
 set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
                             COMPILE_DEFINITIONS SNAPSHOT_STEP_BYTES=256u) # so that writes meet its scan
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
+if(TORC_FUZZ)
+  # The fuzzer runs the nodes in a child process, and gets only the counters of edges back.
+  target_compile_options(torc_sim_node PUBLIC -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth)
+endif()
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.
 pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd libpcre2-8)
@@ -41,6 +45,9 @@ file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_executable(sim_real ${sources})
 target_link_libraries(sim_real PRIVATE torc_sim_node)
 target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jumps between stacks
+if(TORC_FUZZ)
+  target_compile_options(sim_real PRIVATE -fno-sanitize=fuzzer-no-link) # only the node's edges count
+endif()
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.

@@ -1,5 +1,6 @@
 #include "tests/sim/real/client.h"
 
+#include "node/resp/reply.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
@@ -56,11 +57,16 @@ void client_queue(struct client *client, const char *format, ...)
     for (const char *at = line; *at != '\0'; at += strspn(at, " "), count++) {
         const bool quoted = *at == '`';
         const size_t length = strcspn(at + quoted, quoted ? "`" : " ");
-        append_argument(&body, at + quoted, length);
+        if (length == 1 && *at == '^' && client->caret.size > 0) {
+            reply_bulk(&(struct reply_writer){.out = &body}, client->caret);
+        } else {
+            append_argument(&body, at + quoted, length);
+        }
         if (world_is_tracing()) {
             APPEND(shown, " %.*s", quoted ? 24 : (int)length, at);
         }
-        at += length + (quoted ? 2 : 0);
+        at += quoted + length;
+        at += quoted && *at == '`';
     }
     trace("%s -> %s:%s", client->name, client->host->name, shown);
     buf_append_format(&client->out, "*%u\r\n", count);
@@ -86,7 +92,7 @@ static const char *parse(const char *at, const char *end, struct reply *reply)
     if (line_end == NULL) {
         return NULL;
     }
-    if (*at == '\0' || strchr("+-:,#_$=*%~>", *at) == NULL || line_end[-1] != '\r') {
+    if (*at == '\0' || strchr("+-:,(#_$=*%~>", *at) == NULL || line_end[-1] != '\r') {
         fail("protocol", "a reply begins with '%.*s'", (int)(line_end - at), at);
     }
     const char *next = line_end + 1;
@@ -229,17 +235,23 @@ bool client_receive(struct client *client)
     }
 }
 
-void client_listen(struct client *client, uint64_t time)
+const struct reply *client_read_within(struct client *client, uint64_t time)
 {
     const uint64_t deadline = world_now() + time;
     while (client->fd != 0) {
-        if (take_reply(client) != NULL) {
-            fail("protocol", "%s gets a reply to nothing", client->name);
-        }
-        if (world_now() >= deadline) {
-            return;
+        const struct reply *reply = take_reply(client);
+        if (reply != NULL || world_now() >= deadline) {
+            return reply;
         }
         exchange(client, deadline);
+    }
+    return NULL;
+}
+
+void client_listen(struct client *client, uint64_t time)
+{
+    if (client_read_within(client, time) != NULL) {
+        fail("protocol", "%s gets a reply to nothing", client->name);
     }
 }
 
@@ -277,7 +289,7 @@ bool client_connect_to(struct client *client, struct host *host)
         return false;
     }
     bool greeted = true;
-    if (client->needs_resp3 || chance(0.5)) {
+    if (client->needs_resp3 || (!client->sends_no_hello && chance(0.5))) {
         greeted = outcome_of(client, client_call(client, "HELLO 3")) == OUTCOME_DONE;
     }
     if (greeted && scenario.database != 0 && client->port == 0) {

@@ -40,11 +40,12 @@ struct client {
     uint16_t port;       /* to which it connects; 0 = CLIENT_PORT */
     int fd;              /* 0 = it has no connection */
     unsigned connection; /* a number that no other has had */
-    bool needs_resp3;
+    bool needs_resp3, sends_no_hello;
     bool is_steady;     /* it never drops its connection by chance */
     bool may_be_closed; /* by its node, also without a fault */
     uint64_t deadline;  /* at which it gives up connecting or reading, and closes; 0 = none */
     struct buf in, out;
+    struct bytes caret; /* see client_queue */
     void (*on_push)(struct client *client, const struct reply *push);
     void *context;
 };
@@ -56,7 +57,7 @@ bool client_connect(struct client *client);
 void client_close(struct client *client);
 
 /* Queues a request. Blanks separate its arguments, but not within `...`. The argument #N stands
- * for N bytes. */
+ * for N bytes, and ^ for client->caret unless that is empty. */
 void client_queue(struct client *client, const char *format, ...) TORC_PRINTF(2, 3);
 /* Sends as much of what is queued as the socket takes now. */
 void client_send(struct client *client);
@@ -67,6 +68,8 @@ const struct reply *client_read(struct client *client);
 /* Sends what is queued, and waits until `in` has more bytes. False: the connection has ended, and
  * `in` is as it was. */
 bool client_receive(struct client *client);
+/* As client_read, but returns NULL after so long, and keeps the connection. */
+const struct reply *client_read_within(struct client *client, uint64_t time);
 /* Handles pushes for so long, or until the connection is lost. */
 void client_listen(struct client *client, uint64_t time);
 

@@ -1,5 +1,6 @@
 /* sim_real: whole clusters of real nodes, one seed after the other. See docs/internals/proof.md. */
 #include "tests/sim/real/compression.h"
+#include "tests/sim/real/inputs.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scripted.h"
 
@@ -20,6 +21,7 @@ static const char usage[] =
     "  --trace          print requests, replies, faults and the logs of the nodes\n"
     "  --scripted       play each scripted scenario with these seeds\n"
     "  --script NAME    play one of them\n"
+    "  --input FILE     play an input of the fuzzer of the whole node\n"
     "  --planted        check that each planted fault fails one of these seeds; with\n"
     "                   --script, only those whose scenarios have NAME in their names\n"
     "  --compress-all   compress every value in all runs, not only in some\n"
@@ -29,6 +31,7 @@ static const char usage[] =
 struct options {
     uint64_t from, count;
     const char *script; /* "" = all; NULL = none */
+    const char *input;  /* see inputs.h; NULL = none */
     bool plants, traces, twice, keeps_going;
 };
 
@@ -131,6 +134,9 @@ static bool parse_options(char **argv, struct options *options)
         } else if (strcmp(*argv, "--script") == 0) {
             options->script = *++argv;
             is_valid = options->script != NULL;
+        } else if (strcmp(*argv, "--input") == 0) {
+            options->input = *++argv;
+            is_valid = options->input != NULL;
         } else if (strcmp(*argv, "--scripted") == 0) {
             options->script = "";
         } else if (strcmp(*argv, "--planted") == 0) {
@@ -161,6 +167,10 @@ int main(int argc, char **argv)
     if (argc < 2 || !parse_options(argv + 1, &options)) {
         fputs(usage, stderr);
         return 2;
+    }
+    if (options.input != NULL) {
+        uint64_t digest = 0;
+        run_here(options.from, inputs_script(options.input), options.traces, &digest);
     }
     if (options.plants) {
         return run_planted(&options) > 0;
