@@ -26,13 +26,14 @@ extern uint8_t __start___sancov_cntrs[] __attribute__((weak));
 extern uint8_t __stop___sancov_cntrs[] __attribute__((weak));
 
 /* A line with one of these is skipped. They stop a node, damage a copy or lock the checker out, as
- * they are meant to. The client cannot read an attribute. */
+ * they are meant to. The client cannot read an attribute, and PFSELFTEST takes seconds. */
 static const char *const forbidden[] = {"shutdown",         "segfault",      "crash",
                                         "damage",           "sleep",         "torc.ring",
                                         "torc.check",       "torc.rescue",   "torc.recover",
                                         "client pause",     "requirepass",   "cluster forget",
                                         "cluster failover", "cluster reset", "user default",
-                                        "attrib",           "pfselftest"};
+                                        "attrib",           "pfselftest",    "set memory",
+                                        "set maxmemory"};
 /* After one of these, a request may rightly have no reply, or several. */
 static const char *const uncounted[] = {"subscribe", "reply", "monitor", "sync",
                                         "replconf",  "block", "wait",    "blpop",
