@@ -53,6 +53,11 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
     if (prepared->command->subcommands != NULL) {
         const struct command *resolved =
             command_resolve(prepared->command, prepared->argv, prepared->request.count);
+        /* A container with a handler of its own, such as COMMAND, would pass as valid. */
+        if (resolved == NULL && prepared->command->handler != NULL) {
+            prepared->command = NULL;
+            return;
+        }
         prepared->command = resolved != NULL ? resolved : prepared->command;
     }
     size_t first_key = (size_t)prepared->command->first_key; /* never negative */
@@ -292,10 +297,12 @@ static void refuse_invalid(struct connection *connection, const struct prepared 
         refuse_input(connection, request_error_http);
         return;
     }
-    if (!is_public(command)) {
+    const struct command *named =
+        command != NULL ? command : command_find(connection->worker->node->commands, argv[0]);
+    if (!is_public(named)) {
         reply_unknown_command(&writer, argv, argc);
-    } else if (command->handler == NULL && argc >= 2) {
-        reply_unknown_subcommand(&writer, command, argv, argc);
+    } else if (command == NULL || (command->handler == NULL && argc >= 2)) {
+        reply_unknown_subcommand(&writer, named, argv, argc);
     } else if (!prepared_is_valid(prepared) || command_lacks_value(command, argc)) {
         reply_wrong_arity(&writer, command);
     } else {

@@ -223,6 +223,7 @@ def test_expiry_is_seen_the_same_everywhere(cluster):
     (("INCR", "text"), "ERR value is not an integer or out of range"),
     (("EXPIRE", "text", "soon"), "ERR value is not an integer or out of range"),
     (("CLUSTER", "NOSUCHTHING"), "ERR unknown subcommand"),
+    (("COMMAND", "NOSUCHTHING"), "ERR unknown subcommand"),
     (("MSET", "a", "1", "b"), "ERR wrong number of arguments for 'mset' command"),
 ])
 def test_wrong_commands_get_the_errors_of_redis_on_every_node(cluster, words, code):

@@ -96,6 +96,13 @@ def test_what_depends_on_one_stays_behind_it(raw):
         assert "cannot follow" in replies[2] and replies[3] == ABORTED
 
 
+@pytest.mark.parametrize("container", ["COMMAND", "CONFIG"])
+def test_an_unknown_subcommand_is_refused(raw, container):
+    """COMMAND differs from the other containers: it is a command without a subcommand too."""
+    replies = exchange(raw, [("MULTI",), (container, "nothing"), ("EXEC",)])
+    assert "unknown subcommand 'nothing'" in replies[1] and replies[2] == ABORTED
+
+
 def test_messages_come_behind_the_whole_reply(cluster):
     client = Wire(cluster[0].port)
     for words in (("HELLO", 3), ("MULTI",), ("SUBSCRIBE", "late"), ("PUBLISH", "late", "x"),
