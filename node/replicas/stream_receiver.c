@@ -169,6 +169,9 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
         struct op op;
         size_t consumed = 0;
         struct bytes input = buf_bytes(&bus->in);
+        if (used == input.size) {
+            return used; /* an empty buffer may have no block to point into */
+        }
         int result =
             op_decode((struct bytes){input.data + used, input.size - used}, &op, &consumed);
         if (result == TORC_EAGAIN) {

@@ -164,10 +164,12 @@ static void send_effects(struct worker *worker, struct slot *slot,
         .value = value.effect,
         .value_at = value.effect_at,
         .database = call->changes_databases ? DATABASE_ANY : (uint16_t)keyspace_number(call->keys)};
-    struct bytes reply = {buf_head(&execution->answer->bytes) + before,
-                          buf_size(&execution->answer->bytes) - before};
-    if (TORC_UNLIKELY(answer_is_incomplete(execution->answer))) {
-        reply = (struct bytes){NULL, 0}; /* a retry learns only that the write was applied */
+    const struct buf *out = &execution->answer->bytes;
+    /* Without the reply, a retry learns only that the write was applied. An XREADGROUP that creates
+     * its consumer and then blocks has no reply yet. */
+    struct bytes reply = {NULL, 0};
+    if (TORC_LIKELY(!answer_is_incomplete(execution->answer) && buf_size(out) > before)) {
+        reply = (struct bytes){buf_head(out) + before, buf_size(out) - before};
     }
     /* Pass all arguments as keys. It does no harm if some of them are not keys. */
     struct bytes *changed = NULL;

@@ -238,10 +238,11 @@ void keyspace_prefetch(const struct keyspace *keys, uint64_t hash)
         const struct segment *root = &keys->table.root;
         uint32_t span = atomic_load_explicit(&root->span, memory_order_relaxed);
         size_t home = home_at_depth(0, tag_at_depth(0, hash), span);
-        const char *at = (const char *)((uintptr_t)segment_entries(root) + home * sizeof(uint64_t));
+        /* A number, because an empty table has no entries, and C allows no sum with NULL. */
+        const uintptr_t at = (uintptr_t)segment_entries(root) + home * sizeof(uint64_t);
         /* First and last of the entries that are compared: one line, or two. */
-        __builtin_prefetch(at);
-        __builtin_prefetch(at + (SEGMENT_GROUP - 1) * sizeof(uint64_t));
+        __builtin_prefetch((const void *)at);
+        __builtin_prefetch((const void *)(at + (SEGMENT_GROUP - 1) * sizeof(uint64_t)));
     }
 }
 

@@ -120,6 +120,9 @@ static void account_large(struct keyspace *keys, const struct zset_large *set, s
 static struct zset_large *enlarge(const struct packed *run)
 {
     struct zset_large *set = zset_large_create();
+    if (run->data == NULL) {
+        return set; /* of a new key */
+    }
     const char *at = run->data + run->start;
     const char *end = run->data + run->end;
     while (set != NULL && at < end) {
