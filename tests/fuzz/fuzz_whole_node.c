@@ -12,6 +12,7 @@
 #include "tests/sim/real/inputs.h"
 
 #include <assert.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,7 @@
 #include <unistd.h>
 
 #define COMMANDS_MAX 1024
-#define RULES_MAX 512
+#define RULES_MAX 1024
 #define COUNTERS_MAX (1u << 19)
 #define DEPTH_MAX 24 /* of rules within rules */
 
@@ -45,9 +46,8 @@ __attribute__((section("__libfuzzer_extra_counters"), used)) static uint8_t coun
 static struct {
     FILE *to_simulator, *from_simulator;
     struct element docs;
-    size_t command_count, rule_count, edge_count;
+    size_t command_count, edge_count;
     struct command commands[COMMANDS_MAX];
-    char *rules[RULES_MAX][2]; /* its names, each with a blank after it; and its choices */
     uint8_t reached[COUNTERS_MAX];
 } fuzzer;
 
@@ -118,16 +118,16 @@ static void read_words(void)
     const size_t size = fread(text, 1, sizeof(text), file);
     assert(size < sizeof(text));
     fclose(file);
+    hcreate(RULES_MAX);
     for (char *at = text; (at = strstr(at, "\n  ")) != NULL;) {
         *at = ' '; /* an indented line continues the rule */
     }
     for (char *rest = text; rest != NULL;) {
         char *line = strsep(&rest, "\n");
-        if (line[0] != '#' && line[0] != '\0') {
-            assert(fuzzer.rule_count < RULES_MAX);
-            fuzzer.rules[fuzzer.rule_count][0] = strsep(&line, "=");
-            assert(line != NULL);
-            fuzzer.rules[fuzzer.rule_count++][1] = line;
+        char *names = line[0] == '#' ? NULL : strsep(&line, "=");
+        while (names != NULL && names[0] != '\0') {
+            const ENTRY *rule = hsearch((ENTRY){strsep(&names, " "), line}, ENTER);
+            assert(rule != NULL && rule->data == line); /* or the name has two rules */
         }
     }
 }
@@ -188,9 +188,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fwrite(data, 1, sent, fuzzer.to_simulator);
     fflush(fuzzer.to_simulator);
     fuzzer.edge_count = receive(counters, sizeof(counters));
-    /* How often an edge is taken depends on how long the input lasts, and would make most new. */
+    /* libFuzzer gets only the new edges. An input takes tens of thousands, and to weigh them all
+     * would cost more than to play it. */
     for (size_t i = 0; i < fuzzer.edge_count; i++) {
-        counters[i] = counters[i] != 0;
+        counters[i] = counters[i] != 0 && !fuzzer.reached[i];
         fuzzer.reached[i] |= counters[i];
     }
     return 0;
@@ -212,16 +213,10 @@ static bool once_in(struct generator *generator, size_t count)
 static const char *find_rule(const char *scope, struct bytes name)
 {
     char wanted[128];
-    const size_t size = (size_t)snprintf(wanted, sizeof(wanted), "%s%s%.*s ", scope,
-                                         scope[0] == '\0' ? "" : ":", (int)name.size, name.data);
-    for (size_t i = 0; i < fuzzer.rule_count; i++) {
-        for (const char *at = fuzzer.rules[i][0]; *at != '\0'; at += strcspn(at, " ") + 1) {
-            if (strncmp(at, wanted, size) == 0) {
-                return fuzzer.rules[i][1];
-            }
-        }
-    }
-    return NULL;
+    snprintf(wanted, sizeof(wanted), "%s%s%.*s", scope, scope[0] == '\0' ? "" : ":", (int)name.size,
+             name.data);
+    const ENTRY *rule = hsearch((ENTRY){.key = wanted}, FIND);
+    return rule == NULL ? NULL : rule->data;
 }
 
 static const char *find_choices(const struct generator *generator, struct bytes name)
