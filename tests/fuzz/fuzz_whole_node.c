@@ -12,6 +12,7 @@
 #include "tests/sim/real/inputs.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,7 +45,7 @@ struct command {
 __attribute__((section("__libfuzzer_extra_counters"), used)) static uint8_t counters[COUNTERS_MAX];
 
 static struct {
-    FILE *to_simulator, *from_simulator;
+    int simulator; /* a socket */
     struct element docs;
     size_t command_count, edge_count;
     struct command commands[COMMANDS_MAX];
@@ -132,15 +133,27 @@ static void read_words(void)
     }
 }
 
-/* The simulator has said why if it sends nothing. */
+static void receive_exactly(char *data, size_t size)
+{
+    while (size > 0) {
+        const ssize_t got = read(fuzzer.simulator, data, size);
+        if (got > 0) {
+            data += got;
+            size -= (size_t)got;
+        } else if (got == 0 || errno != EINTR) { /* libFuzzer's timer interrupts it */
+            fprintf(stderr, "The simulator has ended. Repeat it: %s --trace --input FILE\n",
+                    SIMULATOR_PATH);
+            abort();
+        }
+    }
+}
+
 static size_t receive(void *data, size_t size_max)
 {
     uint32_t size = 0;
-    if (fread(&size, sizeof(size), 1, fuzzer.from_simulator) != 1 || size > size_max ||
-        fread(data, 1, size, fuzzer.from_simulator) != size) {
-        fprintf(stderr, "repeat it: %s --trace --input FILE\n", SIMULATOR_PATH);
-        abort();
-    }
+    receive_exactly((char *)&size, sizeof(size));
+    assert(size <= size_max);
+    receive_exactly(data, size);
     return size;
 }
 
@@ -170,8 +183,7 @@ static void start_once(void)
         _exit(EXIT_FAILURE);
     }
     close(ends[1]);
-    fuzzer.to_simulator = fdopen(ends[0], "w");
-    fuzzer.from_simulator = fdopen(dup(ends[0]), "r");
+    fuzzer.simulator = ends[0];
 
     static char docs[1024 * 1024];
     fuzzer.docs = parse((struct bytes){docs, receive(docs, sizeof(docs))});
@@ -184,9 +196,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     start_once();
     const uint32_t sent = (uint32_t)(size < PLAYED_SIZE_MAX ? size : PLAYED_SIZE_MAX);
-    fwrite(&sent, sizeof(sent), 1, fuzzer.to_simulator);
-    fwrite(data, 1, sent, fuzzer.to_simulator);
-    fflush(fuzzer.to_simulator);
+    /* The socket is empty and has room for both. If the simulator has ended, receive says so. */
+    (void)send(fuzzer.simulator, &sent, sizeof(sent), MSG_NOSIGNAL);
+    (void)send(fuzzer.simulator, data, sent, MSG_NOSIGNAL);
     fuzzer.edge_count = receive(counters, sizeof(counters));
     /* libFuzzer gets only the new edges. An input takes tens of thousands, and to weigh them all
      * would cost more than to play it. */
