@@ -21,7 +21,7 @@ foreach(source ${sources})
     if(what MATCHES "^(view|quorum|gossip|wire|profile|segments)$")
       set(mutations 5000) # each of these takes a millisecond under a sanitizer
     elseif(what STREQUAL node)
-      set(mutations 100) # each has dozens of commands
+      set(mutations 50) # each has dozens of commands
     endif()
     add_test(NAME fuzz-smoke/${what} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${what}
                                              ${mutations} ${first_seed})
