@@ -132,7 +132,7 @@ class Target:
         return figures | {"cpu_us": (self.cpu_ns() - before) / 1e3 / max(1, figures["operations"])}
 
     @contextlib.contextmanager
-    def under_load(self, *words: object) -> Iterator[Figures]:
+    def under_load(self, *words: object, may_fail: bool = False) -> Iterator[Figures]:
         """Runs torc-bench during the block. Its figures are there afterwards."""
         figures: Figures = {}
         with self._start_bench([*words, "--seconds", 86400]) as load:
@@ -140,7 +140,7 @@ class Target:
                 time.sleep(CONNECT_SECONDS * torc_cluster.PATIENCE)
                 yield figures
                 load.send_signal(signal.SIGINT)
-                figures |= figures_of(load)
+                figures |= figures_of(load, may_fail)
             finally:
                 load.kill()
 

@@ -76,11 +76,11 @@ def _indexes(raw, keys):
     return found
 
 
-def contents(node):
+def contents(node, pattern="*"):
     found = {INDEXES: {}}
     with node.raw(limit=30) as raw:
         for database in DATABASES:
-            keys = ask(raw, f"SELECT {database}", "KEYS *")
+            keys = ask(raw, f"SELECT {database}", ("KEYS", pattern))
             for key in keys:
                 found[database, key] = _value(raw, key), raw.command("PEXPIRETIME", key)
             found[INDEXES].update({(database, name): index for name, index in _indexes(raw, keys).items()})

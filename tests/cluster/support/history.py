@@ -133,8 +133,9 @@ class History:
     A writer that is refused or cut off moves on to another endpoint, as an application would; a reader
     stays with its own, so that a node is also asked by somebody who knows no better."""
 
-    def __init__(self, where, seed, writers=6, readers_each=1, keys=10, pace=0.004, stay=False):
+    def __init__(self, where, seed, writers=6, readers_each=1, keys=10, pace=0.004, stay=False, suffix=""):
         self.where = where
+        self.suffix = suffix      # of every key, so that one history can follow another in a cluster
         self.lock = threading.Lock()
         self.stopping = threading.Event()
         self.pace = pace
@@ -180,7 +181,7 @@ class History:
             assert not client.is_alive(), f"{client.name} hangs"
 
     def add(self, kind, key):
-        record = Record(kind, key)
+        record = Record(kind, key + self.suffix)
         self.records.append(record)
         return record
 

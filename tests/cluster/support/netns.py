@@ -193,6 +193,38 @@ class Network:
         self._apply()
 
 
+class FastNetwork(Network):
+    """For heavy traffic, at which the switch would be the slowest part. The kernel carries the packets
+    between two nodes over a bridge, and the switch gets them only while there is a rule for that pair."""
+
+    def __init__(self, count, seed=0):
+        super().__init__(count, seed)
+        self.bridged = set()  # (source, target)
+
+    def _make_bridge(self):
+        hub = Namespace(f"torc-test-{os.getpid()}-bridge")
+        self.namespaces.append(hub)
+        ip("-n", hub.name, "link", "add", "bridge0", "up", "type", "bridge")
+        for place, namespace in enumerate(self.namespaces[:self.count]):
+            ip("-n", hub.name, "link", "add", f"port{place}", "up", "master", "bridge0", "type", "veth",
+               "peer", "eth0", "netns", namespace.name)
+            ip("-n", namespace.name, "link", "set", "eth0", "up")
+            with namespace:  # a reply may come the other way
+                for device in ("all", "eth0", "tun0"):
+                    pathlib.Path(f"/proc/sys/net/ipv4/conf/{device}/rp_filter").write_text("0")
+
+    def _apply(self):
+        if len(self.namespaces) == self.count:
+            self._make_bridge()
+        super()._apply()
+        wanted = {(source, target) for source in range(self.count) for target in self.others(source)}
+        wanted -= self.rules.keys()
+        for source, target in sorted(wanted ^ self.bridged):
+            ip("-n", self.namespaces[source].name, "route", "add" if (source, target) in wanted else "delete",
+               self.address(target), "dev", "eth0", "src", self.address(source))
+        self.bridged = wanted
+
+
 class NetNode(Node):
     """A node in the namespace of its index."""
 

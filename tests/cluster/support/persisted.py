@@ -156,11 +156,11 @@ class Teller:
         choice = generator(f"{self.name}/{number}")
         return *choice.sample(range(self.ACCOUNTS), 2), choice.randrange(1, 1000)
 
-    def work(self):
+    def work(self, goes_on=lambda: True):
         """Until the first error: it does not know whether that transfer was made."""
         try:
             with self.node.raw(limit=30) as raw:
-                while True:
+                while goes_on():
                     giver, taker, amount = self.transfer(self.acknowledged)
                     raw.send(encode("MULTI") + encode("DECRBY", f"{self.name}:{giver}", amount) +
                              encode("INCRBY", f"{self.name}:{taker}", amount) +
