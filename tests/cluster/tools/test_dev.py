@@ -161,6 +161,7 @@ def test_down_leaves_alone_what_is_not_ours(dev):
     (["package", "--rpm"], "--trials"),
     (["sim", "--seed", "x"], "--seed"),
     (["fuzz", "--seconds", "x"], "--seconds"),
+    (["soak", "--hours", "0"], "--hours"),
     (["bench", "everything"], "traces"),
     (["test", "--quick"], "--all"),
     (["help", "frobnicate"], "frobnicate"),
@@ -174,7 +175,8 @@ def test_help_fits_a_screen_and_explains_each_verb(dev):
     code, text = dev("help")
     assert code == 0
     screens = [text]
-    for verb in ("up", "stop", "down", "test", "lint", "bench", "fuzz", "sim", "package", "clean", "help"):
+    for verb in ("up", "stop", "down", "test", "lint", "bench", "fuzz", "soak", "sim", "package", "clean",
+                 "help"):
         assert re.search(rf"^  {verb}\b.{{20,}}$", text, re.MULTILINE)
         code, details = dev("help", verb)
         assert code == 0 and details.startswith(f"usage: ./dev {verb}")

@@ -1,0 +1,63 @@
+"""./dev soak --sabotage: does to real nodes what each check is there to find, in place of the faults."""
+
+import contextlib
+from typing import TYPE_CHECKING
+
+import everything
+from data_samples import LIBRARY
+from persisted import ok
+from soak_faults import Faults
+from trends import MEASURES, SAMPLES_MIN
+
+if TYPE_CHECKING:
+    from soak import Soak
+
+CHECKS = {measure.name for measure in MEASURES} | {
+    "history", "collections", "transactions", "features", "copies", "lasting keys", "memory limit", "service",
+    "stopped"}
+HELD_BYTES = 3 << 20
+
+
+def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
+    """Makes every figure a little worse than the step before did."""
+    cluster = faults.cluster
+    first, *others = cluster.nodes
+    ok(first, "CONFIG", "SET", "memory", "2gb")
+    for node in others:  # keys, hit ratio
+        ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (100 - 2 * step) // 100}mb")
+    for _ in range(4):  # descriptors, memory, overhead: requests that never end
+        held.enter_context(first.raw()).send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
+    with open(first.state_dir / f"stray-{step}", "wb") as stray:  # files, data files
+        stray.truncate(cluster.megabytes << 20)
+    with open(first.log_path, "a") as log:
+        log.write("a line that the sabotage has written\n" * 200 * step)
+    held.enter_context(cluster.target([first]).under_load(  # idle CPU
+        "--command", "EVAL 'for i=1,500000 do end' 0", "--rate", 10, "--clients", 1, may_fail=True))
+    cluster.network.everywhere(delay_ms=15 * step)  # latency
+
+
+def falsify(faults: Faults) -> None:
+    """Changes keys behind the backs of the clients of round 1."""
+    with faults.cluster[0].raw() as raw:
+        everything.ask(raw, "INCRBY counter:0:1 1000", "SADD Set:round1 -1", "INCR teller:1:0:0", "DEL key:1",
+                       ("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("42", "43")))
+        faults.within(2, 2)
+        everything.ask(raw, ("FUNCTION", "LOAD", "REPLACE", LIBRARY), "SET ~damaged x")
+    assert b"OK" in [node.ask("DEBUG", "DAMAGE", "~damaged") for node in faults.cluster.nodes]
+
+
+def refuse_writes(faults: Faults) -> None:
+    """For good, with an error that is lawful during a fault. The soak cannot go on after that."""
+    ok(faults.cluster[0], "CONFIG", "SET", "min-replicas-to-write", 3)
+
+
+def run(soak: "Soak") -> None:
+    soak.round("wrong answers", lambda: falsify(soak.faults))
+    ok(soak.cluster[0], "DEL", "~damaged")
+    with contextlib.ExitStack() as held:
+        for step in range(1, SAMPLES_MIN + 3):
+            soak.begin_round("worse figures")
+            worsen(soak.faults, held, step)
+            soak.end_round("worse figures")
+        soak.cluster.network.heal()
+    soak.round("no writes", lambda: refuse_writes(soak.faults))

@@ -1,0 +1,251 @@
+"""./dev soak: rounds of load and a fault. Each ends with a check of the answers, and measurements."""
+
+import argparse
+import contextlib
+import math
+import os
+import pathlib
+import random
+import shutil
+import signal
+import statistics
+import sys
+import time
+import traceback
+from collections.abc import Iterator
+
+sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder)
+             for folder in ("tests/cluster/support", "bench")]
+
+import everything  # noqa: E402 (found by the line above)
+import persisted  # noqa: E402
+import sabotage  # noqa: E402
+import soak_features  # noqa: E402
+from netns import FastNetwork  # noqa: E402
+from recovery import wait_recovered  # noqa: E402
+from servers import cpu_ns  # noqa: E402
+from soak_cache import Cache  # noqa: E402
+from soak_cluster import LIMIT_SECONDS, PLACES, PREFIX, SoakCluster, SoakNode  # noqa: E402
+from soak_faults import Fault, Faults  # noqa: E402
+from soak_checkers import Checkers  # noqa: E402
+from soak_report import Report, Round, Sample  # noqa: E402
+from torc_cluster import ROOT, raise_file_limit  # noqa: E402
+
+OUTPUT = ROOT / "build-soak"
+PROBLEMS_MAX = 30  # more of them would tell nothing new
+ROUND_SECONDS_MAX = 1800  # a hang must not cost the night
+IDLE_SECONDS = 1.5
+MEMORY_EXCESS = 1.1  # what docs/memory.md promises
+MB = 1 << 20
+
+
+class Soak:
+    def __init__(self, cluster: SoakCluster, report: Report, seed: int) -> None:
+        self.cluster = cluster
+        self.report = report
+        self.seed = seed
+        self.cache = Cache(cluster, seed)
+        self.faults = Faults(cluster, self.cache, seed)
+        self.log_sizes: dict[pathlib.Path, int] = {}
+        self.too_large: set[int] = set()  # processes that have been reported
+        self.where = "the start"
+        everything.fill(cluster[0])
+        soak_features.prepare(cluster[0])
+        self.lasting = self.read_lasting()
+        self.cache.fill()
+        self.measure()  # the log of the start belongs to no round
+        self.started = time.monotonic()
+
+    def read_lasting(self) -> dict[object, object]:
+        return everything.contents(self.cluster[0], f"[^{PREFIX}]*")
+
+    @contextlib.contextmanager
+    def checking(self, check: str) -> Iterator[None]:
+        """The soak goes on after such a finding, since the next round has other keys."""
+        try:
+            yield
+        except AssertionError as error:
+            self.report.problems.append((check, f"{self.where}: {error!s:.2000}"))
+            print(*self.report.problems[-1], sep=": ", flush=True)
+
+    def check_lasting(self) -> None:
+        """What was written at the start. A key with an expiry may have been evicted."""
+        before, now = self.lasting, self.read_lasting()
+        self.lasting = {name: now[name] for name in before if name in now}
+        changed = [name for name, was in before.items() if now.get(name) != was
+                   and (name in now or not isinstance(was, tuple) or was[1] == -1)]
+        assert not changed, f"lost or changed: {changed}"
+
+    def check_copies(self) -> None:
+        """A view that comes in between fails one check. Copies that differ fail every one."""
+        for _ in range(3):
+            code, text = self.cluster.ring("check")
+            if code == 0 or "is not what" in text:
+                break
+        assert code == 0, text
+
+    def check_peaks(self) -> None:
+        peaks = {node: node.resident_bytes(peak=True) // MB for node in self.cluster.nodes
+                 if node.process.pid not in self.too_large}
+        over = {node: peak for node, peak in peaks.items() if peak > self.cluster.megabytes * MEMORY_EXCESS}
+        self.too_large.update(node.process.pid for node in over)
+        assert not over, ", ".join(f"node {node.index} has had {peak} MB" for node, peak in over.items())
+
+    def measure_node(self, node: SoakNode) -> dict[str, float]:
+        files = [path for folder in (node.state_dir, node.data_dir) for path in folder.iterdir()]
+        data_bytes = 0
+        for path in files:
+            with contextlib.suppress(FileNotFoundError):  # a rewrite has just ended
+                data_bytes += path.stat().st_size
+        log_before = self.log_sizes.get(node.log_path, 0)
+        self.log_sizes[node.log_path] = node.log_path.stat().st_size
+        return {"memory": node.resident_bytes() / MB,
+                "overhead": int(node.figures()["used_memory_overhead"]) / MB,
+                "descriptors": len(os.listdir(f"/proc/{node.process.pid}/fd")),
+                "files": len(files), "data files": data_bytes / MB,
+                "log": (self.log_sizes[node.log_path] - log_before) / 1024}
+
+    def measure(self) -> Sample:
+        probe = self.cache.probe(self.cluster[0])
+        keys = persisted.ok(self.cluster[0], "DBSIZE")
+        started, before = time.monotonic_ns(), [cpu_ns(node.process) for node in self.cluster.nodes]
+        time.sleep(IDLE_SECONDS)
+        after, elapsed = [cpu_ns(node.process) for node in self.cluster.nodes], time.monotonic_ns() - started
+        first, *others = [self.measure_node(node) | {"idle CPU": 100 * (end - start) / elapsed}
+                          for node, start, end in zip(self.cluster.nodes, before, after)]
+        sample = {(name, "the node that is never restarted"): value for name, value in first.items()}
+        sample |= {(name, "mean of the others"): statistics.mean(node[name] for node in others)
+                   for name in first}
+        return sample | {(name, "the cluster"): value for name, value in {
+            "median latency": probe["latency"]["GET"]["p50_us"] / 1000,
+            "p99 latency": probe["latency"]["GET"]["p99_us"] / 1000,
+            "keys": keys,
+            "hit ratio": 100 * probe["hit_ratio"]}.items()}
+
+    def recover(self, after: int = 0) -> None:
+        def alive() -> None:
+            ended = {node.index: node.process.poll() for node in self.cluster.nodes if not node.alive()}
+            assert not ended, f"nodes have ended by themselves, with these codes: {ended}"
+
+        alive()  # wait_recovered would wait to its limit
+        wait_recovered(self.cluster, limit=LIMIT_SECONDS, after=after)
+        alive()
+
+    def begin_round(self, name: str) -> None:
+        self.where = f"round {len(self.report.rounds) + 1}, {name}"
+        self.report.faults[name] += 1
+        signal.alarm(ROUND_SECONDS_MAX)
+
+    def end_round(self, name: str) -> None:
+        with self.checking("memory limit"):
+            self.check_peaks()
+        sample = self.measure()
+        self.report.requests += self.cache.requests
+        self.cache.requests = 0
+        self.report.rounds.append(Round(self.hours(), name, sample))
+        self.report.hours = self.hours()
+        (OUTPUT / "soak.html").write_text(self.report.page())
+        print(f"{self.hours():.3f} hours: {self.where}", flush=True)
+
+    def round(self, name: str, fault: Fault) -> None:
+        self.begin_round(name)
+        checkers = Checkers(self.cluster, self.cache, self.seed, len(self.report.rounds) + 1)
+        self.faults.history = checkers.history
+        with self.cache.in_use("--rate", 200, "--clients", 10), checkers:
+            self.faults.within(0.5, 1)
+            self.recover(fault() or 0)
+            with self.checking("service"):
+                checkers.wait_served()
+        self.report.requests += checkers.requests()
+        self.recover()
+        for check, run in (("history", checkers.check_history), ("collections", checkers.check_collections),
+                           ("transactions", checkers.check_transactions),
+                           ("features", checkers.check_features), ("copies", self.check_copies)):
+            with self.checking(check):
+                run()
+        checkers.delete_keys()
+        with self.checking("lasting keys"):
+            self.check_lasting()
+        self.cache.fill()
+        self.end_round(name)
+
+    def hours(self) -> float:
+        return (time.monotonic() - self.started) / 3600
+
+    def run(self, hours: float) -> None:
+        for name, fault in self.faults.deal():
+            self.round(name, fault)
+            if self.hours() >= hours or len(self.report.problems) >= PROBLEMS_MAX:
+                break
+
+
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="./dev soak")
+    parser.add_argument("--hours", type=float, default=2)
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--megabytes", type=int, default=256)
+    parser.add_argument("--threads", type=int, default=16)
+    parser.add_argument("--sabotage", action="store_true")
+    parser.add_argument("--only-parse", action="store_true", help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if not 0 < options.hours < math.inf:
+        parser.error("--hours wants a number above 0")
+    if options.seed < 0:
+        parser.error("--seed wants a number from 0 on")
+    if options.megabytes < 96:
+        parser.error("--megabytes wants 96 or more: 16 workers need about half of that")
+    if options.threads < 1:
+        parser.error("--threads wants a number from 1 on")
+    if os.geteuid() != 0:
+        parser.error("it needs root, for network namespaces and small disks")
+    return options
+
+
+def hangs(*_: object) -> None:
+    raise RuntimeError(f"the round has not ended within {ROUND_SECONDS_MAX} s")
+
+
+def main() -> int:
+    options = parse()
+    if options.only_parse:
+        return 0
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(signal.SIGALRM, hangs)
+    signal.alarm(ROUND_SECONDS_MAX)
+    raise_file_limit()
+    shutil.rmtree(OUTPUT, ignore_errors=True)
+    OUTPUT.mkdir()
+    report = Report(f"./dev soak --seed {options.seed} --megabytes {options.megabytes} "
+                    f"--threads {options.threads} "
+                    + ("--sabotage" if options.sabotage else f"--hours {options.hours:g}"))
+    print(f"{report.repeat}\nstarting and filling the nodes", flush=True)
+    soak = None
+    try:
+        with (FastNetwork(PLACES) as network,
+              SoakCluster(network, options.megabytes, options.threads) as cluster):
+            try:
+                soak = Soak(cluster, report, options.seed)
+                if options.sabotage:
+                    sabotage.run(soak)
+                else:
+                    soak.run(options.hours)
+                soak.where = "the end"
+            finally:
+                report.hours = soak.hours() if soak else 0
+                for log in cluster.folder.glob("*.log"):
+                    shutil.copy(log, OUTPUT)
+    except (Exception, KeyboardInterrupt) as error:  # the page of the hours before is still wanted
+        traceback.print_exc()
+        report.problems.append(("stopped", f"{soak.where if soak else 'the start'}: {error!r:.2000}"))
+    (OUTPUT / "soak.html").write_text(report.page())
+    print(f"\n{report.summary()}\npage:      {OUTPUT / 'soak.html'}")
+    fired = {check for check, _ in report.findings()}
+    if options.sabotage:
+        quiet = sorted(sabotage.CHECKS - fired)
+        print(f"checks that did not fire: {', '.join(quiet)}" if quiet else "every check has fired")
+        return int(bool(quiet))
+    return int(bool(fired))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
