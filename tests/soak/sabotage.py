@@ -7,33 +7,39 @@ import everything
 from data_samples import LIBRARY
 from persisted import ok
 from soak_faults import Faults
-from trends import MEASURES, SAMPLES_MIN
+from torc_cluster import key_for
+from trends import MEASURES
 
 if TYPE_CHECKING:
     from soak import Soak
 
 CHECKS = {measure.name for measure in MEASURES} | {
-    "history", "collections", "transactions", "features", "copies", "lasting keys", "memory limit", "service",
-    "stopped"}
-HELD_BYTES = 3 << 20
+    "history", "collections", "transactions", "features", "errors", "copies", "lasting keys", "memory limit",
+    "service", "stopped"}
+STEPS = 20
+HELD_BYTES = 1 << 20
 
 
 def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
     """Makes every figure a little worse than the step before did."""
     cluster = faults.cluster
     first, *others = cluster.nodes
+    primaries = cluster.primaries()
     ok(first, "CONFIG", "SET", "memory", "2gb")
     for node in others:  # keys, hit ratio
-        ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (100 - 2 * step) // 100}mb")
-    for _ in range(4):  # descriptors, memory, overhead: requests that never end
+        ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (200 - 3 * step) // 200}mb")
+    for _ in range(4):  # descriptors, memory: requests that never end
         held.enter_context(first.raw()).send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
+    tag = key_for(lambda slot: primaries[slot] is first)
+    everything.ask(held.enter_context(first.raw()), "CLIENT TRACKING ON",  # overhead
+                   ("MGET", *(f"{{{tag}}}{step}:{number:01000}" for number in range(2000))))
     with open(first.state_dir / f"stray-{step}", "wb") as stray:  # files, data files
         stray.truncate(cluster.megabytes << 20)
     with open(first.log_path, "a") as log:
         log.write("a line that the sabotage has written\n" * 200 * step)
     held.enter_context(cluster.target([first]).under_load(  # idle CPU
-        "--command", "EVAL 'for i=1,500000 do end' 0", "--rate", 10, "--clients", 1, may_fail=True))
-    cluster.network.everywhere(delay_ms=15 * step)  # latency
+        "--command", "EVAL 'for i=1,250000 do end' 0", "--rate", 10, "--clients", 1, may_fail=True))
+    cluster.network.everywhere(delay_ms=12 * step)  # latency
 
 
 def falsify(faults: Faults) -> None:
@@ -41,7 +47,10 @@ def falsify(faults: Faults) -> None:
     with faults.cluster[0].raw() as raw:
         everything.ask(raw, "INCRBY counter:0:1 1000", "SADD Set:round1 -1", "INCR teller:1:0:0", "DEL key:1",
                        ("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("42", "43")))
+        hot = [faults.cache.key(number) for number in range(100)]
+        everything.ask(raw, ("DEL", *hot), *(("RPUSH", key, "no string") for key in hot))
         faults.within(2, 2)
+        everything.ask(raw, ("DEL", *hot))
         everything.ask(raw, ("FUNCTION", "LOAD", "REPLACE", LIBRARY), "SET ~damaged x")
     assert b"OK" in [node.ask("DEBUG", "DAMAGE", "~damaged") for node in faults.cluster.nodes]
 
@@ -55,7 +64,7 @@ def run(soak: "Soak") -> None:
     soak.round("wrong answers", lambda: falsify(soak.faults))
     ok(soak.cluster[0], "DEL", "~damaged")
     with contextlib.ExitStack() as held:
-        for step in range(1, SAMPLES_MIN + 3):
+        for step in range(1, STEPS + 1):
             soak.begin_round("worse figures")
             worsen(soak.faults, held, step)
             soak.end_round("worse figures")

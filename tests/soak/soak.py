@@ -100,7 +100,7 @@ class Soak:
         log_before = self.log_sizes.get(node.log_path, 0)
         self.log_sizes[node.log_path] = node.log_path.stat().st_size
         return {"memory": node.resident_bytes() / MB,
-                "overhead": int(node.figures()["used_memory_overhead"]) / MB,
+                "overhead": int(node.figures("memory")["used_memory_overhead"]) / MB,
                 "descriptors": len(os.listdir(f"/proc/{node.process.pid}/fd")),
                 "files": len(files), "data files": data_bytes / MB,
                 "log": (self.log_sizes[node.log_path] - log_before) / 1024}
@@ -160,7 +160,8 @@ class Soak:
         self.recover()
         for check, run in (("history", checkers.check_history), ("collections", checkers.check_collections),
                            ("transactions", checkers.check_transactions),
-                           ("features", checkers.check_features), ("copies", self.check_copies)):
+                           ("features", checkers.check_features), ("errors", self.cache.check_errors),
+                           ("copies", self.check_copies)):
             with self.checking(check):
                 run()
         checkers.delete_keys()
@@ -238,7 +239,7 @@ def main() -> int:
         traceback.print_exc()
         report.problems.append(("stopped", f"{soak.where if soak else 'the start'}: {error!r:.2000}"))
     (OUTPUT / "soak.html").write_text(report.page())
-    print(f"\n{report.summary()}\npage:      {OUTPUT / 'soak.html'}")
+    print(f"\n{report.details()}{report.summary()}\npage:      {OUTPUT / 'soak.html'}")
     fired = {check for check, _ in report.findings()}
     if options.sabotage:
         quiet = sorted(sabotage.CHECKS - fired)

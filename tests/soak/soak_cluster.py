@@ -33,8 +33,8 @@ class SoakNode(NetNode):
         super().forget()
         shutil.rmtree(self.data_dir, ignore_errors=True)
 
-    def figures(self) -> dict[str, str]:
-        return parse_info(self.ask("INFO", "everything"))
+    def figures(self, section: str) -> dict[str, str]:
+        return parse_info(self.ask("INFO", section))
 
 
 class SoakCluster(NetCluster):

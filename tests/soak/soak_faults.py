@@ -49,7 +49,8 @@ class Faults(Rounds):
         wait_recovered(self.cluster, limit=LIMIT_SECONDS)
         node.expected_to_end = True
         self.change("remove", f"{node.host}:{node.port}", "--watch")
-        assert node.process.wait(LIMIT_SECONDS * PATIENCE) == 0, f"removed node {node.index} ended badly"
+        code = node.process.wait(LIMIT_SECONDS * PATIENCE)
+        assert code == 1, f"node {node.index} ended with {code}, and a removed node ends with 1"
         self.cluster.nodes.remove(node)
         node.forget()
 

@@ -46,15 +46,17 @@ class Report:
             (measure.name, f"{whose}: {verdict} ({measure.unit})") for measure in MEASURES
             for whose, values in self.series(measure).items() if (verdict := judge(measure, values))]
 
+    def details(self) -> str:
+        return "".join(f"{check}: {text}\n" for check, text in self.findings())
+
     def summary(self) -> str:
-        findings = self.findings()
-        lines = [f"{check}: {text}" for check, text in findings]
+        lines = []
         if len(self.rounds) < SAMPLES_MIN:
             lines.append(f"Trends were NOT judged: that takes {SAMPLES_MIN} rounds, not {len(self.rounds)}.")
         kinds = ", ".join(f"{name} {count}" for name, count in sorted(self.faults.items()))
         return "\n".join([*lines, f"to repeat: {self.repeat}", f"hours:     {self.hours:.2f}",
                           f"requests:  {self.requests}", f"faults:    {self.faults.total()} ({kinds})",
-                          f"findings:  {len(findings)}"])
+                          f"findings:  {len(self.findings())}"])
 
     def chart(self, measure: Measure, bad: bool) -> str:
         series = self.series(measure)
@@ -87,4 +89,5 @@ class Report:
         return "\n".join([
             '<!doctype html><html lang="en"><meta charset="utf-8"><title>Torc soak</title>',
             f"<style>{STYLE}</style><h1>Torc soak</h1><pre>{escape(self.summary())}</pre><main>", *charts,
-            "</main><h2>Rounds</h2><table><tr><th>round<th>hours<th>fault", *rows, "</table></html>"])
+            f"</main><h2>Findings</h2><pre>{escape(self.details()) or 'none'}</pre>",
+            "<h2>Rounds</h2><table><tr><th>round<th>hours<th>fault", *rows, "</table></html>"])
