@@ -12,7 +12,10 @@ import statistics
 import sys
 import time
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import TypeVar
+
+import redis  # type: ignore[import]
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder)
              for folder in ("tests/cluster/support", "bench")]
@@ -37,6 +40,10 @@ ROUND_SECONDS_MAX = 1800  # a hang must not cost the night
 IDLE_SECONDS = 1.5
 MEMORY_EXCESS = 1.1  # what docs/memory.md promises
 MB = 1 << 20
+INTERRUPTIONS = (OSError, EOFError, redis.ConnectionError, redis.TimeoutError)
+REFUSED = ("CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN")
+
+Result = TypeVar("Result")
 
 
 class Soak:
@@ -52,8 +59,8 @@ class Soak:
         everything.fill(cluster[0])
         soak_features.prepare(cluster[0])
         self.lasting = self.read_lasting()
-        self.cache.fill()
-        self.measure()  # the log of the start belongs to no round
+        self.steadily(self.cache.fill)
+        self.steadily(self.measure)  # the log of the start belongs to no round
         self.started = time.monotonic()
 
     def read_lasting(self) -> dict[object, object]:
@@ -68,9 +75,24 @@ class Soak:
             self.report.problems.append((check, f"{self.where}: {error!s:.2000}"))
             print(*self.report.problems[-1], sep=": ", flush=True)
 
+    def steadily(self, action: Callable[[], Result]) -> Result:
+        """On a busy machine nodes also lose their leases between faults, and then refuse or disconnect
+        clients. That counts as a fault, and the action is repeated. A wrong answer is not."""
+        for _ in range(2):
+            try:
+                return action()
+            except Exception as error:
+                if not isinstance(error, INTERRUPTIONS) and not any(word in str(error) for word in REFUSED):
+                    raise
+                print(f"{self.where}: interrupted by {error!r:.200}", flush=True)
+                self.report.faults["unplanned"] += 1
+                self.recover()
+        return action()
+
     def check_lasting(self) -> None:
         """What was written at the start. A key with an expiry may have been evicted."""
         before, now = self.lasting, self.read_lasting()
+        assert "ResponseError(" not in repr(now), repr(now).partition("ResponseError")[2][:200]
         self.lasting = {name: now[name] for name in before if name in now}
         changed = [name for name, was in before.items() if now.get(name) != was
                    and (name in now or not isinstance(was, tuple) or was[1] == -1)]
@@ -139,7 +161,7 @@ class Soak:
     def end_round(self, name: str) -> None:
         with self.checking("memory limit"):
             self.check_peaks()
-        sample = self.measure()
+        sample = self.steadily(self.measure)
         self.report.requests += self.cache.requests
         self.cache.requests = 0
         self.report.rounds.append(Round(self.hours(), name, sample))
@@ -163,11 +185,11 @@ class Soak:
                            ("features", checkers.check_features), ("errors", self.cache.check_errors),
                            ("copies", self.check_copies)):
             with self.checking(check):
-                run()
-        checkers.delete_keys()
+                self.steadily(run)
+        self.steadily(checkers.delete_keys)
         with self.checking("lasting keys"):
-            self.check_lasting()
-        self.cache.fill()
+            self.steadily(self.check_lasting)
+        self.steadily(self.cache.fill)
         self.end_round(name)
 
     def hours(self) -> float:
