@@ -7,7 +7,7 @@ import everything
 from data_samples import LIBRARY
 from persisted import ok
 from soak_faults import Faults
-from torc_cluster import key_for
+from torc_cluster import encode
 from trends import MEASURES
 
 if TYPE_CHECKING:
@@ -24,21 +24,22 @@ def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
     """Makes every figure a little worse than the step before did."""
     cluster = faults.cluster
     first, *others = cluster.nodes
-    primaries = cluster.primaries()
     ok(first, "CONFIG", "SET", "memory", "2gb")
     for node in others:  # keys, hit ratio
         ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (200 - 3 * step) // 200}mb")
     for _ in range(4):  # descriptors, memory: requests that never end
         held.enter_context(first.raw()).send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
-    tag = key_for(lambda slot: primaries[slot] is first)
-    everything.ask(held.enter_context(first.raw()), "CLIENT TRACKING ON",  # overhead
-                   ("MGET", *(f"{{{tag}}}{step}:{number:01000}" for number in range(2000))))
+    channels = [f"{step}:{number:01000}" for number in range(1000)]  # overhead
+    subscriber = held.enter_context(first.raw(limit=60))
+    subscriber.send(encode("SUBSCRIBE", *channels))
+    for _ in channels:
+        subscriber.reply()
     with open(first.state_dir / f"stray-{step}", "wb") as stray:  # files, data files
         stray.truncate(cluster.megabytes << 20)
     with open(first.log_path, "a") as log:
         log.write("a line that the sabotage has written\n" * 200 * step)
     held.enter_context(cluster.target([first]).under_load(  # idle CPU
-        "--command", "EVAL 'for i=1,250000 do end' 0", "--rate", 10, "--clients", 1, may_fail=True))
+        "--command", "EVAL 'for i=1,100000 do end' 0", "--rate", 10, "--clients", 1, may_fail=True))
     cluster.network.everywhere(delay_ms=12 * step)  # latency
 
 
