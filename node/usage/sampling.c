@@ -2,6 +2,7 @@
 
 #include "node/commands/key_access.h"
 #include "node/resp/request_text.h"
+#include "node/store/keys/compress.h"
 #include "node/store/keys/databases.h"
 #include "node/usage/usage_state.h"
 
