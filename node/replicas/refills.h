@@ -42,8 +42,8 @@ struct refills {
     _Atomic uint64_t marked[REFILL_PLACES / 64];
 
     _Atomic uint32_t left; /* any thread may read: slots that recently had members to attach */
-    _Atomic uint32_t
-        seconds_left;     /* likewise: until they are done, at the pace so far; 0 = not known */
+    /* Likewise: until they are done, at the pace so far. 0 = not known. */
+    _Atomic uint32_t seconds_left;
     uint32_t began_count; /* `left` when it last grew */
     uint64_t began_us;    /* when that was; monotonic clock */
 

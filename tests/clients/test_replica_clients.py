@@ -1,6 +1,7 @@
 """Libraries that are set up to read from replicas find the replica ports, by Sentinel and as a cluster.
 
-rueidis_zones.go needs a library that Debian lacks. Build it, and name it: TORC_ZONE_CLIENT=./rueidis_zones."""
+rueidis_zones.go needs a library that Debian lacks. Build it, and name it:
+TORC_ZONE_CLIENT=./rueidis_zones."""
 
 import os
 import pathlib

@@ -380,7 +380,8 @@ def test_more_databases_or_an_older_release(new_cluster, section, goes_back):
     page = section("Change what the founder has set", cluster)
     page.sees(cluster.add("--databases", 32))
     cluster.wait_formed()
-    new = new_cluster(3, ["--databases", 32], **({"program": released(COMMITS[-1]).node} if goes_back else {}))
+    version = {"program": released(COMMITS[-1]).node} if goes_back else {}
+    new = new_cluster(3, ["--databases", 32], **version)
     page.machines["10.0.1.1"] = new[0]
     page.step()
     assert contents(new[0]) == written and ok(new[0], "SELECT", 31) == b"OK"

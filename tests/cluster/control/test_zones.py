@@ -106,7 +106,8 @@ def test_six_nodes_in_three_zones_lose_one(new_cluster):
     wait_until(lambda: [zone["survives_loss"] for zone in status(cluster[0])["zones"]] == [True] * 3)
     assert well(cluster, "status").count("survives") == 3
     lost = cluster.nodes[2::3]
-    with History(endpoints(cluster, nodes=[node for node in cluster.nodes if node not in lost]), 1) as history:
+    others = [node for node in cluster.nodes if node not in lost]
+    with History(endpoints(cluster, nodes=others), 1) as history:
         history.wait_progress()
         for node in lost:
             node.pause()

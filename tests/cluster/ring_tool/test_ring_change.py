@@ -199,8 +199,8 @@ def test_status_says_how_long_refills_take(new_cluster):
     cluster = new_cluster(1, ["--threads", 2, "--migration-rate", "20kb"], room=2)
     cluster[0].client().mset({f"key:{i}": "x" * 100 for i in range(20000)})
     cluster.add()
-    seen = wait_until(lambda: (now := status(cluster))["refill_seconds_left"] and now["refill_slots_left"] < 16000
-                      and now, 30)
+    seen = wait_until(lambda: (now := status(cluster))["refill_seconds_left"]
+                      and now["refill_slots_left"] < 16000 and now, 30)
     # Some 3 MB at 20 kB a second. A busy machine only makes that longer.
     assert seen["refill_slots_left"] > 0
     wait_until(lambda: (status(cluster)["refill_seconds_left"] or 0) > 20, 30)

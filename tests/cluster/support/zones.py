@@ -28,7 +28,7 @@ def wait_zones_known(cluster, count):
 
 def crossing_share(cluster, keys, width, write_every, rounds):
     """Reads `width` keys at a time through all nodes in turn, and checks the values. For each `write_every`
-    keys that it has read, it writes one. Returns the share of the keys whose read was sent to another zone."""
+    keys that it has read, it writes one. Returns the share of the keys whose read left the zone."""
     rng = generator("zones", width)
     values = dict.fromkeys(keys, b"0")
     cluster[0].client().mset(values)

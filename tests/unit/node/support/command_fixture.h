@@ -20,6 +20,7 @@
 #include "node/persistence/persistence.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/replicas/refills.h"
 #include "node/scripts/script_cache.h"
 #include "node/search/search.h"
 #include "node/tracking/tracking.h"
@@ -38,6 +39,7 @@
 struct fixture {
     struct node node;
     struct worker workers[WORKERS];
+    struct refills refills[WORKERS];
     struct worker *worker_list[WORKERS];
     struct control control;
     struct session sessions[SESSIONS]; /* the first asks; the third is another node's */
@@ -78,6 +80,7 @@ static inline void make_threads(struct fixture *fixture)
     for (unsigned i = 0; i < WORKERS; i++) {
         fixture->workers[i].node = node;
         fixture->workers[i].index = i;
+        fixture->workers[i].refills = &fixture->refills[i];
         atomic_store(&fixture->workers[i].woken, true); /* so that nobody writes to a loop */
         fixture->worker_list[i] = &fixture->workers[i];
     }
