@@ -7,7 +7,7 @@
 #include "node/requests/client/client_index.h"
 #include "node/requests/client/client_socket.h"
 #include "node/requests/machine/connection.h"
-#include "node/requests/peer/bus_server.h"
+#include "node/requests/peer/bus_output.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/reply.h"
 

@@ -24,6 +24,7 @@
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/peer/bus_greeting.h"
+#include "node/requests/peer/bus_output.h"
 #include "node/requests/peer/bus_prefetch.h"
 #include "node/requests/peer/bus_working.h"
 #include "node/requests/peer/client_numbers.h"
@@ -65,22 +66,12 @@ void bus_connection_open(struct worker *worker, int fd, struct transport_codec *
     transport_set_codec(&bus->transport, codec);
 }
 
-static void note_unsent(struct bus_connection *bus, size_t unsent)
-{
-    if (TORC_UNLIKELY(unsent != bus->unsent)) {
-        struct node *node = bus->worker->node;
-        ledger_enter(node, ACCOUNT_OUTGOING, (int64_t)unsent - (int64_t)bus->unsent);
-        ledger_grow(node, unsent > bus->unsent ? unsent - bus->unsent : 0);
-        bus->unsent = unsent;
-    }
-}
-
 void bus_connection_close(struct bus_connection *bus)
 {
     struct worker *worker = bus->worker;
     transport_close(&bus->transport);
     peer_intake_end(bus);
-    note_unsent(bus, 0);
+    bus_output_note_unsent(bus, 0);
     filters_ended(worker->node, &bus->session);
     worker->bus_held -= bus->held;
     for (struct request *at = bus->first; at != NULL;) {
@@ -114,54 +105,6 @@ static inline void pass_messages_on(struct worker *worker, struct answer *answer
     } else {
         replies_publish_unasked(worker, &answer->messages);
     }
-}
-
-/* Takes a large reply over instead of copying it. */
-static void respond(struct bus_connection *bus, uint64_t id, enum response_status status,
-                    struct answer *answer)
-{
-    struct buf *reply = &answer->bytes;
-    /* A tracked reply is never sent in parts: an invalidation of its key could overtake it. */
-    if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
-        ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
-        !node_may_use(bus->worker->node, FEATURE_PARTS)) {
-        bus_respond(bus, id, status, buf_bytes(reply));
-        if (TORC_UNLIKELY(buf_size(reply) >= LEDGER_SMALL)) {
-            note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
-        }
-        return;
-    }
-    struct frame frame = {
-        .kind = FRAME_RESPONSE, .flags = (uint8_t)status, .slot = FRAME_NO_SLOT, .id = id};
-    if (outgoing_add_owned(&bus->outgoing, &frame, reply) != TORC_OK) {
-        bus->out.failed = true;
-    }
-    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
-    transport_want_send(&bus->transport);
-}
-
-bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer)
-{
-    struct bus_connection *bus = worker->bus_connections;
-    while (bus != NULL && bus->number != number) {
-        bus = bus->next;
-    }
-    if (bus == NULL) {
-        return false;
-    }
-    struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
-    if (key != NULL) {
-        frame.slot = key_groups_slot(worker->groups.now, *key);
-        frame.payload = *key;
-        frame.id = writer;
-    }
-    frame_encode(&bus->out, &frame);
-    transport_want_send(&bus->transport);
-    if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
-        /* The peer is not reading. The close tells it that it has missed invalidations. */
-        transport_abort(&bus->transport);
-    }
-    return true;
 }
 
 /* ---- peers as requesters ---- */
@@ -203,8 +146,8 @@ static void deliver(struct request *request)
                                 : request->tracked ? RESPONSE_NOTED
                                 : request->crosses ? RESPONSE_CROSSED
                                                    : RESPONSE_DONE;
-        respond(request->bus, request->peer_request_id,
-                status | (with_reads ? RESPONSE_WITH_READS : 0), &request->answer);
+        bus_output_answer(request->bus, request->peer_request_id,
+                          status | (with_reads ? RESPONSE_WITH_READS : 0), &request->answer);
     }
     destroy(request);
 }
@@ -275,7 +218,7 @@ static bool on_sent(void *context, ssize_t size)
         return false;
     }
     buf_consume(&bus->out, (size_t)size);
-    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+    bus_output_note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
     if (buf_size(&bus->out) == 0 && bus->outgoing.first == NULL) {
         buf_reset(&bus->out, KEEP_BYTES);
     }
@@ -426,7 +369,8 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
     if (executed && !answer_is_incomplete(answer) &&
         answer_state(answer, bus->worker, false) == ACKS_DONE) {
         pass_messages_on(bus->worker, answer);
-        respond(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE, answer);
+        bus_output_answer(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE,
+                          answer);
     } else {
         hold_request(bus, frame, execution, executed ? answer : NULL);
     }

@@ -19,9 +19,6 @@ struct worker;
  * channel. */
 void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec);
 void bus_connection_close(struct bus_connection *bus);
-/* Sends a peer an invalidation for a key that its clients cache; `key` NULL means all keys.
- * `number` identifies the bus connection. False: that connection is gone. */
-bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);
 /* Gives another slice of time to the peers whose requests wait: see `has_peer_input`. */
 void bus_connections_go_on(struct worker *worker);
 /* Continues the worker's streams that waited for a view, and closes connections of peers that never

@@ -1,0 +1,63 @@
+#include "node/requests/peer/bus_output.h"
+
+#include "base/error.h"
+#include "node/bus/parts.h"
+#include "node/core/worker.h"
+#include "node/requests/machine/request.h"
+
+void bus_output_note_unsent(struct bus_connection *bus, size_t unsent)
+{
+    if (TORC_UNLIKELY(unsent != bus->unsent)) {
+        struct node *node = bus->worker->node;
+        ledger_enter(node, ACCOUNT_OUTGOING, (int64_t)unsent - (int64_t)bus->unsent);
+        ledger_grow(node, unsent > bus->unsent ? unsent - bus->unsent : 0);
+        bus->unsent = unsent;
+    }
+}
+
+void bus_output_answer(struct bus_connection *bus, uint64_t id, enum response_status status,
+                       struct answer *answer)
+{
+    struct buf *reply = &answer->bytes;
+    /* A tracked reply is never sent in parts: an invalidation of its key could overtake it. */
+    if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
+        ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
+        !node_may_use(bus->worker->node, FEATURE_PARTS)) {
+        bus_respond(bus, id, status, buf_bytes(reply));
+        if (TORC_UNLIKELY(buf_size(reply) >= LEDGER_SMALL)) {
+            bus_output_note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+        }
+        return;
+    }
+    struct frame frame = {
+        .kind = FRAME_RESPONSE, .flags = (uint8_t)status, .slot = FRAME_NO_SLOT, .id = id};
+    if (outgoing_add_owned(&bus->outgoing, &frame, reply) != TORC_OK) {
+        bus->out.failed = true;
+    }
+    bus_output_note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+    transport_want_send(&bus->transport);
+}
+
+bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer)
+{
+    struct bus_connection *bus = worker->bus_connections;
+    while (bus != NULL && bus->number != number) {
+        bus = bus->next;
+    }
+    if (bus == NULL) {
+        return false;
+    }
+    struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
+    if (key != NULL) {
+        frame.slot = key_groups_slot(worker->groups.now, *key);
+        frame.payload = *key;
+        frame.id = writer;
+    }
+    frame_encode(&bus->out, &frame);
+    transport_want_send(&bus->transport);
+    if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
+        /* The peer is not reading. The close tells it that it has missed invalidations. */
+        transport_abort(&bus->transport);
+    }
+    return true;
+}
