@@ -53,6 +53,28 @@ static void read_text(char *out, size_t out_size, struct bytes value)
     out[size] = '\0';
 }
 
+/* The fields that are not one number. */
+static void read_other_field(struct node_info *out, struct bytes line)
+{
+    if (take_prefix(&line, "db")) { /* db0:keys=5,expires=0 */
+        (void)text_take_until(&line, '=');
+        const uint64_t count = number_of(line);
+        out->keys = out->keys == INFO_UNKNOWN ? count : out->keys + count;
+    } else if (take_prefix(&line, "torc_version:")) {
+        read_text(out->version, sizeof(out->version), line);
+    } else if (take_prefix(&line, "memory_lacking_node:")) {
+        read_text(out->lacking_node, sizeof(out->lacking_node), line);
+    } else if (take_prefix(&line, "disk_error:")) {
+        read_text(out->disk_error, sizeof(out->disk_error), line);
+    } else if (take_prefix(&line, "recovery_awaited_node:")) {
+        read_text(out->awaited_node, sizeof(out->awaited_node), line);
+    } else if (take_prefix(&line, "runs_twice:")) {
+        read_text(out->runs_twice, sizeof(out->runs_twice), line);
+    } else if (take_prefix(&line, "node_id:") && node_id_parse(&out->id, line) != TORC_OK) {
+        out->id = (struct node_id){{0}};
+    }
+}
+
 void info_read(struct node_info *out, struct bytes text)
 {
     *out = (struct node_info){.keys = INFO_UNKNOWN, .memory_bytes = INFO_UNKNOWN};
@@ -108,23 +130,7 @@ void info_read(struct node_info *out, struct bytes text)
                 *fields[i].number = number_of(value);
             }
         }
-        if (take_prefix(&line, "db")) { /* db0:keys=5,expires=0 */
-            (void)text_take_until(&line, '=');
-            const uint64_t count = number_of(line);
-            out->keys = out->keys == INFO_UNKNOWN ? count : out->keys + count;
-        } else if (take_prefix(&line, "torc_version:")) {
-            read_text(out->version, sizeof(out->version), line);
-        } else if (take_prefix(&line, "memory_lacking_node:")) {
-            read_text(out->lacking_node, sizeof(out->lacking_node), line);
-        } else if (take_prefix(&line, "disk_error:")) {
-            read_text(out->disk_error, sizeof(out->disk_error), line);
-        } else if (take_prefix(&line, "recovery_awaited_node:")) {
-            read_text(out->awaited_node, sizeof(out->awaited_node), line);
-        } else if (take_prefix(&line, "runs_twice:")) {
-            read_text(out->runs_twice, sizeof(out->runs_twice), line);
-        } else if (take_prefix(&line, "node_id:") && node_id_parse(&out->id, line) != TORC_OK) {
-            out->id = (struct node_id){{0}};
-        }
+        read_other_field(out, line);
     }
     out->answers = out->memory_bytes != INFO_UNKNOWN;
     /* A node without keys has no line about them. */

@@ -61,6 +61,23 @@ const char *ring_balance_name(enum balance by)
     return balances[by];
 }
 
+#define TRANSFER_OPTIONS_HELP                                                                      \
+    "Import, compare and export\n"                                                                 \
+    "      --dry-run            only read the source, and show the plan\n"                         \
+    "      --replace            overwrite keys that exist; export: the file\n"                     \
+    "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"                   \
+    "                           needed only if the export says so\n"                               \
+    "      --flush              check the source, then delete ALL keys, functions\n"               \
+    "                           and indexes of the cluster before copying\n"                       \
+    "      --follow             go on applying the source's writes until Ctrl-C\n"                 \
+    "      --switch             follow, then pause the source's writes and compare;\n"             \
+    "                           refused if a replica of the source can be promoted\n"              \
+    "      --source-master NAME which of a sentinel's masters is the source\n"                     \
+    "      --source-password-file FILE  the source's password is its first line\n"                 \
+    "      --source-ca FILE     trust these CAs for the source\n"                                  \
+    "      --source-cert FILE   client certificate for the source\n"                               \
+    "      --source-key FILE    its key, if that is not in the same file\n"
+
 const char *ring_options_help(void)
 {
     return "Usage: torc-ring -s HOST:PORT[,HOST:PORT...] VERB [ARGUMENTS] [OPTIONS]\n"
@@ -108,23 +125,7 @@ const char *ring_options_help(void)
            "      --keep           group add: never evict the keys of the group\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
-           "\n"
-           "Import, compare and export\n"
-           "      --dry-run            only read the source, and show the plan\n"
-           "      --replace            overwrite keys that exist; export: the file\n"
-           "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"
-           "                           needed only if the export says so\n"
-           "      --flush              check the source, then delete ALL keys, functions\n"
-           "                           and indexes of the cluster before copying\n"
-           "      --follow             go on applying the source's writes until Ctrl-C\n"
-           "      --switch             follow, then pause the source's writes and compare;\n"
-           "                           refused if a replica of the source can be promoted\n"
-           "      --source-master NAME which of a sentinel's masters is the source\n"
-           "      --source-password-file FILE  the source's password is its first line\n"
-           "      --source-ca FILE     trust these CAs for the source\n"
-           "      --source-cert FILE   client certificate for the source\n"
-           "      --source-key FILE    its key, if that is not in the same file\n"
-           "\n" LOGIN_OPTIONS_HELP "\n"
+           "\n" TRANSFER_OPTIONS_HELP "\n" LOGIN_OPTIONS_HELP "\n"
            "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
            "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
            "in time; 7 waits for a node; 8 the source cannot be used; 9 not finished.\n"
