@@ -87,7 +87,7 @@ const char *ring_options_help(void)
            "  slots KEY...         slot, primary and replicas of each key\n"
            "  prefixes [PREFIX]    the largest and the busiest kinds of key, or those\n"
            "                       inside one prefix\n"
-           "  curve                the hit ratio that more or less --memory would give\n"
+           "  curve                the hit ratio that more or less memory would give\n"
            "  plan CHANGE          what a change would move, how much, how long, and the\n"
            "                       balance before and after; CHANGE is one of these:\n"
            "  add NODE [W]         give a node that has no slots its share, or weight W\n"
