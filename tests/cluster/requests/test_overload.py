@@ -50,8 +50,9 @@ def test_a_client_that_has_closed_its_side_loses_only_plain_reads(new_cluster):
     assert not is_read_dropped()
     with saturated(node):
         wait_until(is_read_dropped)
-    load = parse_info(node.ask("INFO", "load"))
-    assert load["total_dropped_reads"] == "1" and int(load["total_postponed_commands"]) > 0
+        # A read may be dropped while the loaders are still new clients, which are counted apart.
+        wait_until(lambda: int(parse_info(node.ask("INFO", "load"))["total_postponed_commands"]) > 0)
+    assert parse_info(node.ask("INFO", "load"))["total_dropped_reads"] == "1"
 
 
 def test_a_node_that_stops_executes_the_writes_that_it_has_put_off(new_cluster):
