@@ -138,7 +138,8 @@ def test_a_value_that_is_read_often_becomes_plain(new_cluster):
     cluster = new_cluster(1, AUTO)
     node = cluster[0]
     fill(cluster, 2 * PLAIN_KEYS)
-    hot = present(node, range(2 * PLAIN_KEYS - 10, 2 * PLAIN_KEYS))
+    # Over half of all values are compressed. The newest ones are not if the node had just made room.
+    hot = present(node, range(0, 2 * PLAIN_KEYS, PLAIN_KEYS // 20))
     before = figure(node, "total_values_expanded")
     for _ in range(300):
         assert present(node, hot) == hot

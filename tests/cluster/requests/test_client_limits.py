@@ -126,7 +126,7 @@ def test_clients_past_the_limit_are_told_so(new_cluster):
 
 
 def test_memory_limit_evicts_and_stays_bounded(new_cluster):
-    cluster = new_cluster(3, ["--memory", "32mb", "--eviction", "lru"])
+    cluster = new_cluster(3, ["--memory", "48mb", "--eviction", "lru"])  # an empty node takes 30
     client = cluster[0].client()
     value = b"x" * 10_000
     for start in range(0, 20_000, 500):
@@ -134,7 +134,7 @@ def test_memory_limit_evicts_and_stays_bounded(new_cluster):
         for number in range(start, start + 500):
             pipe.set(f"fill:{number}", value)
         pipe.execute()
-    assert 500 < client.dbsize() < 12_000
+    assert 1500 < client.dbsize() < 7500
     assert client.get("fill:19999") == value
     for node in cluster.nodes:
         assert node.resident_bytes() < 150 * MEGABYTE
