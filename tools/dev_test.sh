@@ -110,7 +110,6 @@ prepare_quick_tier() {
     need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}"
     tools/control_redis.sh >/dev/null
     begin_results
-    build release
 }
 
 run_quick_tier() {
@@ -218,14 +217,21 @@ prepare_slow_tier() {
     need_node_modules
 }
 
-# run_gate [--no-failover]: one thing at a time and with the same seeds, so that each run has the same verdict.
+# run_gate [--no-failover]: installs, builds and simulations share the cores, since no clock matters to them. The
+# other stages run one at a time. All have the same seeds each time, so that each run has the same verdict.
 run_gate() {
+    trap 'jobs -pr | xargs -r kill' EXIT # a run that ends early drops what runs beside it
     unset TORC_SEED
     prepare_quick_tier
-    prepare_slow_tier
-    tools/build_released.sh || true # test_upgrade.py says why
-    run_quick_tier
+    prepare_slow_tier &
+    local installer=$!
+    when_idle released tools/build_released.sh
+    build release
     JOBS=$CORES CTEST_SECONDS=2400 stage sim run_ctest release -R '^sim/' -L gate
+    wait $installer
+    wait "${IDLE_JOBS[released]}" || true # if it has failed, test_upgrade.py says why
+    say "== installs, builds and simulations took $SECONDS s"
+    run_quick_tier
     run_steady nodes release 'gate and not quick' "${PYTEST_FOLDERS[@]}"
     run_with_many_workers
     [ $# -gt 0 ] || run_failover failover release gate "${PYTEST_FOLDERS[@]}"
@@ -240,6 +246,7 @@ run_both_tiers() {
     prepare_quick_tier
     prepare_slow_tier
     need_packages "${PACKAGES_GO[@]}"
+    build release
     when_idle released tools/build_released.sh
     when_idle debug build debug
     when_idle tsan build_tsan
@@ -303,9 +310,11 @@ run_matching() {
 verb_test() {
     [[ $# -le 1 || $* == '--gate --no-failover' ]] || die "test takes --gate [--no-failover], --all or one pattern"
     [[ $JOBS =~ ^[1-8]$ ]] || die "TORC_TEST_JOBS wants a number from 1 to 8, not '$JOBS'"
+    unset PYTHONDONTWRITEBYTECODE # or each process of pytest compiles all tests again, for ten seconds
     case ${1:-} in
     '')
         prepare_quick_tier
+        build release
         run_quick_tier
         ;;
     --gate) run_gate "${@:2}" ;;
