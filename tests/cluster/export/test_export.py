@@ -347,7 +347,8 @@ def test_a_slow_reader_fails_and_no_client_does(new_cluster):
         fill_ballast(raw, 2400)
         limit = node.client().info("memory")["used_memory_rss"] + (4 << 20)
         with stalled_export(node) as export:
-            ask(raw, f"CONFIG SET maxmemory {limit}", *(f"DEL ballast:{i}" for i in range(2400)))
+            # Deletions would make room for their own old values, if the allocator is quick enough.
+            ask(raw, f"CONFIG SET maxmemory {limit}", *(f"SETRANGE ballast:{i} 0 x" for i in range(2400)))
             assert FAILURE in (last := export.rest()[-300:]) and b"do not fit into --memory" in last
     assert_all_freed([node])
 
