@@ -40,6 +40,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     /* A whole round found no key that may be evicted. Half of the slots may be copies. */
     if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
         evictor->fruitless = 0;
+        evictor->doubtful_rounds -= evictor->doubtful_rounds > 0;
         evictor->is_dry = key_groups_exist(node_groups(node));
         return EVICT_NONE;
     }
@@ -49,7 +50,11 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         evictor_skip(evictor);
         return EVICT_MORE;
     }
-    if (maintenance_may_delete(worker, slot) && is_in_scope(slot, scope)) {
+    const bool may_delete = maintenance_may_delete(worker, slot);
+    if (!may_delete && slot->copy.role == COPY_PRIMARY) {
+        evictor->doubtful_rounds = 2; /* this round, and the time until the next one has ended */
+    }
+    if (may_delete && is_in_scope(slot, scope)) {
         const struct key_groups *groups = node_groups(node);
         const bool protects =
             key_groups_hold_keys(groups) || key_groups_use_slot(groups, (uint16_t)index, true);

@@ -159,8 +159,11 @@ static bool make_room(struct worker *worker, int64_t size)
     const int64_t bytes = waits && size <= above ? size : above + 1;
     const struct eviction done =
         evict(worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX});
+    /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
+     * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
     return done.bytes > 0 || !(done.found_none || worker->evictor.is_dry) ||
-           node_has_busy_slots(node);
+           node_has_busy_slots(node) ||
+           (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(node));
 }
 
 static __attribute__((noinline)) bool admit_within_limits(struct worker *worker, uint16_t slot,

@@ -188,7 +188,7 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms)
 /* ---- writes while a node is full ---- */
 
 /* Evicts `size` bytes from the slots that the replica copies. False: the policy allows none. */
-static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t size)
+static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t replica, uint64_t size)
 {
     const struct node *node = worker->node;
     if (!evicts(node)) {
@@ -203,6 +203,13 @@ static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t si
     uint64_t bytes = 0;
     for (uint64_t last = 1; last > 0 && bytes < wanted; bytes += last) {
         last = evict_some(worker, &evictor, &scope, wanted - bytes).bytes;
+    }
+    /* One short walk can miss all slots in scope, as while a node returns and has few of them.
+     * The write's slot is one. A key that came with a refill is spared at the first look. */
+    for (unsigned look = 0; look < 2 && bytes == 0 && wanted > 0 && !evictor.is_dry; look++) {
+        evictor_jump(&evictor, slot);
+        evictor.fruitless = 0;
+        bytes = evict_some(worker, &evictor, &scope, wanted).bytes;
     }
     /* Accept the write if keys were only spared or busy: they can be evicted later. */
     return wanted == 0 || bytes > 0 || !(eviction_only_volatile(policy) || evictor.is_dry) ||
@@ -231,7 +238,7 @@ bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
     uint16_t peers[COPY_MEMBERS_MAX];
     const size_t count = find_full_replicas(&node->slots[slot], peers);
     for (size_t i = 0; i < count; i++) {
-        if (!evict_for_write(worker, peers[i], size + KEY_COST)) {
+        if (!evict_for_write(worker, slot, peers[i], size + KEY_COST)) {
             return false;
         }
     }
@@ -241,5 +248,5 @@ bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
     /* For this node itself the growth from earlier writes is known exactly, so evict that. */
     const int64_t least = atomic_load(&node->ledger.full_bytes);
     const int64_t grown = least == 0 ? 0 : node_kept_memory(node) - least;
-    return evict_for_write(worker, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);
+    return evict_for_write(worker, slot, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);
 }

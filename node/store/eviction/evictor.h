@@ -52,6 +52,8 @@ struct evictor {
     size_t spared; /* protected keys that were seen in the current slot */
     /* A whole round found only protected keys, and no evictable key was seen since. */
     bool is_dry;
+    /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */
+    unsigned doubtful_rounds;
 };
 
 /* True for policies that evict only keys with an expiry. */

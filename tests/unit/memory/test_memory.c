@@ -4,6 +4,7 @@
 
 #include "node/core/slot.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/replica_room.h"
 #include "node/memory/stock.h"
 #include "node/store/types/hash/hash.h"
 #include "tests/unit/node/support/fake_node.h"
@@ -142,6 +143,39 @@ START_TEST(one_big_victim_is_enough)
 }
 END_TEST
 
+START_TEST(slots_that_are_not_served_yet_are_no_reason_to_refuse)
+{
+    struct copy *copy = &fake->node.slots[led].copy;
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    set_limit(node_memory(&fake->node) - 100);
+    copy->stage = COPY_JOINING;
+    ck_assert(may_write());
+    ck_assert_uint_eq(fake->worker.stats.evicted, 0);
+    limit(EVICTION_LRU); /* far beyond the overshoot */
+    ck_assert(!may_write());
+    copy->stage = COPY_SERVING;
+    ck_assert(may_write());
+    ck_assert_uint_gt(fake->worker.stats.evicted, 0);
+}
+END_TEST
+
+START_TEST(a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write)
+{
+    char key[16];
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        fake_set(fake, (uint16_t)slot, "lasting", "value", 0);
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_VOLATILE_LRU);
+    set_limit(node_memory(&fake->node) / 2);
+    for (unsigned i = 0; i < SMALL_KEYS; i++) {
+        snprintf(key, sizeof(key), "passing:%u", i);
+        fake_set(fake, led, key, "value", NOW_MS + 1000);
+        ck_assert(replica_room_admit(&fake->worker, led, 100));
+    }
+    ck_assert_uint_ge(fake->worker.stats.evicted, SMALL_KEYS / 2);
+}
+END_TEST
+
 START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
 {
     const uint64_t bytes = 4 * node_memory(&fake->node);
@@ -272,6 +306,8 @@ int main(void)
     tcase_add_test(tests, what_waits_is_freed_before_anything_is_evicted);
     tcase_add_test(tests, stock_taken_meanwhile_changes_nothing);
     tcase_add_test(tests, one_big_victim_is_enough);
+    tcase_add_test(tests, slots_that_are_not_served_yet_are_no_reason_to_refuse);
+    tcase_add_test(tests, a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write);
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
     tcase_add_test(tests, who_is_busy_frees_for_as_long_while_memory_is_short);
