@@ -14,6 +14,7 @@
 #define SLOT_COUNT (1 << SLOT_BITS) /* 16384 as in Redis Cluster, whose clients route by them */
 #define COPIES_MAX 4   /* owners of a slot; more copies cost more than they save in a cache */
 #define WORKERS_MAX 64 /* threads of a node: one bit each in the masks of who waits */
+#define CACHE_LINE 64  /* bytes */
 /* A pub/sub channel's name is sent to other nodes, and with every message to a subscriber. */
 #define CHANNEL_SIZE_MAX (1u << 20)
 #define NODES_MAX 4096   /* members of one view; a view stays under 2 MiB */

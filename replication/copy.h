@@ -225,8 +225,9 @@ struct copy_host {
     bool (*stream_ended)(void *context, struct replica_stream *stream);
     /* True if the stream has room for operations that no reply waits for. */
     bool (*stream_has_room)(void *context, struct replica_stream *stream);
-    /* Appends an operation and sets *position to its end. It cannot fail: without memory it stops
-     * the process, because the copies would differ. */
+    /* Appends an operation and sets *position to its end. For an effect, *position is the member's
+     * position at the call. It cannot fail: without memory it stops the process, because the copies
+     * would differ. */
     void (*stream_append)(void *context, struct replica_stream *stream, const struct op *op,
                           uint64_t *position);
     /* The position up to which the replica has acknowledged or skipped everything. */

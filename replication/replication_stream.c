@@ -1,7 +1,7 @@
 /*
- * A new connection resumes at the position in the replica's welcome, and everything before that
+ * A new connection resumes at the offset in the replica's welcome, and everything before that
  * counts as acknowledged. But if the welcome reports a skip that the sender has not heard of,
- * everything up to the skip counts as skipped. A position before `acked` or after `sent` stops the
+ * everything up to the skip counts as skipped. An offset before `acked` or after `sent` stops the
  * stream until a view ends it, that is, a view in which the peer is absent, down, at another
  * incarnation, or no longer up.
  */
@@ -13,6 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LEADS_KEPT 1024 /* bytes, while the backlog has no gap */
+
+struct lead {
+    uint64_t until; /* the offset of the gap */
+    uint64_t lead;
+};
+
 void stream_init(struct stream *stream)
 {
     memset(stream, 0, sizeof(*stream));
@@ -21,8 +28,35 @@ void stream_init(struct stream *stream)
 void stream_deinit(struct stream *stream)
 {
     backlog_deinit(&stream->backlog);
+    buf_deinit(&stream->leads);
     free(stream->skipped);
     stream_init(stream);
+}
+
+/* The index of the first gap at `offset` or after it. */
+static size_t find_gap(const struct stream *stream, uint64_t offset)
+{
+    const struct lead *leads = (const void *)buf_head(&stream->leads);
+    size_t low = 0;
+    for (size_t high = buf_size(&stream->leads) / sizeof(*leads); low < high;) {
+        const size_t middle = (low + high) / 2;
+        if (leads[middle].until < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+uint64_t stream_position(const struct stream *stream, uint64_t offset)
+{
+    assert(offset >= stream->acked);
+    assert(offset <= stream->appended);
+    const struct lead *leads = (const void *)buf_head(&stream->leads);
+    const size_t at = find_gap(stream, offset);
+    const bool is_before_gap = at < buf_size(&stream->leads) / sizeof(*leads);
+    return offset + (is_before_gap ? leads[at].lead : stream->lead);
 }
 
 int stream_append(struct stream *stream, const struct op *op, uint64_t *position)
@@ -36,7 +70,28 @@ int stream_append(struct stream *stream, const struct op *op, uint64_t *position
     backlog_commit(&stream->backlog, size);
     stream->appended += size;
     assert(stream->backlog.size == stream->appended - stream->acked);
-    *position = stream->appended;
+    *position = stream_end_position(stream);
+    return TORC_OK;
+}
+
+int stream_append_at(struct stream *stream, struct bytes ops, uint64_t position)
+{
+    assert(position >= stream_end_position(stream));
+    struct buf *out = backlog_reserve(&stream->backlog, ops.size);
+    if (out == NULL) {
+        return TORC_ENOMEM;
+    }
+    if (position > stream_end_position(stream)) {
+        const struct lead before = {stream->appended, stream->lead};
+        buf_append(&stream->leads, &before, sizeof(before));
+        if (stream->leads.failed) {
+            return TORC_ENOMEM;
+        }
+        stream->lead = position - stream->appended;
+    }
+    buf_append(out, ops.data, ops.size);
+    backlog_commit(&stream->backlog, ops.size);
+    stream->appended += ops.size;
     return TORC_OK;
 }
 
@@ -54,17 +109,24 @@ void stream_sent(struct stream *stream, size_t size)
 void stream_end(struct stream *stream)
 {
     backlog_deinit(&stream->backlog);
+    buf_deinit(&stream->leads);
     stream->sent = stream->acked = stream->appended;
 }
 
-int stream_ack(struct stream *stream, uint64_t position)
+int stream_ack(struct stream *stream, uint64_t offset)
 {
-    if (position > stream->sent) {
+    if (offset > stream->sent) {
         return TORC_ECORRUPT;
     }
-    if (position > stream->acked) {
-        backlog_consume(&stream->backlog, (size_t)(position - stream->acked));
-        stream->acked = position;
+    if (offset > stream->acked) {
+        backlog_consume(&stream->backlog, (size_t)(offset - stream->acked));
+        stream->acked = offset;
+    }
+    if (buf_size(&stream->leads) > 0) {
+        buf_consume(&stream->leads, find_gap(stream, stream->acked) * sizeof(struct lead));
+        if (buf_size(&stream->leads) == 0) {
+            buf_reset(&stream->leads, LEADS_KEPT);
+        }
     }
     return TORC_OK;
 }
@@ -95,13 +157,19 @@ static int remember_skipped(struct stream *stream, uint64_t position)
     return TORC_OK;
 }
 
-int stream_skip(struct stream *stream, uint64_t position)
+/* The end position of the last operation that is known to be skipped; 0 = none. */
+static uint64_t last_skipped(const struct stream *stream)
 {
-    if (position > stream->sent || position <= stream->acked ||
-        (stream->skipped_count > 0 && position < stream->skipped[stream->skipped_count - 1])) {
+    return stream->skipped_count == 0 ? 0 : stream->skipped[stream->skipped_count - 1];
+}
+
+int stream_skip(struct stream *stream, uint64_t offset)
+{
+    if (offset > stream->sent || offset <= stream->acked) {
         return TORC_ECORRUPT;
     }
-    return remember_skipped(stream, position);
+    const uint64_t position = stream_position(stream, offset);
+    return position < last_skipped(stream) ? TORC_ECORRUPT : remember_skipped(stream, position);
 }
 
 /* Nobody will acknowledge the operation that ends at `position`. */
@@ -115,27 +183,28 @@ static void settle(struct stream *stream, uint64_t position, bool owned)
 void stream_abandon(struct stream *stream, stream_owns *owns, const void *context)
 {
     uint64_t at = stream->acked;
-    if (stream->skipped_count > 0 && stream->skipped[stream->skipped_count - 1] > at) {
-        stream->forgotten = stream->skipped[stream->skipped_count - 1];
+    if (last_skipped(stream) > stream_position(stream, at)) {
+        stream->forgotten = last_skipped(stream);
     }
     while (at < stream->appended) {
         struct op op;
         size_t size = 0;
         if (op_decode(backlog_at(&stream->backlog, (size_t)(at - stream->acked)), &op, &size) !=
             TORC_OK) {
-            stream->forgotten = stream->appended; /* the replica acknowledged half an operation */
+            /* The replica has acknowledged half an operation. */
+            stream->forgotten = stream_end_position(stream);
             return;
         }
         at += size;
-        settle(stream, at, owns(context, op.slot));
+        settle(stream, stream_position(stream, at), owns(context, op.slot));
     }
 }
 
 uint64_t stream_append_abandoned(struct stream *stream, const struct op *op, bool owned)
 {
     stream->appended += op_size(op);
-    settle(stream, stream->appended, owned);
-    return stream->appended;
+    settle(stream, stream_end_position(stream), owned);
+    return stream_end_position(stream);
 }
 
 bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t last)
@@ -151,19 +220,18 @@ bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t la
     return false;
 }
 
-int stream_resume(struct stream *stream, uint64_t position, uint64_t skipped)
+int stream_resume(struct stream *stream, uint64_t offset, uint64_t skipped)
 {
-    if (position < stream->acked || position > stream->sent || skipped > position) {
+    if (offset < stream->acked || offset > stream->sent || skipped > offset) {
         return TORC_ESTALE;
     }
-    /* Operations after `position` are resent, and the replica may skip them again. */
-    while (stream->skipped_count > 0 && stream->skipped[stream->skipped_count - 1] > position) {
+    /* Operations after `offset` are resent, and the replica may skip them again. */
+    while (last_skipped(stream) > stream_position(stream, offset)) {
         stream->skipped_count--;
     }
-    uint64_t heard = stream->skipped_count == 0 ? 0 : stream->skipped[stream->skipped_count - 1];
-    if (skipped > stream->acked && skipped > heard) {
-        stream->forgotten = skipped;
+    if (skipped > stream->acked && stream_position(stream, skipped) > last_skipped(stream)) {
+        stream->forgotten = stream_position(stream, skipped);
     }
-    stream->sent = position;
-    return stream_ack(stream, position);
+    stream->sent = offset;
+    return stream_ack(stream, offset);
 }

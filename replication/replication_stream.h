@@ -2,9 +2,12 @@
  * The sender's side of the stream towards one replica. It keeps what was appended and is not yet
  * acknowledged, so that a new connection can go on where a broken one stopped, without a refill.
  *
- *      acked ............ sent ............ appended        positions, in bytes since the start
+ *      acked ............ sent ............ appended        offsets, in bytes since the start
  *        |  in flight      |  to be sent     |
  *        +-- backlog ------------------------+
+ *
+ * The replica counts *offsets*. Replies and slots wait for *positions*. These have the same order,
+ * but may have gaps. So a thread can reserve positions before it knows how many bytes it will add.
  *
  * Pure: the owner locks it and moves the bytes. The replica *skips* an operation that it does not
  * take; a skipped position never counts as acknowledged.
@@ -27,9 +30,11 @@ struct stream {
     uint64_t acked;
     uint64_t sent;
     uint64_t appended;
+    uint64_t lead;    /* by which positions are ahead of offsets, since the last gap */
+    struct buf leads; /* the same before each gap in the backlog */
     /* Every position up to here counts as skipped, because the exact list is lost. */
     uint64_t forgotten;
-    uint64_t *skipped; /* ends of the operations that the replica skipped, ascending; owned */
+    uint64_t *skipped; /* end positions of the operations that were skipped, ascending; owned */
     size_t skipped_count;
     size_t skipped_capacity;
 };
@@ -37,9 +42,19 @@ struct stream {
 void stream_init(struct stream *stream);
 void stream_deinit(struct stream *stream);
 
+/* The position of an offset from `acked` to `appended`. */
+uint64_t stream_position(const struct stream *stream, uint64_t offset);
+static inline uint64_t stream_end_position(const struct stream *stream)
+{
+    return stream->appended + stream->lead;
+}
+
 /* Appends one operation and sets *position to its end: the replica has it once it has acknowledged
  * that position. 0 or TORC_ENOMEM (nothing appended). */
 int stream_append(struct stream *stream, const struct op *op, uint64_t *position) TORC_MUST_USE;
+/* Appends encoded operations, so that they begin at `position`, which is the end position or later.
+ * 0 or TORC_ENOMEM (nothing appended). */
+int stream_append_at(struct stream *stream, struct bytes ops, uint64_t position) TORC_MUST_USE;
 
 /* Returns the next bytes to send, size 0 if there are none. They are whole operations, but a part
  * of the first may have been sent. Borrowed until they are acknowledged or the stream ends. */
@@ -59,19 +74,20 @@ uint64_t stream_append_abandoned(struct stream *stream, const struct op *op, boo
  * freed. */
 void stream_end(struct stream *stream);
 
-/* The replica has acknowledged everything up to `position`. An older position is ignored. 0, or
- * TORC_ECORRUPT if that position was never sent. */
-int stream_ack(struct stream *stream, uint64_t position) TORC_MUST_USE;
-/* The replica has skipped the operation that ends at `position`. 0, TORC_ENOMEM, or TORC_ECORRUPT
+/* The replica has acknowledged everything up to `offset`. An older offset is ignored. 0, or
+ * TORC_ECORRUPT if that offset was never sent. */
+int stream_ack(struct stream *stream, uint64_t offset) TORC_MUST_USE;
+/* The replica has skipped the operation that ends at `offset`. 0, TORC_ENOMEM, or TORC_ECORRUPT
  * (never sent, acknowledged already, or out of order). */
-int stream_skip(struct stream *stream, uint64_t position) TORC_MUST_USE;
-/* True if the replica skipped, or may have skipped, an operation that ends in [first, last]. */
+int stream_skip(struct stream *stream, uint64_t offset) TORC_MUST_USE;
+/* True if the replica skipped, or may have skipped, an operation whose end position is in
+ * [first, last]. */
 bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t last);
 
-/* Resumes on a new connection. The replica has reported its position, and the last position that it
- * skipped (0 = none). On success, sending continues from `position`. If that skip is new to the
- * sender, everything up to it counts as skipped. 0, or TORC_ESTALE if `position` lies before the
+/* Resumes on a new connection. The replica has reported its offset, and the last offset that it
+ * skipped (0 = none). On success, sending continues from `offset`. If that skip is new to the
+ * sender, everything up to it counts as skipped. 0, or TORC_ESTALE if `offset` lies before the
  * backlog or after what was sent. */
-int stream_resume(struct stream *stream, uint64_t position, uint64_t skipped) TORC_MUST_USE;
+int stream_resume(struct stream *stream, uint64_t offset, uint64_t skipped) TORC_MUST_USE;
 
 #endif

@@ -117,7 +117,7 @@ int peer_open_streams(struct peers *peers, struct peer *peer, unsigned shards)
         uint64_t generation = ++peers->last_generation;
         pthread_mutex_unlock(&peers->lock);
         struct replica_stream *stream =
-            replica_stream_create(peer->index, shard, generation, &peers->owned);
+            replica_stream_create(peer->index, shard, generation, &peers->owned, shards);
         if (stream == NULL) {
             return TORC_ENOMEM;
         }

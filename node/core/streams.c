@@ -4,14 +4,19 @@
 #include "node/core/node.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,
-                                             const struct owned_slots *owned)
+                                             const struct owned_slots *owned, unsigned workers)
 {
-    struct replica_stream *stream = calloc(1, sizeof(*stream));
+    const size_t size = sizeof(struct replica_stream) + workers * sizeof(struct stream_stage);
+    struct replica_stream *stream = aligned_alloc(CACHE_LINE, size);
     if (stream != NULL) {
+        memset(stream, 0, size);
+        stream->stage_count = workers;
+        stream->stage_size = workers == 0 ? 0 : STREAM_STAGES_SIZE / workers;
         stream->peer = peer;
         stream->shard = shard;
         stream->sender_index = shard;
@@ -22,11 +27,52 @@ struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint
     return stream;
 }
 
+static void free_stages(struct replica_stream *stream)
+{
+    for (unsigned i = 0; i < stream->stage_count; i++) {
+        spin_lock(&stream->stages[i].lock);
+        buf_deinit(&stream->stages[i].ops);
+        spin_unlock(&stream->stages[i].lock);
+    }
+}
+
 void replica_stream_destroy(struct replica_stream *stream)
 {
     if (stream != NULL) {
+        free_stages(stream);
         stream_deinit(&stream->stream);
         free(stream);
+    }
+}
+
+void replica_stream_note_backlog(struct replica_stream *stream)
+{
+    const uint64_t size = stream->stream.appended - stream->stream.acked + stream->open_count;
+    atomic_store_explicit(&stream->backlog_size, size, memory_order_relaxed);
+}
+
+/* Lock held. */
+static void close_stages(struct replica_stream *stream)
+{
+    for (unsigned i = 0; i < stream->open_count; i++) {
+        struct stream_stage *stage = &stream->stages[stream->open[i]];
+        spin_lock(&stage->lock);
+        if (stream_append_at(&stream->stream, buf_bytes(&stage->ops), stage->start) != TORC_OK) {
+            (void)fputs("out of memory for replication: stopping\n", stderr);
+            abort();
+        }
+        buf_reset(&stage->ops, SIZE_MAX);
+        spin_unlock(&stage->lock);
+    }
+    stream->open_count = 0;
+    replica_stream_note_backlog(stream);
+}
+
+void replica_stream_lock_whole(struct replica_stream *stream)
+{
+    spin_lock(&stream->lock);
+    if (stream->open_count > 0) {
+        close_stages(stream);
     }
 }
 
@@ -46,7 +92,8 @@ void replica_stream_note_skipped(struct replica_stream *stream)
 
 void replica_stream_close(struct replica_stream *stream)
 {
-    spin_lock(&stream->lock);
+    replica_stream_lock_whole(stream);
+    free_stages(stream);
     stream_abandon(&stream->stream, owns, stream->owned);
     replica_stream_note_skipped(stream); /* before `closed`, which replies check first */
     atomic_store_explicit(&stream->closed, true, memory_order_release);
@@ -143,8 +190,10 @@ enum ack_state ack_set_state(const struct ack_set *set, uint64_t worker_bit)
         /* One stream is enough to wake the worker: it then waits for the next that is pending. */
         if (one == ACKS_PENDING && state == ACKS_DONE && worker_bit != 0) {
             /* Set the bit, then check again: an acknowledgement between the two would wake
-             * nobody. */
-            atomic_fetch_or(&range->stream->waiting, worker_bit);
+             * nobody. Most replies of a batch find it set, and need not write the line. */
+            if ((atomic_load(&range->stream->waiting) & worker_bit) != worker_bit) {
+                atomic_fetch_or(&range->stream->waiting, worker_bit);
+            }
             one = range_state(range);
         }
         if (one == ACKS_FAILED) {
@@ -171,7 +220,7 @@ uint64_t ack_set_heard(const struct ack_set *set)
 
 int replica_stream_append(struct replica_stream *stream, const struct op *op, uint64_t *position)
 {
-    spin_lock(&stream->lock);
+    replica_stream_lock_whole(stream);
     if (TORC_UNLIKELY(atomic_load_explicit(&stream->closed, memory_order_relaxed))) {
         /* The slot does not have the view yet that has closed the stream: see struct late_slots. */
         *position = stream_append_abandoned(&stream->stream, op, owns(stream->owned, op->slot));
@@ -184,8 +233,60 @@ int replica_stream_append(struct replica_stream *stream, const struct op *op, ui
         stream->unfinished_count += (op->flags & OP_FLAG_FIRST) != 0;
         stream->unfinished_count -= (op->flags & OP_FLAG_LAST) != 0;
     }
-    uint64_t backlog = stream->stream.appended - stream->stream.acked;
+    replica_stream_note_backlog(stream);
     spin_unlock(&stream->lock);
-    atomic_store_explicit(&stream->backlog_size, backlog, memory_order_relaxed);
     return result;
+}
+
+static int add_to_stage(struct stream_stage *stage, const struct op *op, uint64_t *position)
+{
+    const int result = buf_reserve(&stage->ops, op_size(op));
+    if (result == TORC_OK) {
+        op_encode(&stage->ops, op);
+        *position = stage->start + buf_size(&stage->ops);
+    }
+    return result;
+}
+
+/* The stage comes after all others, so any slot may use it. */
+static int open_stage(struct replica_stream *stream, unsigned worker, const struct op *op,
+                      uint64_t *position)
+{
+    struct stream_stage *stage = &stream->stages[worker];
+    spin_lock(&stream->lock);
+    if (TORC_UNLIKELY(atomic_load_explicit(&stream->closed, memory_order_relaxed))) {
+        spin_unlock(&stream->lock);
+        return replica_stream_append(stream, op, position);
+    }
+    if (memchr(stream->open, (int)worker, stream->open_count) != NULL) {
+        close_stages(stream);
+    }
+    stage->start =
+        stream_end_position(&stream->stream) + (uint64_t)stream->open_count * stream->stage_size;
+    const int result = add_to_stage(stage, op, position);
+    if (result == TORC_OK) {
+        stream->open[stream->open_count++] = (uint8_t)worker;
+        replica_stream_note_backlog(stream);
+    }
+    spin_unlock(&stream->lock);
+    return result;
+}
+
+int replica_stream_stage(struct replica_stream *stream, unsigned worker, const struct op *op,
+                         uint64_t *position)
+{
+    assert(worker < stream->stage_count);
+    const size_t size = op_size(op);
+    if (size > stream->stage_size) {
+        return replica_stream_append(stream, op, position);
+    }
+    struct stream_stage *stage = &stream->stages[worker];
+    spin_lock(&stage->lock);
+    const size_t used = buf_size(&stage->ops);
+    /* The slot's last operation may be in another worker's stage, which comes after this one. */
+    const bool fits =
+        used > 0 && used + size <= stream->stage_size && *position <= stage->start + used;
+    const int result = fits ? add_to_stage(stage, op, position) : TORC_OK;
+    spin_unlock(&stage->lock);
+    return fits ? result : open_stage(stream, worker, op, position);
 }

@@ -8,7 +8,12 @@
  * it costs no key. While the backlogs take more than half of what the ledger allows, each stream
  * with a long backlog is *crowded*, and writes to its slots wait.
  *
- * Lock order: slot, then stream. No other lock is taken while a stream's lock is held.
+ * Each worker has a *stage* in each stream, so that it takes the stream's lock once in a batch. It
+ * opens the stage under that lock, which reserves a range of positions. Its next effects need only
+ * the stage's own lock. The sender moves all open stages into the backlog, in the order of their
+ * positions. So does whoever appends without a stage, and so a slot's operations keep their order.
+ *
+ * Lock order: slot, then stream, then stage.
  */
 #ifndef TORC_NODE_CORE_STREAMS_H
 #define TORC_NODE_CORE_STREAMS_H
@@ -19,6 +24,7 @@
 #include "node/os/spinlock.h"
 #include "replication/replication_stream.h"
 
+#include <stdalign.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -29,8 +35,19 @@
 #define STREAM_BACKLOG_SIZE_SHORT (STREAM_BACKLOG_SIZE_MAX / 400)
 #endif
 
+#ifndef STREAM_STAGES_SIZE
+#define STREAM_STAGES_SIZE (64u * 1024) /* all stages of one stream, at most */
+#endif
+
 struct node;
 struct stream_sender;
+
+struct stream_stage {
+    alignas(CACHE_LINE) struct spinlock lock;
+    /* its lock; while it is closed, its worker and the stream's lock */
+    struct buf ops; /* empty = closed */
+    uint64_t start; /* the position at which `ops` begin */
+};
 
 /* The slots that this node owns by the newest view. The control thread writes them, before it
  * closes the streams that the view ends. */
@@ -46,18 +63,22 @@ struct replica_stream {
     unsigned shard;                  /* its slots, and the worker that refills them */
     uint64_t generation;             /* distinguishes it from earlier streams to the same peer */
     const struct owned_slots *owned; /* by the newest view; borrowed */
+    unsigned stage_count;
+    unsigned stage_size; /* the bytes, and so the positions, that each may take */
 
     struct spinlock lock;
     struct stream stream; /* lock */
     bool sending; /* lock; its sender reads from the backlog, which must not be freed meanwhile */
     unsigned unfinished_count; /* lock; large operations of which only some parts are appended */
+    unsigned open_count;       /* lock */
+    uint8_t open[WORKERS_MAX]; /* lock; the open stages, by rising position */
 
     _Atomic unsigned sender_index; /* the worker that sends it; only that one changes it */
     struct stream_sender *sender;  /* that worker; NULL until needed */
 
     /* any thread */
-    _Atomic uint64_t acked;        /* copy of stream.acked, to be read without the lock */
-    _Atomic uint64_t backlog_size; /* bytes appended and not acknowledged */
+    _Atomic uint64_t acked;        /* the position of stream.acked, to be read without the lock */
+    _Atomic uint64_t backlog_size; /* bytes not acknowledged; an open stage counts as one */
     /* Counts acknowledgements, including repeated ones, by which a replica shows that it is
      * working on something large. */
     _Atomic uint64_t heard;
@@ -76,11 +97,18 @@ struct replica_stream {
     _Atomic bool wakes_held;  /* at that acknowledgement, all workers retry their held requests */
     _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill or catch-up is refused */
     struct replica_stream *next_closed;        /* peers lock; kept until the node stops */
+
+    struct stream_stage stages[]; /* by worker */
 };
 
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,
-                                             const struct owned_slots *owned);
+                                             const struct owned_slots *owned, unsigned workers);
 void replica_stream_destroy(struct replica_stream *stream);
+/* Takes the lock, and moves the stages into the backlog. Without memory it ends the process,
+ * because the copies would differ. */
+void replica_stream_lock_whole(struct replica_stream *stream);
+/* Updates backlog_size. Lock held. */
+void replica_stream_note_backlog(struct replica_stream *stream);
 /* From now on no reply waits for the replica. */
 void replica_stream_close(struct replica_stream *stream);
 /* True if the stream would be crowded if all backlogs were `factor` times as long. Any thread. */
@@ -128,5 +156,9 @@ uint64_t ack_set_heard(const struct ack_set *set);
  * or TORC_ENOMEM. */
 int replica_stream_append(struct replica_stream *stream, const struct op *op,
                           uint64_t *position) TORC_MUST_USE;
+/* The same through the stage of the calling worker. At the call, *position is that of the slot's
+ * last operation in this stream. */
+int replica_stream_stage(struct replica_stream *stream, unsigned worker, const struct op *op,
+                         uint64_t *position) TORC_MUST_USE;
 
 #endif

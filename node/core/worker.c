@@ -18,8 +18,8 @@ void worker_note_stream(const struct worker *caller, struct node *node,
                         struct replica_stream *stream)
 {
     const unsigned index = atomic_load(&stream->sender_index);
-    /* The sender clears `dirty` before it takes the stream's lock. So if `dirty` is still set here,
-     * the sender will see what was just appended. */
+    /* The sender clears `dirty` before it takes the stream's locks. So if `dirty` is still set
+     * here, the sender will see what was just appended. */
     const bool posts = !atomic_load_explicit(&stream->dirty, memory_order_relaxed) &&
                        !atomic_exchange(&stream->dirty, true);
     if (posts) {

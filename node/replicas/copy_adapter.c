@@ -69,13 +69,23 @@ static bool may_wait(const struct op *op)
             *op->payload.data == OP_STEP_FORGET);
 }
 
+/* A worker that has a stream to itself would only copy its effects once more. */
+static bool uses_stage(const struct copy_adapter *adapter, const struct op *op)
+{
+    return op->kind == OP_EFFECT && adapter->worker != NULL && !adapter->worker->is_helper &&
+           balancer_width(adapter->node).workers > 1;
+}
+
 static void append_whole(struct copy_adapter *adapter, struct replica_stream *stream,
                          const struct op *op, uint64_t *position)
 {
     struct node *node = adapter->node;
     adapter->appended_bytes += op_size(op);
     adapter->appended_keys += op_key_count(op);
-    if (replica_stream_append(stream, op, position) != TORC_OK) {
+    const int result = uses_stage(adapter, op)
+                           ? replica_stream_stage(stream, adapter->worker->index, op, position)
+                           : replica_stream_append(stream, op, position);
+    if (result != TORC_OK) {
         /* The effect was executed but cannot be sent. If the node went on, the copies would
          * differ. */
         log_error(&node->log, "out of memory for replication: stopping");

@@ -37,7 +37,7 @@ struct stream_sender {
     uint64_t opened_ms;
     uint64_t sent_ms; /* when everything was sent last */
     uint64_t counted; /* bytes in ACCOUNT_BACKLOG */
-    uint64_t move_at; /* the position from which another worker is to send; or NOT_MOVING */
+    uint64_t move_at; /* the offset from which another worker is to send; or NOT_MOVING */
 };
 
 static const struct transport_owner sender_owner;
@@ -147,7 +147,7 @@ static struct bytes next_output(void *context)
     if (sender->state != SENDER_OPEN) {
         return buf_bytes(&sender->out);
     }
-    spin_lock(&stream->lock);
+    replica_stream_lock_whole(stream);
     struct bytes next = stream_to_send(&stream->stream);
     const uint64_t allowed = sender->move_at - stream->stream.sent;
     next.size = next.size < allowed ? next.size : (size_t)allowed;
@@ -296,9 +296,9 @@ void stream_senders_destroy(struct worker *worker)
 static void publish_acks(struct replica_stream *stream)
 {
     replica_stream_note_skipped(stream);
-    atomic_store_explicit(&stream->backlog_size, stream->stream.appended - stream->stream.acked,
-                          memory_order_relaxed);
-    atomic_store_explicit(&stream->acked, stream->stream.acked, memory_order_release);
+    replica_stream_note_backlog(stream);
+    atomic_store_explicit(&stream->acked, stream_position(&stream->stream, stream->stream.acked),
+                          memory_order_release);
 }
 
 static struct refills *refills_of(const struct stream_sender *sender)
@@ -386,13 +386,13 @@ static bool accept_acks(struct stream_sender *sender)
     size_t used = 0;
     int result = TORC_OK;
     spin_lock(&stream->lock);
-    const uint64_t acked = stream->stream.acked;
+    const uint64_t before = atomic_load_explicit(&stream->acked, memory_order_relaxed);
     while (result == TORC_OK && !atomic_load(&stream->closed)) {
         enum ack_kind kind = ACK_UP_TO;
-        uint64_t position = 0;
-        result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &position);
+        uint64_t number = 0;
+        result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &number);
         if (result == TORC_OK) {
-            result = accept_ack(sender, kind, position);
+            result = accept_ack(sender, kind, number);
             used += ACK_SIZE;
             stat_add(&stream->heard, 1);
         }
@@ -400,8 +400,8 @@ static bool accept_acks(struct stream_sender *sender)
     publish_acks(stream);
     /* A slot sees a skip only once the acknowledged position has passed it, which may take a disk
      * sync. */
-    const bool skips = stream->stream.acked > acked &&
-                       stream_was_skipped(&stream->stream, acked + 1, stream->stream.acked);
+    const uint64_t acked = atomic_load_explicit(&stream->acked, memory_order_relaxed);
+    const bool skips = acked > before && stream_was_skipped(&stream->stream, before + 1, acked);
     spin_unlock(&stream->lock);
     buf_consume(&sender->in, used < all.size ? used : all.size);
     if (skips) {

@@ -17,6 +17,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/limits.h"
 #include "base/prng.h"
 
 #include <stdbool.h>
@@ -90,6 +91,8 @@ struct producer_limits keyspace_producer_limits(const struct keyspace *keys);
 
 /* Tells the store how many keys of both stores may be evicted. Call it when evictor_due says so. */
 void store_fit_eviction(struct store *store, size_t key_count);
+/* A part of that, for a store that has not evicted yet. Any thread. */
+void store_fit_clock(struct store *store, size_t key_count);
 /* Bytes used to remember evicted keys; store_memory does not include them. Any thread. */
 size_t store_eviction_memory(const struct store *store);
 /* The first slot from `from` on that has keys; SLOT_COUNT if there is none. Any thread. */
@@ -99,7 +102,8 @@ struct keyspace *store_keyspace(struct store *store, uint16_t slot);
 /* Bytes used for keys, values and tables, by the allocator's sizes. A single load, cheap enough
  * before every write. A slot reports its changes only once enough has come together, so that
  * writers do not contend. The result is within 1/256 (and 64 MiB) of the sum of keyspace_memory,
- * and exactly 0 when all keyspaces are empty. Any thread. */
+ * and exactly 0 when all keyspaces are empty. During a batch, each thread may hold back another
+ * 1/8192: see keys/store_thread.h. Any thread. */
 size_t store_memory(const struct store *store);
 /* The number of keys, and of keys with an expiry. They sum relaxed counters over all slots, so they
  * are exact while nobody writes. About ten microseconds each at most. Any thread. */
@@ -114,7 +118,6 @@ bool store_slot_has_expiries(const struct store *store, uint16_t slot);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
 uint64_t key_hash(struct bytes key);
-#define CACHE_LINE 64
 /* Prefetches the cache line of the table where a search for that hash begins. The only function
  * that any thread may call without the slot's lock, so that a batch can be prefetched before it is
  * executed. */

@@ -1,12 +1,12 @@
 #include "node/index/vectors/stored_vector.h"
 
+#include "base/limits.h"
 #include "node/index/vectors/counted.h"
 
 #include <assert.h>
 #include <math.h>
 #include <string.h>
 
-#define CACHE_LINE_SIZE 64
 /* Beyond so many bytes the processor's own prefetcher has taken over. */
 #define PREFETCH_SIZE_MAX 2048
 #define BYTES_PER_STEP 256
@@ -203,7 +203,7 @@ struct distance_bounds stored_vector_bounds(const struct vector_space *space,
 
 static void prefetch(const void *memory, size_t size)
 {
-    for (size_t at = 0; at < size && at < PREFETCH_SIZE_MAX; at += CACHE_LINE_SIZE) {
+    for (size_t at = 0; at < size && at < PREFETCH_SIZE_MAX; at += CACHE_LINE) {
         __builtin_prefetch((const char *)memory + at);
         __asm__ volatile(""); /* or gcc removes the loop, which it sees as having no effect */
     }

@@ -715,8 +715,8 @@ int disk_create(struct node *node)
 {
     struct disk *disk = &node->disk;
     const int result = disk_init(disk, node);
-    disk->stream = replica_stream_create(PEER_NONE, 0, 0, NULL);
-    disk->snapshots = replica_stream_create(PEER_NONE, 0, 0, NULL);
+    disk->stream = replica_stream_create(PEER_NONE, 0, 0, NULL, 0);
+    disk->snapshots = replica_stream_create(PEER_NONE, 0, 0, NULL, 0);
     disk->log = calloc(1, sizeof(*disk->log));
     disk->checkpoints = calloc(node->config.threads, sizeof(*disk->checkpoints));
     disk->writer = calloc(1, sizeof(*disk->writer));

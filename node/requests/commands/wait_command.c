@@ -43,9 +43,9 @@ static void collect_streams(struct worker *worker, struct ack_set *acks)
             if (stream == NULL) {
                 continue;
             }
-            spin_lock(&stream->lock);
-            uint64_t appended = stream->stream.appended;
-            bool pending = stream->stream.acked < appended;
+            replica_stream_lock_whole(stream);
+            uint64_t appended = stream_end_position(&stream->stream);
+            bool pending = stream->stream.acked < stream->stream.appended;
             spin_unlock(&stream->lock);
             if (pending) {
                 ack_set_add(acks, stream, appended, appended);

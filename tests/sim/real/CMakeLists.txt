@@ -7,7 +7,7 @@ list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u STREAM_BACKLOG_SIZE_SHORT=16384u
-                           DICTIONARY_SIZE=8192u)
+                           STREAM_STAGES_SIZE=2048u DICTIONARY_SIZE=8192u)
 # So that a few writes fill batches and generations, and meet a checkpoint.
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u

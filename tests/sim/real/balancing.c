@@ -71,6 +71,15 @@ REPLACE(int, replica_stream_append, struct replica_stream *stream, const struct 
     return result;
 }
 
+int __real_replica_stream_stage(struct replica_stream *stream, unsigned worker, const struct op *op,
+                                uint64_t *position);
+REPLACE(int, replica_stream_stage, struct replica_stream *stream, unsigned worker,
+        const struct op *op, uint64_t *position)
+{
+    *position = is_planted(STAGE_OVERTAKES) ? 0 : *position;
+    return __real_replica_stream_stage(stream, worker, op, position);
+}
+
 void balancing_choose(void)
 {
     moves = chance(0.7) ? MOVES_BY_CHANCE : chance(0.5) ? MOVES_BY_LOAD : MOVES_NONE;
@@ -175,6 +184,36 @@ void balancing_moves_everything(struct client *client)
         fail("balancing", "too little has moved");
     }
     must(client, client_call(client, "DEL large:0 large:1 large:2"));
+    scenario_end_load(client);
+}
+
+/* ---- no moves ---- */
+
+void balancing_shares_streams(struct client *client)
+{
+    const uint64_t refused = SUM_OF(effects_refused);
+    struct client clients[CLIENTS];
+    moves = MOVES_NONE;
+    fibers_init(5);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        clients[i] = (struct client){.name = "writer", .is_steady = true};
+        client_connect_to(&clients[i], host_at(i % NODES));
+    }
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        for (unsigned n = 0; n < 4 * KEYS; n++) {
+            client_queue(&clients[i], "INCR count:%u", n / 4);
+        }
+        client_send(&clients[i]);
+    }
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        for (unsigned n = 0; n < 4 * KEYS; n++) {
+            must(&clients[i], client_read(&clients[i]));
+        }
+        client_close(&clients[i]);
+    }
+    if (SUM_OF(effects_refused) > refused) {
+        fail("balancing", "the effects of a slot have reached a replica out of order");
+    }
     scenario_end_load(client);
 }
 

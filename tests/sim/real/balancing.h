@@ -14,6 +14,8 @@ void balancing_choose(void);
 void balancing_set_up(void);
 /* Pipelines, large values, kills and redirected invalidations, while everything keeps moving. */
 void balancing_moves_everything(struct client *client);
+/* All workers write the same few keys at once. */
+void balancing_shares_streams(struct client *client);
 /* Requests that cost only their slot's node: the clients' node must spread them, and gather again.
  */
 void balancing_follows_a_peer(struct client *client);

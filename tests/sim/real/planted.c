@@ -140,6 +140,7 @@ const struct planted_fault planted_faults[] = {
     [WRITE_ENDED] = {"write-ended", "reads-of-gone-clients"},
     [NEED_UNHEARD] = {"need-unheard", "workers-for-a-peer"},
     [MOVE_AMID_PARTS] = {"move-amid-parts", "moves-between-workers"},
+    [STAGE_OVERTAKES] = {"stage-overtakes", "writes-of-many-workers"},
     [COPY_UNFILLED] = {"copy-unfilled", "copies-before-two-losses"},
     [WRITE_PASSES_READ] = {"write-passes-read", "zone-reads"},
     [READ_PASSES_WRITE] = {"read-passes-write", "zone-reads"},

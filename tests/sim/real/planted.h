@@ -115,6 +115,7 @@ enum {
     WRITE_ENDED,        /* a write goes on although nobody waits for it */
     NEED_UNHEARD,       /* a node uses as many workers as its peers need */
     MOVE_AMID_PARTS,    /* a stream does not move between the parts of an operation */
+    STAGE_OVERTAKES,    /* an effect stays behind those of its slot in other workers' stages */
     ALL_ADMITTED,       /* a worker that is behind admits few newcomers */
     COPY_UNFILLED,      /* a slot counts a further copy only when that is filled */
     WRITE_PASSES_READ,  /* a request waits for an earlier zone read of its connection */

@@ -702,6 +702,7 @@ const struct script scripts[] = {
     {"reads-of-gone-clients", abandoned_set_up, abandoned_by_clients},
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},
+    {"writes-of-many-workers", balancing_set_up, balancing_shares_streams},
     {"workers-for-a-peer", balancing_set_up, balancing_follows_a_peer},
     {"reads-of-a-hot-key", shared_reads_set_up, shared_reads_of_a_hot_key},
     {"zone-reads", zone_reads_set_up, zone_reads_keep_order},

@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "base/prng.h"
 #include "node/core/streams.h"
 
 #include <check.h>
@@ -7,6 +8,7 @@
 #include <time.h>
 
 #define STREAMS 9
+#define WORKERS 64
 
 /* Appends an empty operation and pretends that it was sent; returns where it ends. */
 static uint64_t append_in_slot(struct replica_stream *stream, uint16_t slot)
@@ -45,7 +47,7 @@ static void skip(struct replica_stream *stream, uint64_t position)
 static struct replica_stream *make_stream(unsigned shard)
 {
     static const struct owned_slots owned = {.set = {1}}; /* slot 0 */
-    struct replica_stream *stream = replica_stream_create(3, shard, 100 + shard, &owned);
+    struct replica_stream *stream = replica_stream_create(3, shard, 100 + shard, &owned, WORKERS);
     ck_assert_ptr_nonnull(stream);
     return stream;
 }
@@ -359,6 +361,115 @@ START_TEST(test_handshake)
 }
 END_TEST
 
+/* ---- stages ---- */
+
+#define WRITERS 3
+#define SLOTS 4
+#define WRITES 3000
+
+struct written {
+    uint64_t position; /* as the writer was told */
+    uint64_t offset;   /* where it ends on the wire; 0 = it was not sent */
+    bool skipped;
+};
+
+/* Sends everything. Each operation has its index in `writes` as its epoch. */
+static void send_writes(struct replica_stream *stream, struct written *writes, uint64_t *sequences)
+{
+    replica_stream_lock_whole(stream);
+    while (stream_to_send(&stream->stream).size > 0) {
+        struct op op;
+        size_t size = 0;
+        ck_assert_int_eq(op_decode(stream_to_send(&stream->stream), &op, &size), TORC_OK);
+        ck_assert_uint_eq(op.sequence, ++sequences[op.slot]);
+        stream_sent(&stream->stream, size);
+        struct written *write = &writes[op.epoch];
+        write->offset = stream->stream.sent;
+        write->skipped = op.epoch % 7 == 0;
+        ck_assert(!write->skipped || stream_skip(&stream->stream, write->offset) == TORC_OK);
+    }
+    replica_stream_note_skipped(stream);
+    spin_unlock(&stream->lock);
+}
+
+/* Acknowledges up to the offset, and checks what each of the last writes is told. */
+static void acknowledge_writes(struct replica_stream *stream, const struct written *writes,
+                               size_t count, uint64_t offset)
+{
+    ck_assert_int_eq(stream_ack(&stream->stream, offset), TORC_OK);
+    atomic_store(&stream->acked, stream_position(&stream->stream, stream->stream.acked));
+    for (size_t i = count < 100 ? 0 : count - 100; i < count; i++) {
+        const bool has_arrived = writes[i].offset != 0 && writes[i].offset <= stream->stream.acked;
+        const enum ack_state answer = writes[i].skipped ? ACKS_FAILED : ACKS_DONE;
+        ck_assert_int_eq(state_of(stream, writes[i].position), has_arrived ? answer : ACKS_PENDING);
+    }
+}
+
+/* Workers write, with and without their stages. Then the replica resumes, or is given up. */
+START_TEST(test_stages_keep_the_order_of_slots_and_each_write_its_verdict)
+{
+    static const char payload[STREAM_STAGES_SIZE / WORKERS];
+    static struct written writes[WRITES];
+    uint64_t made[SLOTS] = {0}, arrived[SLOTS] = {0}, last[SLOTS] = {0};
+    struct prng prng;
+    prng_init(&prng, (uint64_t)_i);
+    struct replica_stream *stream = make_stream(0);
+    for (size_t i = 0; i < WRITES; i++) {
+        const uint16_t slot = (uint16_t)prng_below(&prng, SLOTS);
+        const unsigned writer = (unsigned)prng_below(&prng, WRITERS);
+        const size_t size = prng_below(&prng, prng_below(&prng, 20) == 0 ? sizeof(payload) : 200);
+        const struct op op = {.kind = OP_EFFECT,
+                              .slot = slot,
+                              .epoch = i,
+                              .sequence = ++made[slot],
+                              .payload = {payload, size}};
+        ck_assert_int_eq(prng_below(&prng, 30) == 0
+                             ? replica_stream_append(stream, &op, &last[slot])
+                             : replica_stream_stage(stream, writer, &op, &last[slot]),
+                         TORC_OK);
+        writes[i] = (struct written){.position = last[slot]};
+        ck_assert_uint_gt(atomic_load(&stream->backlog_size), 0);
+        if (i < WRITES - 50 && prng_below(&prng, 20) == 0) {
+            send_writes(stream, writes, arrived);
+            acknowledge_writes(stream, writes, i + 1,
+                               writes[i - prng_below(&prng, i + 1) % 30].offset);
+        }
+    }
+    ck_assert_uint_gt(stream->stream.lead, 0);
+    if (_i % 2 == 0) {
+        send_writes(stream, writes, arrived);
+        ck_assert_int_eq(stream_resume(&stream->stream, stream->stream.sent, 0), TORC_OK);
+        acknowledge_writes(stream, writes, WRITES, stream->stream.sent);
+        ck_assert_mem_eq(arrived, made, sizeof(made));
+    } else {
+        replica_stream_close(stream);
+        for (size_t slot = 0; slot < SLOTS; slot++) {
+            ck_assert_int_eq(state_of(stream, last[slot]), slot == 0 ? ACKS_DONE : ACKS_FAILED);
+        }
+    }
+    replica_stream_destroy(stream);
+}
+END_TEST
+
+START_TEST(test_an_open_stage_needs_no_lock_of_the_stream)
+{
+    struct replica_stream *stream = make_stream(0);
+    const struct op op = {.kind = OP_EFFECT};
+    uint64_t positions[WRITERS] = {0};
+    for (unsigned i = 0; i < 10 * WRITERS; i++) {
+        if (i == WRITERS) {
+            spin_lock(&stream->lock);
+        }
+        ck_assert_int_eq(replica_stream_stage(stream, i % WRITERS, &op, &positions[i % WRITERS]),
+                         0);
+    }
+    spin_unlock(&stream->lock);
+    replica_stream_lock_whole(stream);
+    ck_assert_uint_eq(stream->stream.appended, 10 * WRITERS * OP_HEADER_SIZE);
+    replica_stream_destroy(stream);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("streams");
@@ -373,6 +484,9 @@ int main(void)
     tcase_add_test(tests, test_closed_fails_writes_in_other_nodes_slots);
     tcase_add_test(tests, test_asking_to_be_woken);
     tcase_add_test(tests, test_handshake);
+    tcase_add_loop_test(tests, test_stages_keep_the_order_of_slots_and_each_write_its_verdict, 0,
+                        10);
+    tcase_add_test(tests, test_an_open_stage_needs_no_lock_of_the_stream);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
