@@ -7,9 +7,9 @@ need no common line, except once in a batch. The table has how often a line woul
 move between cores for each command, at worst. A line that every command writes
 adds about 0.5. Below the table come the places in the code that add most.
 
-Valgrind makes commands slow, and so exaggerates what goes by the clock. Two such
-things are left out: the first worker, which walks all slots on a timer, and the
-samples for hot keys, of which every slow command gives one.
+Valgrind makes commands slow, and so exaggerates what goes by the clock. Such things
+are left out: the first worker, which walks all slots on a timer, the search for
+large slots, and the samples for hot keys, of which every slow command gives one.
 """
 
 import collections
@@ -19,6 +19,7 @@ import pathlib
 import re
 import subprocess
 import tempfile
+from collections.abc import Callable
 
 import harness
 import servers
@@ -34,11 +35,15 @@ SETTINGS: dict[str, tuple[list[object], int]] = {  # the options of the nodes, a
     "with users": ([], 1),
     "with `HOTKEYS START`": ([], 1),
     "with `--memory`": (["--memory", "1gb"], 1),
+    "with `--eviction lfu`": (["--eviction", "lfu"], 1),
     "with `--persist everysec`": (["--persist", "everysec"], 1),
     "with `--persist always`": (["--persist", "always"], 1),
     "with a second node": ([], 2),
 }
 SAMPLING = re.compile(r"hot_keys|key_sketch")
+WALKING = re.compile(r"histories\.c")
+NEW_KEYS = "`SET` of new keys"
+Command = Callable[[str, int], tuple[object, ...]]  # of a key, and the number of the pipeline
 Places = collections.Counter[str]
 
 
@@ -86,11 +91,17 @@ def keys_by_client() -> list[list[str]]:
     return [[keys[slot] for slot in range(client, CLIENTS * PIPELINE, CLIENTS)] for client in range(CLIENTS)]
 
 
-def count(node: torc_cluster.Node, clients: list[torc_cluster.Raw], pipelines: list[bytes],
+def fill(client: torc_cluster.Raw) -> None:
+    """A node that is nearly empty counts its memory exactly."""
+    for number in range(256):
+        client.command("SETRANGE", f"key:filler:{number}", 200_000, "x")
+
+
+def count(node: torc_cluster.Node, clients: list[torc_cluster.Raw], keys: list[list[str]], command: Command,
           rounds: int) -> Places:
-    def send() -> None:
-        for client, pipeline in zip(clients, pipelines):
-            client.send(pipeline)
+    def send(number: int) -> None:
+        for client, own in zip(clients, keys):
+            client.send(b"".join(torc_cluster.encode(*command(key, number)) for key in own))
         for reply in (client.reply() for client in clients for _ in range(PIPELINE)):
             if isinstance(reply, Exception):
                 raise servers.Failed(str(reply))
@@ -99,12 +110,12 @@ def count(node: torc_cluster.Node, clients: list[torc_cluster.Raw], pipelines: l
         return subprocess.run(["vgdb", "--max-invoke-ms=0", f"--pid={node.process.pid}", *order], check=True,
                               capture_output=True, text=True, timeout=servers.LIMIT_SECONDS).stdout
 
-    send()  # creates the keys
+    send(0)  # creates the keys
     workers = sorted(int(task.name) for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
                      if (task / "comm").read_text() == "torc-worker\n")
     tell("begin", *map(str, workers[1:]))
-    for _ in range(rounds):
-        send()
+    for number in range(rounds):
+        send(1 + number)
     places: Places = collections.Counter()
     for line in tell("end").splitlines():
         pairs, *frames = re.sub(r"0x\w+: ", "", line).split("\t")
@@ -125,13 +136,15 @@ def measure_setting(options: harness.Options, tool: str, label: str) -> dict[str
         assert all(client.command("CLIENT", "TRACKING", "ON", "OPTIN") == b"OK" for client in clients)
         if "HOTKEYS" in label:
             target.command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
-        commands = {"`SET`": lambda key: ("SET", key, 1), "`GET`": lambda key: ("GET", key),
-                    "`EVALSHA`": lambda key: ("EVALSHA", sha, 1, key)}
+        commands: dict[str, Command] = {
+            "`SET`": lambda key, _: ("SET", key, 1), "`GET`": lambda key, _: ("GET", key),
+            "`EVALSHA`": lambda key, _: ("EVALSHA", sha, 1, key)}
         keys = keys_by_client()
-        found = {name: count(nodes[0], clients,
-                             [b"".join(torc_cluster.encode(*words(key)) for key in own) for own in keys],
-                             options.rounds)
+        found = {name: count(nodes[0], clients, keys, words, options.rounds)
                  for name, words in commands.items()}
+        fill(clients[0])
+        found[NEW_KEYS] = count(nodes[0], clients, keys,
+                                lambda key, number: ("SET", f"key:{{{key}}}{number}", 1), options.rounds)
     return found
 
 
@@ -140,12 +153,13 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     build_tool(pathlib.Path(tool))
     commands = options.rounds * CLIENTS * PIPELINE
     named = []
-    report.table("moves of a cache line for each command", ["`GET`", "`SET`", "`EVALSHA`"])
+    report.table("moves of a cache line for each command", ["`GET`", "`SET`", NEW_KEYS, "`EVALSHA`"])
     for label in filter(report.wants, SETTINGS):
         seen = measure_setting(options, tool, label)
         for places in seen.values():
-            for place in [] if "HOTKEYS" in label else list(filter(SAMPLING.search, places)):
-                del places[place]
+            for place in list(places):
+                if WALKING.search(place) or (SAMPLING.search(place) and "HOTKEYS" not in label):
+                    del places[place]
         report.row(label, {name: places.total() / commands for name, places in seen.items()})
         named += [f"- {name}, {label}: {pairs / commands:.2f} at {place}"
                   for name, places in seen.items() for place, pairs in places.most_common()

@@ -57,6 +57,7 @@
 #include "node/sentinel/sentinel.h"
 #include "node/sentinel/sentinel_events.h"
 #include "node/store/compression/expansions.h"
+#include "node/store/keys/store_thread.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
 #include "node/tracking/tracking.h"
@@ -454,6 +455,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (worker->pushing != NULL) {
         replies_flush_pushes(worker);
     }
+    store_post_memory();
     transports_send(&worker->transports);
     worker_wake_due(worker);
     if (disk_is_used(worker->node)) {
@@ -695,7 +697,10 @@ void *worker_run(void *context)
     thread_set_punctual();
     balancer_enter(worker);
     void *signal_stack = signals_stack_create();
+    store_thread()->held[0].store = worker->node->store;
+    store_thread()->held[1].store = worker->node->incoming_store;
     ev_run(worker->loop, 0);
+    store_post_memory();
     expansions_deinit(expansions_of_thread());
     signals_stack_destroy(signal_stack);
     return NULL;

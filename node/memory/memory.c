@@ -325,6 +325,7 @@ static void watch(struct node *node, uint64_t now_ms)
     }
     if ((atomic_exchange(&ledger->stock_is_due, false) || is_due) && limit_of(node) != 0) {
         memory_take_stock(node);
+        store_fit_clock(node->store, node_led_keys(node));
     }
     if (is_due) {
         const uint64_t evicted = NODE_STAT(node, evicted) + NODE_STAT(node, compressed);

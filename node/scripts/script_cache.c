@@ -216,7 +216,9 @@ struct known_script *script_cache_find_shelved(struct script_cache *cache, unsig
     struct known_script *stand_in = find(*bucket, sha.data);
     if (stand_in == NULL) {
         struct known_script *original = script_cache_find(cache, sha);
-        if (original == NULL || (stand_in = malloc(sizeof(*stand_in))) == NULL) {
+        /* Whole cache lines, or two workers' stand-ins may share one. */
+        const size_t size = (sizeof(*stand_in) + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE;
+        if (original == NULL || (stand_in = aligned_alloc(CACHE_LINE, size)) == NULL) {
             return original;
         }
         *stand_in = (struct known_script){.text = original->text,

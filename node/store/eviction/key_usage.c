@@ -26,6 +26,13 @@ void store_fit_eviction(struct store *store, size_t key_count)
     eviction_resize(store->eviction, key_count);
 }
 
+void store_fit_clock(struct store *store, size_t key_count)
+{
+    if (atomic_load_explicit(&store->eviction->key_count, memory_order_relaxed) == 0) {
+        eviction_fit_clock(store->eviction, key_count);
+    }
+}
+
 size_t store_eviction_memory(const struct store *store)
 {
     const struct eviction *eviction = store->eviction;

@@ -1,5 +1,7 @@
 #include "node/store/keys/stamps.h"
 
+#include "node/store/keys/store_thread.h"
+
 #define CLOCK_TICKS 4096u /* while as many keys come as there are: fine enough for any order */
 /* The small queue's share of the keys; where it starts is S3-FIFO's own. */
 #define SHARE_START ((uint32_t)(0.10 * UINT32_MAX))
@@ -28,7 +30,6 @@ void eviction_init(struct eviction *eviction)
     atomic_init(&eviction->share_step, 0);
     atomic_init(&eviction->small_share, SHARE_START);
     atomic_init(&eviction->key_count, 0);
-    atomic_init(&eviction->noise, 1);
     ghosts_init(&eviction->small);
     ghosts_init(&eviction->main);
 }
@@ -63,14 +64,19 @@ void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind)
     }
 }
 
-void eviction_resize(struct eviction *eviction, size_t key_count)
+void eviction_fit_clock(struct eviction *eviction, size_t key_count)
 {
-    size_t keys = key_count == 0 ? 1 : key_count;
     uint32_t mask = 0;
-    while ((size_t)mask + 1 < keys / CLOCK_TICKS) {
+    while ((size_t)mask + 1 < key_count / CLOCK_TICKS) {
         mask = mask * 2 + 1;
     }
     atomic_store_explicit(&eviction->clock_mask, mask, memory_order_relaxed);
+}
+
+void eviction_resize(struct eviction *eviction, size_t key_count)
+{
+    size_t keys = key_count == 0 ? 1 : key_count;
+    eviction_fit_clock(eviction, keys);
     atomic_store_explicit(&eviction->share_step, (uint32_t)(UINT32_MAX / keys),
                           memory_order_relaxed);
     atomic_store_explicit(&eviction->key_count, (uint32_t)keys, memory_order_relaxed);
@@ -83,6 +89,9 @@ void eviction_resize(struct eviction *eviction, size_t key_count)
 
 static void change_share(struct eviction *eviction, int64_t delta)
 {
+    if (delta == 0) {
+        return;
+    }
     int64_t share = atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
     share += delta;
     share = share < SHARE_MIN ? SHARE_MIN : share > SHARE_MAX ? SHARE_MAX : share;
@@ -91,15 +100,19 @@ static void change_share(struct eviction *eviction, int64_t delta)
 
 /* The stamp of a key that is new. One that was here of late was evicted too soon: it goes to the
  * main queue, and the queue that it fell out of gets more room. A key falls out of the smaller
- * ghosts sooner, so that one found there counts for more. */
+ * ghosts sooner, so that one found there counts for more. All threads read clock and share, so only
+ * a sample of the keys changes them, each for all keys that it stands for. */
 static uint32_t admit(struct eviction *eviction, uint64_t hash)
 {
     uint32_t clock = eviction_clock(eviction);
-    if ((hash & atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed)) == 0) {
+    const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
+    int64_t step = 0;
+    if ((hash & mask) == 0) {
         clock = clock == STAMP_TIME ? 1 : clock + 1;
         atomic_store_explicit(&eviction->clock, clock, memory_order_relaxed);
+        step = atomic_load_explicit(&eviction->share_step, memory_order_relaxed);
+        step *= (int64_t)mask + 1;
     }
-    int64_t step = atomic_load_explicit(&eviction->share_step, memory_order_relaxed);
     if (ghosts_take(&eviction->small, hash)) {
         change_share(eviction, step);
         return stamp_of(STAMP_MAIN, 0, clock);
@@ -126,13 +139,12 @@ static uint32_t touch_queues(struct eviction *eviction, uint32_t stamp, const st
     return stamp_after_hit(eviction, stamp);
 }
 
-/* Uniform below the bound; threads that draw at once may draw the same. */
-static uint32_t draw_noise(struct eviction *eviction, uint32_t bound)
+/* Uniform below the bound. */
+static uint32_t draw_noise(uint32_t bound)
 {
-    uint64_t noise = atomic_load_explicit(&eviction->noise, memory_order_relaxed);
-    noise = noise * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    atomic_store_explicit(&eviction->noise, noise, memory_order_relaxed);
-    return (uint32_t)(((noise >> 32) * bound) >> 32);
+    uint64_t *noise = &store_thread()->noise;
+    *noise = *noise * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return (uint32_t)(((*noise >> 32) * bound) >> 32);
 }
 
 unsigned stamp_frequency(uint32_t stamp, uint64_t now_ms)
@@ -147,13 +159,11 @@ uint32_t stamp_of_frequency(unsigned frequency, uint64_t now_ms)
     return (uint32_t)(now_ms / MINUTE_MS & 0xffff) << 8 | frequency;
 }
 
-static __attribute__((noinline)) uint32_t touch_frequency(struct eviction *eviction, uint32_t stamp,
-                                                          uint64_t now_ms)
+static __attribute__((noinline)) uint32_t touch_frequency(uint32_t stamp, uint64_t now_ms)
 {
     unsigned frequency = stamp == 0 ? FREQUENCY_NEW : stamp_frequency(stamp, now_ms);
     unsigned above = frequency > FREQUENCY_NEW ? frequency - FREQUENCY_NEW : 0;
-    if (stamp != 0 && frequency < FREQUENCY_MAX &&
-        draw_noise(eviction, above * FREQUENCY_FACTOR + 1) == 0) {
+    if (stamp != 0 && frequency < FREQUENCY_MAX && draw_noise(above * FREQUENCY_FACTOR + 1) == 0) {
         frequency++;
     }
     return stamp_of_frequency(frequency, now_ms);
@@ -166,7 +176,7 @@ uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct 
     case STAMP_SECONDS:
     case STAMP_FINE: break;
     case STAMP_QUEUES: return touch_queues(eviction, stamp, object);
-    case STAMP_FREQUENCY: return touch_frequency(eviction, stamp, now_ms);
+    case STAMP_FREQUENCY: return touch_frequency(stamp, now_ms);
     }
     return stamp_of_time(eviction, now_ms);
 }

@@ -41,10 +41,9 @@ struct eviction {
     _Atomic int kind;             /* enum stamp_kind */
     _Atomic uint32_t clock;       /* of the queues: 1 .. STAMP_TIME, then 1 again */
     _Atomic uint32_t clock_mask;  /* the clock advances when a new key has hash & mask == 0 */
-    _Atomic uint32_t share_step;  /* how much a key that comes back changes the share */
+    _Atomic uint32_t share_step;  /* by how much each key that comes back changes the share */
     _Atomic uint32_t small_share; /* largest part of the keys in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
-    _Atomic uint64_t noise;       /* state of the random numbers for STAMP_FREQUENCY */
     struct ghosts small;          /* keys evicted from the small queue */
     struct ghosts main;
 };
@@ -97,6 +96,8 @@ void eviction_deinit(struct eviction *eviction);
 enum stamp_kind stamp_kind_of(enum eviction_policy policy);
 /* Changes what stamps mean. Existing stamps are misread until their objects are accessed. */
 void eviction_set_kind(struct eviction *eviction, enum stamp_kind kind);
+/* Slows the clock down, so that it ticks some thousand times while so many keys come. */
+void eviction_fit_clock(struct eviction *eviction, size_t key_count);
 /* Adapts clock, steps and ghosts to the number of keys that may be evicted. */
 void eviction_resize(struct eviction *eviction, size_t key_count);
 /* Returns the new stamp of an object that is accessed now; `stamp` is its present one. The object

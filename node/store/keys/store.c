@@ -1,6 +1,7 @@
 #include "node/store/keys/journal.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/keys/remains.h"
+#include "node/store/keys/store_thread.h"
 
 #include <stdlib.h>
 
@@ -11,6 +12,8 @@
 #define PENDING_MAX 4096
 /* What all may hold back together, as a share of the total: 16384 slots x 2^-22 = 1/256. */
 #define PENDING_SHIFT 22
+#define HELD_PER_PENDING 512 /* a thread may hold back so many times as much as a keyspace */
+#define HELD_MAX 16384
 
 static_assert(PENDING_MAX <= INT16_MAX, "keyspace.pending holds it");
 
@@ -164,7 +167,9 @@ struct keyspace *store_keyspace(struct store *store, uint16_t slot)
 
 size_t store_memory(const struct store *store)
 {
-    return atomic_load_explicit(&store->memory, memory_order_relaxed);
+    /* One thread may have freed what another one still holds back. */
+    const size_t memory = atomic_load_explicit(&store->memory, memory_order_relaxed);
+    return memory > SIZE_MAX / 2 ? 0 : memory;
 }
 
 static unsigned next_filled(const struct database *database, unsigned from)
@@ -260,6 +265,36 @@ void keyspace_discard(struct keyspace *keys)
     keyspace_note_filled(keys);
 }
 
+static void post(struct store *store, int64_t bytes)
+{
+    if (bytes != 0) {
+        atomic_fetch_add_explicit(&store->memory, (size_t)bytes, memory_order_relaxed);
+    }
+}
+
+void store_post_memory(void)
+{
+    struct held_memory *held = store_thread()->held;
+    for (size_t i = 0; i < HELD_STORES; i++) {
+        post(held[i].store, held[i].bytes);
+        held[i].bytes = 0;
+    }
+}
+
+/* Below gigabytes, a keyspace may hold back less than a few keys. So the thread collects them. */
+static void post_or_hold(struct store *store, int64_t bytes, int64_t held_max)
+{
+    struct held_memory *held = store_thread()->held;
+    for (size_t i = 0; i < HELD_STORES; i++) {
+        if (held[i].store == store) {
+            bytes += held[i].bytes;
+            held[i].bytes = bytes > held_max || bytes < -held_max ? 0 : bytes;
+            bytes -= held[i].bytes;
+        }
+    }
+    post(store, bytes);
+}
+
 void keyspace_settle(struct keyspace *keys, uint64_t before)
 {
     struct store *store = keyspace_store(keys);
@@ -268,7 +303,8 @@ void keyspace_settle(struct keyspace *keys, uint64_t before)
     size_t share = store_memory(store) >> PENDING_SHIFT;
     int64_t limit = share < PENDING_MAX ? (int64_t)share : PENDING_MAX;
     if (pending > limit || pending < -limit || memory == 0) {
-        atomic_fetch_add_explicit(&store->memory, (size_t)pending, memory_order_relaxed);
+        const int64_t held_max = memory == 0 ? 0 : limit * HELD_PER_PENDING;
+        post_or_hold(store, pending, held_max < HELD_MAX ? held_max : HELD_MAX);
         pending = 0;
     }
     keys->pending = (int16_t)pending;

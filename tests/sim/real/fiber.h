@@ -6,6 +6,7 @@
 #define TORC_TESTS_SIM_REAL_FIBER_H
 
 #include "node/store/compression/expansions.h"
+#include "node/store/keys/store_thread.h"
 #include "tests/sim/real/world.h"
 
 #include <setjmp.h>
@@ -40,6 +41,7 @@ struct fiber {
     uint64_t polls_since; /* it has waited in no other way than by sleeps since; 0 = it has */
 
     struct expansions expansions; /* thread-local in a real node */
+    struct store_thread store;    /* so is this */
     int64_t allocated;            /* see allocator_thread_bytes */
 
     /* While it waits for a lock. */

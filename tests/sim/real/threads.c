@@ -273,6 +273,11 @@ REPLACE(struct expansions *, expansions_of_thread, void)
     return &fiber_self()->expansions;
 }
 
+REPLACE(struct store_thread *, store_thread, void)
+{
+    return &fiber_self()->store;
+}
+
 REPLACE(void, thread_set_name, const char *name)
 {
     fiber_self()->name = name;

@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "node/store/keys/keyspace.h"
+#include "node/store/keys/store_thread.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;
@@ -400,6 +401,25 @@ START_TEST(a_full_store_is_told_in_lumps)
 }
 END_TEST
 
+START_TEST(a_thread_holds_back_a_little_until_its_batch_ends)
+{
+    const size_t elsewhere = (size_t)32 << 20;
+    atomic_store(&store->memory, elsewhere);
+    store_thread()->held[1].store = store;
+    unsigned changes = 0;
+    for (uint64_t i = 0; i < 1000; i++) {
+        const size_t before = store_memory(store);
+        set_number(keys, i, "value", 0);
+        changes += store_memory(store) != before;
+        require(store_memory(store) + elsewhere / 8000 >= elsewhere + keyspace_memory(keys));
+    }
+    ck_assert_uint_lt(changes, 50);
+    store_post_memory();
+    ck_assert_uint_eq(store_memory(store), elsewhere + keyspace_memory(keys));
+    store_thread()->held[1].store = NULL;
+}
+END_TEST
+
 /* The memory of a keyspace is that of its objects plus a table that is at most half empty. */
 START_TEST(memory_is_that_of_the_objects)
 {
@@ -457,6 +477,7 @@ int main(void)
     tcase_add_test(tests, copying);
     tcase_add_test(tests, memory_returns_to_nothing);
     tcase_add_test(tests, a_full_store_is_told_in_lumps);
+    tcase_add_test(tests, a_thread_holds_back_a_little_until_its_batch_ends);
     tcase_add_test(tests, memory_is_that_of_the_objects);
     tcase_add_test(tests, prefetching_changes_nothing);
     suite_add_tcase(suite, tests);
