@@ -1,6 +1,7 @@
 #include "tests/sim/real/outages.h"
 
 #include "node/core/node.h"
+#include "ring/ring_proposal.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
@@ -222,10 +223,24 @@ static void *disturb(void *argument)
     return NULL;
 }
 
+/* Nodes that have stopped in turn get their weights back a while after they are up again. */
+static bool may_be_removed(const struct host *host)
+{
+    const struct view *view = host->node->view;
+    struct ring_proposal_node node = {.id = host->node->id, .remove = true};
+    const struct ring_proposal proposal = {.tag = view_ring_tag(view), .count = 1, .nodes = &node};
+    return ring_proposal_check(&proposal, view) == 0;
+}
+
 /* The last node is removed, and its disk goes with it. */
 static void remove_node(struct client *client)
 {
     struct host *host = host_at(scenario.node_count - 1);
+    for (const uint64_t until = world_now() + STOP_LIMIT; !may_be_removed(host); fiber_sleep(MS)) {
+        if (world_now() > until) {
+            fail("healing", "only %s has a weight", host->name);
+        }
+    }
     trace("fault: %s is removed", host->name);
     client_connect_to(client, host);
     const char *id = must(client, client_call(client, "CLUSTER MYID"))->text;
