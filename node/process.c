@@ -153,7 +153,7 @@ static void destroy_parts(struct node *node)
     compression_destroy(node);
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);
-    free(node->key_stats);
+    key_stats_destroy(node->key_stats);
     usage_destroy(node);
     totals_base_deinit(&node->totals_base);
     command_table_destroy(node->commands);

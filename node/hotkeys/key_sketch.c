@@ -42,6 +42,17 @@ void key_sketch_add(struct key_sketch *sketch, const struct key_sample *sample)
     sketch->entries[at].current.samples++;
 }
 
+void key_sketch_merge(struct key_sketch *sketch, const struct key_sketch *from)
+{
+    for (size_t i = 0; i < from->count; i++) {
+        const struct sketch_entry *entry = &from->entries[i];
+        key_sketch_add(sketch, &(struct key_sample){.key = key_name_bytes(&entry->name),
+                                                    .id = from->ids[i],
+                                                    .database = entry->name.database,
+                                                    .weight = entry->current.weight});
+    }
+}
+
 void key_sketch_age(struct key_sketch *sketch)
 {
     for (size_t i = 0; i < sketch->count; i++) {

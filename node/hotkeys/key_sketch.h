@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SKETCH_KEYS 16   /* few enough for a linear search */
-#define SKETCH_SHARDS 32 /* sketches that split a node's keys by hash, each under its own lock */
+#define SKETCH_KEYS 16        /* few enough for a linear search */
+#define SKETCH_SHARDS 32      /* sketches that split a node's keys by hash */
 #define KEY_NAME_SIZE_MAX 256 /* longer names are cut */
 #define RANKING_KEYS_MAX 64   /* the largest COUNT of HOTKEYS START, as in Redis */
 
@@ -62,6 +62,8 @@ struct key_ranking {
 };
 
 void key_sketch_add(struct key_sketch *sketch, const struct key_sample *sample);
+/* Adds each key of `from` as one sample, with its weight in the current period. */
+void key_sketch_merge(struct key_sketch *sketch, const struct key_sketch *from);
 /* Starts a new period. The sketch covers the current period and the previous one. */
 void key_sketch_age(struct key_sketch *sketch);
 void key_sketch_clear(struct key_sketch *sketch);

@@ -5,6 +5,8 @@
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 
+#include <stdlib.h>
+
 #define SAMPLE_WEIGHT_MIN 64
 #define FIRST_CALLS 2048 /* of each command are sampled densely, so a short trial shows keys */
 #define SLOW_NS 20000    /* a sample costs less than 1 % of such a call */
@@ -87,7 +89,8 @@ static void record_all_keys(struct profile *profile, const struct call *call,
     for (struct key_walk walk = walk_keys(call); next_key(&walk, &entry);) {
         use.key = entry.key;
         use.hash = key_hash(entry.key);
-        profile_record(profile, &use);
+        profile_record(profile, call->worker->is_helper ? PROFILE_HELPERS : call->worker->index,
+                       &use);
     }
 }
 
@@ -148,6 +151,14 @@ void key_stats_sample(const struct call *call, const struct timed_call *timed)
     if (TORC_UNLIKELY(profile_is_active(&stats->profile, now_ms))) {
         record_all_keys(&stats->profile, call, timed);
         command_stats_time_next(&call->worker->command_stats, call->command->number);
+    }
+}
+
+void key_stats_destroy(struct key_stats *stats)
+{
+    if (stats != NULL) {
+        (void)profile_stop(&stats->profile);
+        free(stats);
     }
 }
 

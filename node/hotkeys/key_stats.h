@@ -14,7 +14,7 @@
 struct call;
 struct node;
 
-/* Zeroed: empty. It owns no other memory. */
+/* Zeroed: empty. */
 struct key_stats {
     struct hot_keys hot;
     struct big_keys big;
@@ -30,6 +30,7 @@ struct timed_call {
     size_t reply_size;
 };
 
+void key_stats_destroy(struct key_stats *stats); /* NULL is allowed */
 /* Call it after the handler and command_stats_time, while the slot is still locked. */
 void key_stats_sample(const struct call *call, const struct timed_call *timed);
 /* Starts a HOTKEYS session on all threads of the node. False: one is active. Any thread. */

@@ -2,6 +2,7 @@
 
 #include "node/os/clock.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -20,37 +21,57 @@ static struct profile_clocks read_clocks(void)
                                    .system_us = microseconds(usage.ru_stime)};
 }
 
-/* Locks all shards, and stops a session whose time has passed. True if one is still active. */
+/* Moves the counts of all parts into the sum. */
+static void collect_locked(struct profile *profile)
+{
+    struct profile_counts *sum = &profile->sum;
+    for (struct profile_part *part = profile->parts; part < profile->parts + PROFILE_PARTS;
+         part++) {
+        for (size_t metric = 0; part->counts != NULL && metric < PROFILE_METRICS; metric++) {
+            for (size_t scope = 0; scope < PROFILE_SCOPES; scope++) {
+                sum->totals[metric][scope] += part->counts->totals[metric][scope];
+            }
+            for (size_t i = 0; i < SKETCH_SHARDS; i++) {
+                key_sketch_merge(&sum->sketches[metric][i], &part->counts->sketches[metric][i]);
+            }
+        }
+        free(part->counts);
+        part->counts = NULL;
+    }
+}
+
+static void stop_locked(struct profile *profile)
+{
+    profile->stopped = read_clocks();
+    atomic_store(&profile->active_until_ms, 0);
+    collect_locked(profile);
+}
+
+/* Locks all parts, and stops a session whose time has passed. True if one is still active. */
 static bool lock_session(struct profile *profile)
 {
-    for (size_t i = 0; i < SKETCH_SHARDS; i++) {
-        spin_lock(&profile->shards[i].lock);
+    for (size_t i = 0; i < PROFILE_PARTS; i++) {
+        spin_lock(&profile->parts[i].lock);
     }
     const uint64_t until_ms = atomic_load(&profile->active_until_ms);
     if (until_ms == 0 || clock_monotonic_ms() < until_ms) {
         return until_ms != 0;
     }
-    profile->stopped = read_clocks();
+    stop_locked(profile);
     profile->stopped.monotonic_ms = until_ms;
-    atomic_store(&profile->active_until_ms, 0);
     return false;
 }
 
 static void unlock_session(struct profile *profile)
 {
-    for (size_t i = 0; i < SKETCH_SHARDS; i++) {
-        spin_unlock(&profile->shards[i].lock);
+    for (size_t i = 0; i < PROFILE_PARTS; i++) {
+        spin_unlock(&profile->parts[i].lock);
     }
 }
 
 static void start_locked(struct profile *profile, const struct profile_options *options)
 {
-    for (size_t i = 0; i < SKETCH_SHARDS; i++) {
-        struct profile_shard *shard = &profile->shards[i];
-        memset(shard->totals, 0, sizeof(shard->totals));
-        key_sketch_clear(&shard->sketches[PROFILE_CPU]);
-        key_sketch_clear(&shard->sketches[PROFILE_NET]);
-    }
+    memset(&profile->sum, 0, sizeof(profile->sum));
     profile->exists = true;
     profile->options = *options;
     profile->started = read_clocks();
@@ -72,8 +93,7 @@ bool profile_stop(struct profile *profile)
 {
     const bool active = lock_session(profile);
     if (active) {
-        profile->stopped = read_clocks();
-        atomic_store(&profile->active_until_ms, 0);
+        stop_locked(profile);
     }
     unlock_session(profile);
     return active;
@@ -89,13 +109,13 @@ bool profile_reset(struct profile *profile)
     return !active;
 }
 
-static void add_shard(struct profile_report *report, const struct profile_shard *shard)
+static void add_counts(struct profile_report *report, const struct profile_counts *counts)
 {
+    memcpy(report->totals, counts->totals, sizeof(report->totals));
     for (size_t metric = 0; metric < PROFILE_METRICS; metric++) {
-        for (size_t scope = 0; scope < PROFILE_SCOPES; scope++) {
-            report->totals[metric][scope] += shard->totals[metric][scope];
+        for (size_t i = 0; i < SKETCH_SHARDS; i++) {
+            key_sketch_rank(&counts->sketches[metric][i], 1, &report->rankings[metric]);
         }
-        key_sketch_rank(&shard->sketches[metric], 1, &report->rankings[metric]);
     }
 }
 
@@ -111,8 +131,9 @@ bool profile_read(struct profile *profile, struct profile_report *out)
                                    .duration_ms = end.monotonic_ms - start->monotonic_ms,
                                    .user_us = end.user_us - start->user_us,
                                    .system_us = end.system_us - start->system_us};
-    for (size_t i = 0; exists && i < SKETCH_SHARDS; i++) {
-        add_shard(out, &profile->shards[i]);
+    if (exists) {
+        collect_locked(profile);
+        add_counts(out, &profile->sum);
     }
     unlock_session(profile);
     return exists;
@@ -129,29 +150,33 @@ bool profile_is_active(struct profile *profile, uint64_t monotonic_ms)
     return active;
 }
 
-static void record_locked(struct profile_shard *shard, const struct profile_options *options,
+static void record_locked(struct profile_counts *counts, const struct profile_options *options,
                           const struct profile_use *use)
 {
     const bool selected = profile_has_slot(options, use->slot);
     const bool sampled = selected && use->random % options->sample_ratio == 0;
     for (size_t metric = 0; metric < PROFILE_METRICS; metric++) {
         const uint64_t cost = use->cost[metric];
-        shard->totals[metric][SCOPE_ALL_SLOTS] += cost;
-        shard->totals[metric][SCOPE_SELECTED_SLOTS] += selected ? cost : 0;
-        shard->totals[metric][SCOPE_SAMPLED] += sampled ? cost : 0;
+        counts->totals[metric][SCOPE_ALL_SLOTS] += cost;
+        counts->totals[metric][SCOPE_SELECTED_SLOTS] += selected ? cost : 0;
+        counts->totals[metric][SCOPE_SAMPLED] += sampled ? cost : 0;
         if (sampled && options->metrics[metric]) {
             const struct key_sample sample = {.key = use->key, .id = use->hash, .weight = cost};
-            key_sketch_add(&shard->sketches[metric], &sample);
+            key_sketch_add(&counts->sketches[metric][use->hash % SKETCH_SHARDS], &sample);
         }
     }
 }
 
-void profile_record(struct profile *profile, const struct profile_use *use)
+void profile_record(struct profile *profile, unsigned part, const struct profile_use *use)
 {
-    struct profile_shard *shard = &profile->shards[use->hash % SKETCH_SHARDS];
-    spin_lock(&shard->lock);
-    if (atomic_load(&profile->active_until_ms) != 0) {
-        record_locked(shard, &profile->options, use);
+    assert(part < PROFILE_PARTS);
+    struct profile_part *own = &profile->parts[part];
+    spin_lock(&own->lock);
+    if (own->counts == NULL && atomic_load(&profile->active_until_ms) != 0) {
+        own->counts = calloc(1, sizeof(*own->counts));
     }
-    spin_unlock(&shard->lock);
+    if (own->counts != NULL) {
+        record_locked(own->counts, &profile->options, use);
+    }
+    spin_unlock(&own->lock);
 }

@@ -1,13 +1,23 @@
 /*
  * This node's HOTKEYS session: CPU time and network bytes by key, from START until STOP. Any
- * thread. Recording locks one shard. All other functions lock every shard, in order, so the lock of
- * any shard is enough to read the session's state.
+ * thread. Each worker records into a part of its own, so that workers write no common cache line.
+ * All other functions lock every part, in order. So the lock of any part is enough to read the
+ * session's state.
  */
 #ifndef TORC_NODE_HOTKEYS_PROFILE_H
 #define TORC_NODE_HOTKEYS_PROFILE_H
 
+#include "base/limits.h"
 #include "node/hotkeys/profile_report.h"
 #include "node/os/spinlock.h"
+
+#define PROFILE_HELPERS WORKERS_MAX /* the part that all helpers share */
+#define PROFILE_PARTS (WORKERS_MAX + 1)
+
+struct profile_counts {
+    uint64_t totals[PROFILE_METRICS][PROFILE_SCOPES];
+    struct key_sketch sketches[PROFILE_METRICS][SKETCH_SHARDS];
+};
 
 struct profile_clocks {
     uint64_t wall_ms, monotonic_ms;
@@ -23,12 +33,13 @@ struct profile {
     bool exists;
     struct profile_options options;
     struct profile_clocks started, stopped;
+    struct profile_counts sum; /* what has been collected from the parts */
 
-    struct profile_shard {
+    struct profile_part {
         struct spinlock lock;
-        uint64_t totals[PROFILE_METRICS][PROFILE_SCOPES];
-        struct key_sketch sketches[PROFILE_METRICS];
-    } shards[SKETCH_SHARDS];
+        struct profile_counts *counts; /* lock; owned; NULL until needed, and after the session */
+        char padding[CACHE_LINE];
+    } parts[PROFILE_PARTS];
 };
 
 /* One key's share of a command. */
@@ -51,6 +62,8 @@ bool profile_read(struct profile *profile, struct profile_report *out) TORC_MUST
 
 /* True if commands are to be recorded. Stops a session whose DURATION has passed. */
 bool profile_is_active(struct profile *profile, uint64_t monotonic_ms);
-void profile_record(struct profile *profile, const struct profile_use *use);
+/* `part`: the index of the calling worker, or PROFILE_HELPERS. Without memory it records nothing.
+ */
+void profile_record(struct profile *profile, unsigned part, const struct profile_use *use);
 
 #endif

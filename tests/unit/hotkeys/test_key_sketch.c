@@ -2,6 +2,7 @@
 
 #include "base/prng.h"
 #include "node/hotkeys/hot_keys.h"
+#include "node/hotkeys/profile.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -86,6 +87,36 @@ START_TEST(a_hot_key_has_its_rate_until_it_cools)
 }
 END_TEST
 
+static void record_everywhere(struct profile *profile)
+{
+    for (unsigned part = 0; part < PROFILE_PARTS; part++) {
+        for (uint64_t id = 1; id <= 10; id++) {
+            profile_record(
+                profile, part,
+                &(struct profile_use){.key = sample_of(&id, 0).key, .hash = id, .cost = {id}});
+        }
+    }
+}
+
+START_TEST(a_session_adds_up_what_all_threads_have_recorded)
+{
+    static struct profile profile;
+    static struct profile_report report;
+    ck_assert(profile_start(
+        &profile, &(struct profile_options){.metrics = {true}, .sample_ratio = 1, .slots = {1}}));
+    record_everywhere(&profile);
+    ck_assert(profile_read(&profile, &report));
+    ck_assert_uint_eq(weight_in(&report.rankings[PROFILE_CPU], 7), 7 * PROFILE_PARTS);
+    record_everywhere(&profile);
+    ck_assert(profile_stop(&profile));
+    record_everywhere(&profile);
+    ck_assert_ptr_null(profile.parts[0].counts);
+    ck_assert(profile_read(&profile, &report));
+    ck_assert_uint_eq(weight_in(&report.rankings[PROFILE_CPU], 7), 2 * 7 * PROFILE_PARTS);
+    ck_assert_uint_eq(report.totals[PROFILE_CPU][SCOPE_SAMPLED], 2 * 55 * PROFILE_PARTS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("key_sketch");
@@ -93,6 +124,7 @@ int main(void)
     tcase_add_loop_test(tests, estimates_are_never_too_high_and_at_most_a_share_too_low, 0, 10);
     tcase_add_test(tests, a_ranking_keeps_the_heaviest_and_adds_up_equal_keys);
     tcase_add_test(tests, a_hot_key_has_its_rate_until_it_cools);
+    tcase_add_test(tests, a_session_adds_up_what_all_threads_have_recorded);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

@@ -183,7 +183,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     pubsub_destroy(node);
     tracking_destroy(node->tracking);
     script_cache_destroy(node->scripts);
-    free(node->key_stats);
+    key_stats_destroy(node->key_stats);
     free(node->slots);
     buf_deinit(&fixture->reply);
     free(fixture);

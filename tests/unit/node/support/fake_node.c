@@ -155,7 +155,7 @@ void fake_node_destroy(struct fake_node *fake)
     access_destroy(node);
     pubsub_destroy(node);
     script_cache_destroy(node->scripts);
-    free(node->key_stats);
+    key_stats_destroy(node->key_stats);
     command_table_destroy(node->commands);
     session_registry_deinit(&node->sessions);
     quorum_driver_deinit(&fake->control.quorum_driver);
