@@ -34,9 +34,10 @@ static void set_dictionary(struct compressor *compressor, unsigned kind,
     }
 }
 
-static void exchange_locked(struct compressor *compressor)
+static void exchange(struct compressor *compressor)
 {
     struct compression *shared = shared_of(compressor);
+    spin_lock(&shared->lock);
     for (unsigned i = 0; i < KINDS; i++) {
         const struct kind *kind = &shared->kinds.kinds[i];
         /* A tally says nothing about a dictionary that has come since. */
@@ -50,31 +51,29 @@ static void exchange_locked(struct compressor *compressor)
     compressor->tallied_bytes = 0;
     compressor->version = shared->kinds.version;
     atomic_store(&shared->version, shared->kinds.version);
+    spin_unlock(&shared->lock);
 }
 
-static void exchange(struct compressor *compressor)
-{
-    spin_lock(&shared_of(compressor)->lock);
-    exchange_locked(compressor);
-    spin_unlock(&shared_of(compressor)->lock);
-}
-
-static void watch(struct compressor *compressor, unsigned kind, struct bytes plain, size_t stored)
+/* True if an exchange is due. That may replace the dictionary, so it is left to the caller. */
+static bool watch(struct compressor *compressor, unsigned kind, struct bytes plain, size_t stored)
 {
     struct compression *shared = shared_of(compressor);
     if (compressor->wants_samples[kind]) {
         spin_lock(&shared->lock);
         kinds_sample(&shared->kinds, kind, plain);
-        if (compressor->version != shared->kinds.version) {
-            exchange_locked(compressor);
-        }
+        const bool has_changed = compressor->version != shared->kinds.version;
         spin_unlock(&shared->lock);
-        return;
+        return has_changed;
     }
     compressor->tallies[kind].plain_bytes += plain.size;
     compressor->tallies[kind].stored_bytes += stored;
     compressor->tallied_bytes += plain.size;
-    if (compressor->tallied_bytes >= TALLY_BYTES) {
+    return compressor->tallied_bytes >= TALLY_BYTES;
+}
+
+static void watch_plain(struct compressor *compressor, unsigned kind, struct bytes plain)
+{
+    if (watch(compressor, kind, plain, plain.size)) {
         exchange(compressor);
     }
 }
@@ -167,21 +166,20 @@ static void compress(struct compressor *compressor, struct keyspace *keys,
     }
     struct dictionary *dictionary = compressor->dictionaries[kind];
     if (dictionary == NULL) {
-        watch(compressor, kind, plain, plain.size);
+        watch_plain(compressor, kind, plain);
         return;
     }
     const struct bytes small = dictionary_compress(dictionary, compressor->encoder, plain);
     const bool pays = compression_pays(plain.size, small.size) || compressor->is_forced;
     struct worker_stats *stats = &compressor->thread->stats;
     stat_add(pays ? &stats->compressed : &stats->not_compressed, 1);
-    dictionary_retain(dictionary); /* `watch` may replace it */
-    if (is_new) {
-        watch(compressor, kind, plain, pays ? small.size : plain.size);
-    }
+    const bool is_due = is_new && watch(compressor, kind, plain, pays ? small.size : plain.size);
     if (pays) {
         keyspace_compress(keys, object, small);
     }
-    dictionary_release(dictionary);
+    if (is_due) {
+        exchange(compressor);
+    }
 }
 
 void compressor_compress(struct compressor *compressor, struct keyspace *keys,
@@ -254,7 +252,7 @@ static void leave_plain(struct compressor *compressor, enum walk_goal goal,
     const unsigned kind =
         compressor->fill < FILL_SAMPLES ? KIND_NOISE : kind_of_object(compressor, object, plain);
     if (kind != KIND_NOISE && compressor->dictionaries[kind] == NULL) {
-        watch(compressor, kind, plain, plain.size);
+        watch_plain(compressor, kind, plain);
     }
 }
 

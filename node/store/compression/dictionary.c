@@ -9,6 +9,9 @@
 
 #define LEVEL 1 /* level 3 saves another 3 %, for a third more time and five times the tables */
 #define NUMBERS 256
+#define STRIPES                                                                                    \
+    32 /* of counters: as many as a node has workers and helpers by default, at most               \
+        */
 
 /* RFC 8878, 3.1.1. Our frames have a single segment, a size of 4 bytes, and no dictionary ID. */
 #define MAGIC_SIZE 4
@@ -28,7 +31,13 @@ struct dictionary {
     _Atomic bool is_condemned;
     /* Readers of the fields above should not share a cache line with these counters. */
     alignas(64) _Atomic uint64_t holders;
-    _Atomic uint64_t count, plain_bytes, stored_bytes;
+    /* Each thread counts values in one stripe. Only the sums mean anything. */
+    struct stripe {
+        alignas(64) struct tally {
+            _Atomic uint64_t count, plain_bytes, stored_bytes;
+        } added;
+        struct tally removed;
+    } stripes[STRIPES];
 };
 
 struct encoder {
@@ -100,14 +109,30 @@ void dictionary_release(struct dictionary *dictionary)
 bool dictionary_is_used(const struct dictionary *dictionary)
 {
     /* In this order: a holder may add a value and then release the dictionary. */
-    return atomic_load(&dictionary->holders) > 0 || atomic_load(&dictionary->count) > 0;
+    return atomic_load(&dictionary->holders) > 0 || dictionary_values(dictionary).count > 0;
 }
 
+static void add_tally(struct compressed_sizes *sum, const struct tally *tally)
+{
+    sum->count += atomic_load(&tally->count);
+    sum->plain_bytes += atomic_load(&tally->plain_bytes);
+    sum->stored_bytes += atomic_load(&tally->stored_bytes);
+}
+
+/* Removals are read first. So the result may be too high while values change, but never too low. */
 struct compressed_sizes dictionary_values(const struct dictionary *dictionary)
 {
-    return (struct compressed_sizes){atomic_load(&dictionary->count),
-                                     atomic_load(&dictionary->plain_bytes),
-                                     atomic_load(&dictionary->stored_bytes)};
+    struct compressed_sizes removed = {0}, added = {0};
+    for (size_t i = 0; i < STRIPES; i++) {
+        add_tally(&removed, &dictionary->stripes[i].removed);
+    }
+    for (size_t i = 0; i < STRIPES; i++) {
+        add_tally(&added, &dictionary->stripes[i].added);
+    }
+    assert(added.count >= removed.count);
+    return (struct compressed_sizes){added.count - removed.count,
+                                     added.plain_bytes - removed.plain_bytes,
+                                     added.stored_bytes - removed.stored_bytes};
 }
 
 size_t dictionary_memory(const struct dictionary *dictionary)
@@ -164,22 +189,31 @@ bool compressed_is_outdated(struct bytes compressed)
     return atomic_load_explicit(&dictionary_of(compressed)->is_condemned, memory_order_relaxed);
 }
 
+static struct stripe *own_stripe(struct bytes compressed)
+{
+    static _Atomic unsigned threads;
+    static _Thread_local unsigned number; /* 0 = none yet */
+    if (number == 0) {
+        number = atomic_fetch_add(&threads, 1) + 1;
+    }
+    return &dictionary_of(compressed)->stripes[number % STRIPES];
+}
+
+static void count_value(struct tally *tally, struct bytes compressed)
+{
+    atomic_fetch_add(&tally->plain_bytes, compressed_plain_size(compressed));
+    atomic_fetch_add(&tally->stored_bytes, compressed.size);
+    atomic_fetch_add(&tally->count, 1); /* last: after a removal, the dictionary may be destroyed */
+}
+
 void compressed_retain(struct bytes compressed)
 {
-    struct dictionary *dictionary = dictionary_of(compressed);
-    atomic_fetch_add(&dictionary->count, 1);
-    atomic_fetch_add(&dictionary->plain_bytes, compressed_plain_size(compressed));
-    atomic_fetch_add(&dictionary->stored_bytes, compressed.size);
+    count_value(&own_stripe(compressed)->added, compressed);
 }
 
 void compressed_release(struct bytes compressed)
 {
-    struct dictionary *dictionary = dictionary_of(compressed);
-    atomic_fetch_sub(&dictionary->plain_bytes, compressed_plain_size(compressed));
-    atomic_fetch_sub(&dictionary->stored_bytes, compressed.size);
-    /* Last, since another thread may then destroy the dictionary. */
-    const uint64_t before = atomic_fetch_sub(&dictionary->count, 1);
-    assert(before > 0);
+    count_value(&own_stripe(compressed)->removed, compressed);
 }
 
 /* ---- compressing ---- */
