@@ -322,8 +322,8 @@ struct worker {
     bool key_uses_due;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
-    unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */
-    unsigned swept_at_rest; /* slots checked since the node began to rest */
+    unsigned sweep_idle;    /* slots passed since one had expired keys; stops at SLOT_COUNT */
+    unsigned swept_at_rest; /* slots passed since the node began to rest */
     uint64_t sweep_due_ms;  /* the first expiry in those slots; wall clock */
     uint64_t swept_at_us;   /* monotonic clock */
     bool sweep_behind;      /* the expiry sweep has more to do than its budget allows */

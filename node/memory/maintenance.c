@@ -16,7 +16,7 @@
 #include <string.h>
 
 #define SWEEP_KEYS_PER_SLOT 64    /* deleted while holding a slot's lock */
-#define SWEEP_SLOTS_PER_TICK 4096 /* checked; a slot without work costs about 20 ns */
+#define SWEEP_SLOTS_PER_TICK 4096 /* that all workers together pass */
 #define SWEEP_IDLE_US 35000       /* between two sweeps, if no key has expired lately */
 #define SWEEP_AHEAD_MS 1000       /* longer than the tick of a worker that rests */
 #define SWEEP_BUDGET_US 350       /* of each tick: a command may have to wait so long */
@@ -108,16 +108,14 @@ static void sweep_object(void *context, struct keyspace *keys, struct object *ob
     }
 }
 
-/* Deletes expired keys in all databases of the slot. False: there may be more. *expires: some key
- * will expire at some time. */
-static bool sweep_slot(struct sweep *sweep, bool *expires)
+/* Deletes expired keys in all databases of the slot. False: there may be more. */
+static bool sweep_slot(struct sweep *sweep)
 {
     const uint64_t now_ms = sweep->worker->now_wall_ms;
     size_t found = 0;
     for (struct keyspace *keys = slot_keys(sweep->slot);
          keys != NULL && found < SWEEP_KEYS_PER_SLOT; keys = keyspace_next(keys)) {
         const uint64_t soonest_ms = keyspace_next_expiry_ms(keys);
-        *expires = *expires || soonest_ms != 0;
         if (soonest_ms != 0 && soonest_ms < sweep->worker->sweep_due_ms) {
             sweep->worker->sweep_due_ms = soonest_ms;
         }
@@ -159,17 +157,18 @@ bool maintenance_sweep(struct worker *worker)
         return false;
     }
     worker->swept_at_us = started;
-    for (unsigned looked = 0; looked < SWEEP_SLOTS_PER_TICK; looked++) {
+    /* A step passes the slots of the other workers too. */
+    for (unsigned passed = 0; passed < SWEEP_SLOTS_PER_TICK; passed += node->worker_count) {
         unsigned slot_index = (worker->sweep_slot + node->worker_count) % SLOT_COUNT;
         /* A worker sweeps the slots whose index modulo the number of workers is its own index. */
         if (slot_index % node->worker_count != worker->index) {
             slot_index = worker->index;
         }
         worker->sweep_slot = (uint16_t)slot_index;
-        worker->sweep_idle += worker->sweep_idle < SLOT_COUNT;
+        worker->sweep_idle += worker->sweep_idle < SLOT_COUNT ? node->worker_count : 0;
         if (!store_slot_has_expiries(node->store, worker->sweep_slot) &&
             !store_slot_has_expiries(node->incoming_store, worker->sweep_slot)) {
-            worker->swept_at_rest += node_rests(node);
+            worker->swept_at_rest += node_rests(node) ? node->worker_count : 0;
             continue;
         }
         struct slot *slot = &node->slots[slot_index];
@@ -178,17 +177,17 @@ bool maintenance_sweep(struct worker *worker)
             worker->sweep_due_ms = 0; /* unknown */
             continue;
         }
-        worker->swept_at_rest += node_rests(node);
-        bool expires = false;
+        worker->swept_at_rest += node_rests(node) ? node->worker_count : 0;
         bool rests = false;
-        if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep, &expires)) {
+        if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep)) {
             /* Step back, so that this slot is the next one again. */
             worker->sweep_slot =
                 (uint16_t)((slot_index + SLOT_COUNT - node->worker_count) % SLOT_COUNT);
             rests = slot_has_member_behind(slot, SWEEP_BACKLOG_BYTES);
         }
         slot_unlock(slot);
-        if (rests || (expires && clock_monotonic_us() - started > SWEEP_BUDGET_US)) {
+        if (rests ||
+            (worker->sweep_idle == 0 && clock_monotonic_us() - started > SWEEP_BUDGET_US)) {
             return true;
         }
     }

@@ -4,6 +4,8 @@
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
 
+#define PREFETCH_SLOTS 8 /* the walk does little but wait for memory */
+
 struct tally {
     size_t led_slots;
     size_t held_slots;  /* slots that are here, or are needed to carry out the view */
@@ -134,6 +136,8 @@ void memory_take_stock(struct node *node)
     const struct key_groups *groups = node_groups(node);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
+        __builtin_prefetch(&node->slots[(i + 2 * PREFETCH_SLOTS) % SLOT_COUNT], 1);
+        __builtin_prefetch(slot_keys(&node->slots[(i + PREFETCH_SLOTS) % SLOT_COUNT]));
         if (!slot_try_lock(slot)) {
             return; /* the last figures are good until the long command ends */
         }

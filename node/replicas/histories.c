@@ -8,7 +8,7 @@
 #define MIB (UINT64_C(1) << 20)
 
 #define LOOK_MS 90      /* less than the tick of an idle worker */
-#define LOOK_PLACES 512 /* slots checked at a time: about 20 us, and all slots within 3 s */
+#define LOOK_PLACES 512 /* slots that all workers together check at a time: all within 3 s */
 
 /* A slot is large if it has HISTORY_SLOT_BYTES_MIN and also 1/NODE_SHARE of the node's data, so
  * that writes to evenly filled slots never pay for a history. From SLOT_BYTES_ALWAYS on it is
@@ -107,8 +107,8 @@ void histories_tick(struct worker *worker, uint64_t now_ms)
     }
     const uint32_t places =
         (SLOT_COUNT - worker->index + node->worker_count - 1) / node->worker_count;
-    for (uint32_t i = 0; i < smaller(places, LOOK_PLACES) && node_memory(node) >= large_bytes;
-         i++) {
+    const uint64_t looks = smaller(places, LOOK_PLACES / node->worker_count);
+    for (uint32_t i = 0; i < looks && node_memory(node) >= large_bytes; i++) {
         histories->place = (histories->place + 1) % places;
         look_at(worker, histories->place, large_bytes);
     }

@@ -2,6 +2,7 @@
 #include "node/memory/maintenance.h"
 
 #include "node/replicas/copy_adapter.h"
+#include "node/replicas/histories.h"
 #include "replication/copy_sink.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -99,6 +100,24 @@ START_TEST(the_node_stops_if_the_effect_cannot_be_written)
 }
 END_TEST
 
+START_TEST(many_workers_together_visit_as_many_slots_in_a_tick_as_one)
+{
+    struct worker *worker = &fake->worker;
+    static char value[2 * 1024 * 1024];
+    fake_set(fake, SLOT, "lasting", memset(value, 'x', sizeof(value) - 1), UINT64_C(1) << 46);
+    worker_begin(worker);
+    for (unsigned workers = 16; workers > 0; workers /= 4) {
+        fake->node.worker_count = workers;
+        worker->sweep_slot = 0;
+        *worker->histories = (struct histories){0};
+        ck_assert(!maintenance_sweep(worker));
+        histories_tick(worker, 1);
+        ck_assert_uint_eq(worker->sweep_slot, SLOT_COUNT / 4);
+        ck_assert_uint_eq(worker->histories->place * workers, SLOT_COUNT / 32);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("maintenance");
@@ -107,6 +126,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_member_that_is_being_refilled_drops_an_evicted_key, 0, 2);
     tcase_add_test(tests, expiry_does_not_outrun_a_member);
+    tcase_add_test(tests, many_workers_together_visit_as_many_slots_in_a_tick_as_one);
     tcase_add_test_raise_signal(tests, the_node_stops_if_the_effect_cannot_be_written, SIGABRT);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
