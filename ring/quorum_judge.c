@@ -4,8 +4,9 @@
 
 #include <stdlib.h>
 
-#define RANK_DELAY_MS 200  /* for each voter of a lower id, which should have proposed by then */
-#define READY_WAIT_MS 1000 /* ready slots wait so long, to move with other nodes' slots */
+#define RANK_DELAY_MS 200   /* for each voter of a lower id, which should have proposed by then */
+#define READY_WAIT_MS 1000  /* ready slots wait so long, to move with other nodes' slots */
+#define SYNCED_WAIT_MS 2000 /* a node that has synced waits so long, to come up with others */
 #define SHORTAGE_FRESH_MS 1000  /* a shortage is cached so long: it takes a placement to compute */
 #define SHORTAGE_SHOWN_MS 10000 /* so that torc-ring can ask why its change has not begun */
 
@@ -231,6 +232,40 @@ static bool holds_back(struct quorum *quorum, const struct member_state *states)
            !all_ready(view, states);
 }
 
+/* True if a node that went down in the same view as this one has yet to sync. */
+static bool has_unsynced_peer(const struct view *view, const struct member_state *states,
+                              const struct view_node *node)
+{
+    bool found = false;
+    for (size_t i = 0; i < view->node_count && !found; i++) {
+        found = view->nodes[i].status == NODE_SYNCING && view->nodes[i].last_up == node->last_up &&
+                states[i].heard && states[i].complete_epoch != view->epoch;
+    }
+    return found;
+}
+
+/* Nodes that have loaded their files together should come up in one view. A node that came up
+ * alone would take over all its slots, and refill the equal copies of the others. Until then, they
+ * could not serve their remaining slots. */
+static void hold_synced_back(struct quorum *quorum, struct member_state *states)
+{
+    const struct view *view = quorum->view;
+    for (size_t i = 0; i < view->node_count && persistence_is_on(&view->persistence); i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (node->status != NODE_SYNCING || node->last_up == 0 ||
+            states[i].complete_epoch != view->epoch || !has_unsynced_peer(view, states, node)) {
+            continue;
+        }
+        if (quorum->synced_epoch != view->epoch) {
+            quorum->synced_epoch = view->epoch;
+            quorum->synced_since_ms = quorum->now_ms;
+        }
+        if (quorum->now_ms < quorum->synced_since_ms + SYNCED_WAIT_MS) {
+            states[i].complete_epoch = 0;
+        }
+    }
+}
+
 static struct view *next_view(struct quorum *quorum, const struct member_fact *facts,
                               size_t fact_count)
 {
@@ -247,6 +282,7 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
             states[i].ready = NULL;
         }
     }
+    hold_synced_back(quorum, states);
     bool looked = quorum->looked_epoch == view->epoch;
     const bool is_fresh = quorum->now_ms < quorum->shortage_ms + SHORTAGE_FRESH_MS;
     const struct shortage known = is_fresh ? quorum->shortage : (struct shortage){0};

@@ -37,6 +37,11 @@ void lease_log_tick(struct lease_log *log, uint64_t slept_ms)
     const uint64_t due_ms = log->ticked_ms + slept_ms;
     const uint64_t until_ms = atomic_load(&node->lease_until_ms);
     log->ticked_ms = now_ms;
+    const struct view *view = quorum_view(log->thread->quorum);
+    const int self = view_find(view, &node->id);
+    if (log->until_ms == 0 && (self < 0 || view->nodes[self].status != NODE_UP)) {
+        return; /* it has not served yet, so the end of a lease changes nothing */
+    }
     if (now_ms < until_ms) {
         if (log->has_warned) {
             log_info(&node->log, "this node serves again, after %.1f s without a lease",
@@ -47,8 +52,6 @@ void lease_log_tick(struct lease_log *log, uint64_t slept_ms)
     }
     log->until_ms = log->until_ms < now_ms ? log->until_ms : now_ms; /* it may have been given up */
     log->stood_ms = now_ms > due_ms + log->stood_ms ? now_ms - due_ms : log->stood_ms;
-    const struct view *view = quorum_view(log->thread->quorum);
-    const int self = view_find(view, &node->id);
     /* A node that stops or is removed gives its lease up. */
     if (!log->has_warned && log->until_ms != 0 && self >= 0 && !view->nodes[self].removing &&
         !atomic_load(&node->leaving) && now_ms >= log->until_ms + view->lease_ms / GAP_SHARE) {

@@ -173,6 +173,24 @@ void lower_limits_with_plain_keys(struct client *client)
     scenario_end_load(client);
 }
 
+void lower_limits_that_suffice(struct client *client)
+{
+    write_keys(client);
+    watch_nodes();
+    end_all(false);
+    start_all();
+    heal(client);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_close(client);
+        client_connect_to(client, host_at(i));
+        if (strstr(must(client, client_call(client, "INFO"))->text, "migration_keys_sent:0\r") ==
+            NULL) {
+            fail("healing", "%s has refilled copies that were equal", host_at(i)->name);
+        }
+    }
+    scenario_end_load(client);
+}
+
 static void set_up(const char *policy)
 {
     scenario =

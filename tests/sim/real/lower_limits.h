@@ -8,6 +8,8 @@
 #include "tests/sim/real/client.h"
 
 void lower_limits_with_plain_keys(struct client *client);
+/* The control case: the keys fit, so the loaded copies are equal, and nothing is refilled. */
+void lower_limits_that_suffice(struct client *client);
 
 void lower_limits_set_up(void);
 void lower_limits_with_eviction(struct client *client);

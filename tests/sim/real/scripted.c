@@ -752,6 +752,7 @@ const struct script scripts[] = {
     {"outage-after-a-bad-refill", outages_set_up_two_logs, outages_after_a_refill_from_a_bad_disk},
     {"refill-to-a-bad-disk", outages_set_up_always, outages_after_a_refill_to_a_bad_disk},
     {"outage-before-a-lower-limit", outages_set_up_two_logs, lower_limits_with_plain_keys},
+    {"start-without-refills", outages_set_up_two_logs, lower_limits_that_suffice},
     {"lower-limits-with-eviction", lower_limits_set_up, lower_limits_with_eviction},
     {"lower-limits-without-eviction", lower_limits_set_up_no_eviction,
      lower_limits_without_eviction},
