@@ -27,6 +27,9 @@
 /* After clients have taken long, a round grows to about a fifth of their time. */
 #define BYTES_PER_CLIENTS_US 100
 #define REST_FACTOR 45
+/* In a node of gigabytes each slot takes several rounds, and their rests add up. They are shorter,
+ * or such a node would have too few copies for many minutes. */
+#define REST_FACTOR_WITHIN_SLOT 11
 #define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
 /* For so long after a command, the node counts as having clients. */
 #define CLIENTS_ACTIVE_US 50000
@@ -378,6 +381,17 @@ static uint64_t send_some(struct worker *worker, struct refill_set *set, uint64_
     return sent;
 }
 
+/* After a round that has sent something. */
+static void add_rest(struct refills *refills, uint64_t began_us, bool is_within_slot)
+{
+    refills->sent_us = clock_monotonic_us();
+    const uint64_t owed_us =
+        refills->rest_until_us > began_us ? refills->rest_until_us - began_us : 0;
+    const uint64_t rest_us =
+        (refills->sent_us - began_us) * (is_within_slot ? REST_FACTOR_WITHIN_SLOT : REST_FACTOR);
+    refills->rest_until_us = refills->sent_us + between(0, owed_us + rest_us, REST_US_MAX);
+}
+
 static void note_left(struct refills *refills, uint64_t now_us)
 {
     const uint32_t left = refills->pending.count;
@@ -437,6 +451,7 @@ void refills_step(struct worker *worker, uint64_t busy_us)
     const uint64_t limit = with_clients ? share_beside_clients(busy_us) : ROUND_BYTES;
     refills->round_bytes = with_clients ? limit : 0;
     uint64_t sent = send_some(worker, &refills->urgent, limit);
+    const bool had_begun = sent > 0;
     if (may_begin && sent < limit) {
         refills->backlog_max = with_clients && now_us < refills->sent_us + STARVED_US
                                    ? backlog_for_round(refills, BACKLOG_MAX_WITH_CLIENTS)
@@ -445,9 +460,7 @@ void refills_step(struct worker *worker, uint64_t busy_us)
         refills->backlog_max = 0;
     }
     if (sent > 0) {
-        refills->sent_us = clock_monotonic_us();
-        uint64_t rest_us = (refills->sent_us - now_us) * REST_FACTOR;
-        refills->rest_until_us = refills->sent_us + (rest_us < REST_US_MAX ? rest_us : REST_US_MAX);
+        add_rest(refills, now_us, had_begun || refills->urgent.count > 0);
     }
     note_left(refills, now_us);
     refills->again = has_turn(&refills->urgent) ||

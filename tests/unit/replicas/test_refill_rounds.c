@@ -328,6 +328,22 @@ START_TEST(each_worker_has_its_part_of_the_rate)
 }
 END_TEST
 
+START_TEST(a_short_last_round_of_a_slot_does_not_cancel_the_rests_of_the_others)
+{
+    begin(2, NODE_UP, NODE_SYNCING);
+    const uint16_t slot = next_lacking(0, 2);
+    fill(slot, 120);
+    ck_assert_uint_gt(step_asked(), 0);
+    scan = worker->adapter->copies.data_scan;
+    worker->adapter->copies.data_scan = scan_slowly;
+    const uint64_t before_us = clock_monotonic_us();
+    for (scan_us = 6000; is_in(&refills->urgent, slot);) {
+        ck_assert_uint_gt(step_asked(), 0);
+    }
+    ck_assert_uint_ge(refills->rest_until_us, before_us + 12 * UINT64_C(6000));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("refill_rounds");
@@ -345,6 +361,7 @@ int main(void)
     tcase_add_test(tests, the_rate_bounds_what_is_sent_of_slots_that_are_served);
     tcase_add_test(tests, a_low_rate_is_kept_however_often_it_is_looked_at);
     tcase_add_test(tests, each_worker_has_its_part_of_the_rate);
+    tcase_add_test(tests, a_short_last_round_of_a_slot_does_not_cancel_the_rests_of_the_others);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
