@@ -235,7 +235,7 @@ static void begin_compressing(struct load *load)
 {
     load->compresses = true;
     compression_begin_load(load->node);
-    for (size_t i = 0; i < 2 * load->slot_count; i++) {
+    for (size_t i = 0; i < 2 * load->slot_count && !atomic_load(&load->node->stopping); i++) {
         struct slot *slot = lock_loading(load, load->slots[i % load->slot_count].index);
         if (slot != NULL) {
             compression_take_loaded(load->helper, slot, true);
