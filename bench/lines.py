@@ -8,8 +8,9 @@ move between cores for each command, at worst. A line that every command writes
 adds about 0.5. Below the table come the places in the code that add most.
 
 Valgrind makes commands slow, and so exaggerates what goes by the clock. Such things
-are left out: the first worker, which walks all slots on a timer, the search for
-large slots, and the samples for hot keys, of which every slow command gives one.
+are left out: the first worker, which walks all slots on a timer, the searches for
+large slots and expired keys, and the samples for hot keys, of which every slow
+command gives one.
 """
 
 import collections
@@ -28,20 +29,25 @@ from servers import torc_cluster
 
 WORKERS, CLIENTS, PIPELINE = 4, 16, 128
 NAMED_FROM = 0.05  # moves for each command
-SCRIPT = "return redis.call('incr', KEYS[1])"
+VALUE = "v" * servers.VALUE_SIZE
+SCRIPT = f"return redis.call('set', KEYS[1], '{VALUE}')"
 LOGIN = ("application", "secret")
 SETTINGS: dict[str, tuple[list[object], int]] = {  # the options of the nodes, and how many there are
     "one node": ([], 1),
     "with users": ([], 1),
+    "with a rate limit": ([], 1),
     "with `HOTKEYS START`": ([], 1),
     "with `--memory`": (["--memory", "1gb"], 1),
+    "full, and evicting": (["--memory", "96mb"], 1),
+    "with compression": (["--memory", "1gb", "--compress", "auto"], 1),
+    "with expiring keys": ([], 1),
     "with `--eviction lfu`": (["--eviction", "lfu"], 1),
     "with `--persist everysec`": (["--persist", "everysec"], 1),
     "with `--persist always`": (["--persist", "always"], 1),
     "with a second node": ([], 2),
 }
 SAMPLING = re.compile(r"hot_keys|key_sketch")
-WALKING = re.compile(r"histories\.c")
+WALKING = re.compile(r"histories\.c|maintenance_sweep")
 NEW_KEYS = "`SET` of new keys"
 Command = Callable[[str, int], tuple[object, ...]]  # of a key, and the number of the pipeline
 Places = collections.Counter[str]
@@ -93,8 +99,11 @@ def keys_by_client() -> list[list[str]]:
 
 def fill(client: torc_cluster.Raw) -> None:
     """A node that is nearly empty counts its memory exactly."""
-    for number in range(256):
-        client.command("SETRANGE", f"key:filler:{number}", 200_000, "x")
+    for first in range(0, 20_000, PIPELINE):
+        client.send(b"".join(torc_cluster.encode("SETRANGE", f"key:filler:{first + each}", 900, "x")
+                             for each in range(PIPELINE)))
+        for _ in range(PIPELINE):
+            client.reply()
 
 
 def count(node: torc_cluster.Node, clients: list[torc_cluster.Raw], keys: list[list[str]], command: Command,
@@ -134,17 +143,23 @@ def measure_setting(options: harness.Options, tool: str, label: str) -> dict[str
             assert all(client.command("AUTH", *LOGIN) == b"OK" for client in clients)
         # A client that tracks stays at its worker. With OPTIN none of its keys is tracked.
         assert all(client.command("CLIENT", "TRACKING", "ON", "OPTIN") == b"OK" for client in clients)
+        fill(clients[0])
         if "HOTKEYS" in label:
             target.command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
+        if "rate limit" in label:
+            target.command("TORC.LIMIT", "SET", "PREFIX", "key:", 1_000_000)
+        if "compression" in label:
+            target.command("DEBUG", "COMPRESS-ALL", 1)
+        value = (VALUE, "EX", 3600) if "expiring" in label else (VALUE,)
         commands: dict[str, Command] = {
-            "`SET`": lambda key, _: ("SET", key, 1), "`GET`": lambda key, _: ("GET", key),
+            "`SET`": lambda key, _: ("SET", key, *value), "`GET`": lambda key, _: ("GET", key),
             "`EVALSHA`": lambda key, _: ("EVALSHA", sha, 1, key)}
         keys = keys_by_client()
         found = {name: count(nodes[0], clients, keys, words, options.rounds)
                  for name, words in commands.items()}
-        fill(clients[0])
         found[NEW_KEYS] = count(nodes[0], clients, keys,
-                                lambda key, number: ("SET", f"key:{{{key}}}{number}", 1), options.rounds)
+                                lambda key, number: ("SET", f"key:{{{key}}}{number}", *value),
+                                options.rounds)
     return found
 
 
@@ -158,7 +173,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
         seen = measure_setting(options, tool, label)
         for places in seen.values():
             for place in list(places):
-                if WALKING.search(place) or (SAMPLING.search(place) and "HOTKEYS" not in label):
+                if WALKING.search(place) or SAMPLING.search(place):
                     del places[place]
         report.row(label, {name: places.total() / commands for name, places in seen.items()})
         named += [f"- {name}, {label}: {pairs / commands:.2f} at {place}"

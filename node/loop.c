@@ -1,6 +1,7 @@
 #include "node/loop.h"
 
 #include "base/error.h"
+#include "node/access/access.h"
 #include "node/access/access_filter.h"
 #include "node/compression/compression.h"
 #include "node/config/config_ports.h"
@@ -455,7 +456,8 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (worker->pushing != NULL) {
         replies_flush_pushes(worker);
     }
-    store_post_memory();
+    store_end_batch();
+    token_caches_flush(&worker->node->access->tokens, worker->bit);
     transports_send(&worker->transports);
     worker_wake_due(worker);
     if (disk_is_used(worker->node)) {
@@ -697,10 +699,9 @@ void *worker_run(void *context)
     thread_set_punctual();
     balancer_enter(worker);
     void *signal_stack = signals_stack_create();
-    store_thread()->held[0].store = worker->node->store;
-    store_thread()->held[1].store = worker->node->incoming_store;
+    store_begin_batches(worker->node->store, worker->node->incoming_store);
     ev_run(worker->loop, 0);
-    store_post_memory();
+    store_end_batch();
     expansions_deinit(expansions_of_thread());
     signals_stack_destroy(signal_stack);
     return NULL;

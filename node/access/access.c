@@ -41,6 +41,7 @@ void access_destroy(struct node *node)
         for (size_t i = 0; i < WORKERS_MAX; i++) {
             policy_hold_release(access->holds[i]);
         }
+        token_caches_flush(&access->tokens, UINT64_MAX);
         policy_release(access->policy);
         settings_release(access->followed);
         user_options_deinit(&access->options);
@@ -107,6 +108,7 @@ bool access_is_protected(const struct node *node, const struct policy *policy)
 void access_write_stats(struct access *access, struct buf *out)
 {
     const _Atomic uint64_t *totals = access->denials.totals;
+    token_caches_flush(&access->tokens, UINT64_MAX);
     buf_append_format(out,
                       "acl_access_denied_auth:%llu\r\n"
                       "acl_access_denied_cmd:%llu\r\n"
@@ -119,7 +121,7 @@ void access_write_stats(struct access *access, struct buf *out)
                       (unsigned long long)stat_read(&totals[DENIED_KEY]),
                       (unsigned long long)stat_read(&totals[DENIED_CHANNEL]),
                       (unsigned long long)stat_read(&totals[DENIED_DATABASE]),
-                      (unsigned long long)stat_read(&access->limited));
+                      (unsigned long long)stat_read(&access->tokens.refused));
 }
 
 /* ---- following the cluster ---- */
@@ -147,6 +149,7 @@ static bool install(struct node *node, const struct settings *settings)
     if (policy_matches(before, settings)) {
         return true;
     }
+    token_caches_flush(&access->tokens, UINT64_MAX); /* the new policy copies the buckets */
     struct policy *policy = policy_create(node->commands, settings, before);
     if (policy == NULL) {
         return false;

@@ -11,7 +11,7 @@
 
 #include "base/limits.h"
 #include "node/access/denial_log.h"
-#include "node/access/policy.h"
+#include "node/access/token_cache.h"
 #include "node/access/user_options.h"
 
 #include <pthread.h>
@@ -53,10 +53,10 @@ struct access {
     _Atomic bool expects_users;  /* the policy may be open, but the cluster's is probably not */
     _Atomic bool founded_unprotected; /* by a release without protected mode */
     _Atomic uint64_t behind_since_ms; /* monotonic clock; 0 = it is current */
-    _Atomic uint64_t limited;         /* commands that a rate limit refused */
     struct denial_log denials;
     struct bucket failed_logins[LOGIN_BUCKETS]; /* by a hash of address and user */
     struct bucket log_lines;
+    struct token_caches tokens;
 };
 
 /* Sets node->access and reads the files of the options. TORC_ENOMEM; TORC_EINVAL, logged. */

@@ -43,10 +43,13 @@ static bool check_limits(struct login *login, const struct invocation *request,
         return true;
     }
     uint64_t wait_ns = 0;
-    const struct limit *limit =
-        policy_charge(login->policy, login->limit, request, clock_monotonic_ns(), &wait_ns);
+    const struct token_charge charge = {.worker = login->worker->index,
+                                        .policy = login->policy,
+                                        .own = login->limit,
+                                        .request = request,
+                                        .now_ns = clock_monotonic_ns()};
+    const struct limit *limit = token_caches_charge(&access->tokens, &charge, &wait_ns);
     if (limit != NULL) {
-        atomic_fetch_add(&access->limited, 1);
         reply_error(
             writer, "LIMITED retry in %llu ms: the %s '%.*s' is limited to %u commands a second",
             (unsigned long long)(wait_ns + 999999) / 1000000, limit->of_user ? "user" : "prefix",

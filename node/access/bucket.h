@@ -24,7 +24,11 @@ struct bucket {
 
 /* Takes a token and returns 0, or returns the nanoseconds until there is one. */
 uint64_t bucket_take(struct bucket *bucket, struct bucket_rate rate, uint64_t now_ns);
-/* Returns a token that was taken and not used. */
-void bucket_refund(struct bucket *bucket, struct bucket_rate rate);
+/* The same for up to *count tokens, but no more than half of those in the bucket, rounded up. Sets
+ * *count to how many it took. */
+uint64_t bucket_take_some(struct bucket *bucket, struct bucket_rate rate, uint64_t now_ns,
+                          uint32_t *count);
+/* Returns tokens that were taken and not used. */
+void bucket_refund(struct bucket *bucket, struct bucket_rate rate, uint32_t count);
 
 #endif

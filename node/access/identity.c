@@ -52,7 +52,7 @@ enum identity_result identity_check(struct node *node, const struct policy *poli
     const struct user *user = policy_user(policy, identity->name);
     if (user != NULL && (identity->is_proof ? accepts_proof(user, &identity->hash)
                                             : user_accepts(user, &identity->hash))) {
-        bucket_refund(failures, failure_rate);
+        bucket_refund(failures, failure_rate, 1);
         return IDENTITY_RIGHT;
     }
     denials_add_login(node, &identity->client, identity->name);

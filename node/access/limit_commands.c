@@ -57,7 +57,9 @@ static void reply_limits(struct reply_writer *reply, const struct limits *limits
 
 void torc_limit_list_command(struct call *call)
 {
-    struct policy *policy = access_policy(worker_node(call->worker)->access);
+    struct access *access = worker_node(call->worker)->access;
+    token_caches_flush(&access->tokens, UINT64_MAX);
+    struct policy *policy = access_policy(access);
     reply_array(call->reply, policy->user_limits.count + policy->prefix_limits.count);
     reply_limits(call->reply, &policy->user_limits);
     reply_limits(call->reply, &policy->prefix_limits);

@@ -147,31 +147,17 @@ static bool has_key_with(const struct invocation *request, size_t keys_end, stru
     return false;
 }
 
-struct limit *policy_charge(const struct policy *policy, struct limit *own,
-                            const struct invocation *request, uint64_t now_ns, uint64_t *wait_ns)
+size_t policy_find_prefix_limits(const struct policy *policy, const struct invocation *request,
+                                 struct limit **out)
 {
-    struct limit *due[PREFIX_LIMITS_MAX + 1];
     size_t count = 0;
-    if (own != NULL) {
-        due[count++] = own;
-    }
     const size_t keys_end = command_keys_end(request->command, request->argv, request->argc);
     for (size_t i = 0; i < policy->prefix_limits.count && i < PREFIX_LIMITS_MAX; i++) {
         if (has_key_with(request, keys_end, policy->prefix_limits.items[i].name)) {
-            due[count++] = &policy->prefix_limits.items[i];
+            out[count++] = &policy->prefix_limits.items[i];
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        *wait_ns = bucket_take(&due[i]->bucket, due[i]->rate, now_ns);
-        if (*wait_ns > 0) {
-            for (size_t paid = 0; paid < i; paid++) {
-                bucket_refund(&due[paid]->bucket, due[paid]->rate);
-            }
-            atomic_fetch_add(&due[i]->refused, 1);
-            return due[i];
-        }
-    }
-    return NULL;
+    return count;
 }
 
 /* ---- creating and destroying ---- */

@@ -18,7 +18,8 @@ struct limit {
     bool of_user;
     struct bucket_rate rate;
     struct bucket bucket;
-    _Atomic uint64_t refused; /* commands */
+    _Atomic uint64_t borrowers; /* bits of the workers that hold its tokens: see token_cache.h */
+    _Atomic uint64_t refused;   /* commands */
 };
 
 struct limits {
@@ -48,11 +49,10 @@ bool policy_matches(const struct policy *policy, const struct settings *settings
 struct user *policy_user(const struct policy *policy, struct bytes name);
 struct limit *limits_find(const struct limits *limits, struct bytes name);
 
-/* Takes a token from `own`, which may be NULL, and from the limit of each prefix that matches a key
- * of the request. Returns NULL on success. Otherwise takes no token, returns an exhausted limit,
- * and sets *wait_ns. */
-struct limit *policy_charge(const struct policy *policy, struct limit *own,
-                            const struct invocation *request, uint64_t now_ns, uint64_t *wait_ns);
+/* Lists the limit of each prefix that matches a key of the request: PREFIX_LIMITS_MAX at most.
+ * Returns how many. */
+size_t policy_find_prefix_limits(const struct policy *policy, const struct invocation *request,
+                                 struct limit **out);
 
 /* Builds the user that the settings have under this name. If they have none, the result is the open
  * default user, or a new user with `new_id`. A user whose rules cannot be read may do nothing. NULL

@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/allocator.h"
+#include "node/store/keys/store_thread.h"
 
 #include <unistd.h>
 
@@ -27,6 +28,7 @@ static uint64_t stream_bytes(const struct node *node)
 
 void memory_report_take(struct memory_report *out, const struct node *node)
 {
+    store_end_batch(); /* so that a client sees the earlier writes of its pipeline */
     uint64_t used = node_memory(node);
     int64_t overhead = atomic_load_explicit(&node->ledger.overhead, memory_order_relaxed);
     uint64_t peak = atomic_load_explicit(&node->memory_peak, memory_order_relaxed);

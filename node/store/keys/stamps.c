@@ -3,6 +3,9 @@
 #include "node/store/keys/store_thread.h"
 
 #define CLOCK_TICKS 4096u /* while as many keys come as there are: fine enough for any order */
+/* So many new keys of one batch may get the same time, but only a share of a full node's keys. */
+#define TIED_KEYS_MAX 64u
+#define TIED_SHARE 128u
 /* The small queue's share of the keys; where it starts is S3-FIFO's own. */
 #define SHARE_START ((uint32_t)(0.10 * UINT32_MAX))
 #define SHARE_MIN ((uint32_t)(0.05 * UINT32_MAX))
@@ -87,15 +90,38 @@ void eviction_resize(struct eviction *eviction, size_t key_count)
     ghosts_resize(&eviction->main, keys * GHOSTS_MAIN / 100);
 }
 
-static void change_share(struct eviction *eviction, int64_t delta)
+void eviction_post(struct held_ticks *ticks)
 {
-    if (delta == 0) {
+    struct eviction *eviction = ticks->eviction;
+    if (ticks->count == 0) {
         return;
     }
-    int64_t share = atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
-    share += delta;
+    /* An exchange, because a clock that went back would make the newest keys look oldest. */
+    uint32_t clock = eviction_clock(eviction);
+    while (!atomic_compare_exchange_weak(&eviction->clock, &clock,
+                                         (clock - 1 + ticks->count) % STAMP_TIME + 1)) {
+    }
+    int64_t share =
+        atomic_load_explicit(&eviction->small_share, memory_order_relaxed) + ticks->share;
     share = share < SHARE_MIN ? SHARE_MIN : share > SHARE_MAX ? SHARE_MAX : share;
     atomic_store_explicit(&eviction->small_share, (uint32_t)share, memory_order_relaxed);
+    *ticks = (struct held_ticks){.eviction = eviction};
+}
+
+/* Advances the clock for `keys` new keys, and changes the small queue's share. */
+static void tick(struct eviction *eviction, uint32_t keys, int64_t share)
+{
+    struct held_ticks *held = &store_thread()->ticks;
+    if (held->eviction != eviction) {
+        eviction_post(&(struct held_ticks){eviction, 1, share});
+        return;
+    }
+    held->count++;
+    held->share += share;
+    const uint32_t all = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
+    if (held->count * keys >= TIED_KEYS_MAX || (all != 0 && held->count >= all / TIED_SHARE)) {
+        eviction_post(held);
+    }
 }
 
 /* The stamp of a key that is new. One that was here of late was evicted too soon: it goes to the
@@ -104,24 +130,18 @@ static void change_share(struct eviction *eviction, int64_t delta)
  * a sample of the keys changes them, each for all keys that it stands for. */
 static uint32_t admit(struct eviction *eviction, uint64_t hash)
 {
-    uint32_t clock = eviction_clock(eviction);
+    const bool left_small = ghosts_take(&eviction->small, hash);
+    const bool left_main = !left_small && ghosts_take(&eviction->main, hash);
     const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
-    int64_t step = 0;
     if ((hash & mask) == 0) {
-        clock = clock == STAMP_TIME ? 1 : clock + 1;
-        atomic_store_explicit(&eviction->clock, clock, memory_order_relaxed);
-        step = atomic_load_explicit(&eviction->share_step, memory_order_relaxed);
-        step *= (int64_t)mask + 1;
+        const int64_t step =
+            atomic_load_explicit(&eviction->share_step, memory_order_relaxed) * ((int64_t)mask + 1);
+        tick(eviction, mask + 1,
+             left_small  ? step
+             : left_main ? -step * GHOSTS_SMALL / GHOSTS_MAIN
+                         : 0);
     }
-    if (ghosts_take(&eviction->small, hash)) {
-        change_share(eviction, step);
-        return stamp_of(STAMP_MAIN, 0, clock);
-    }
-    if (ghosts_take(&eviction->main, hash)) {
-        change_share(eviction, -step * GHOSTS_SMALL / GHOSTS_MAIN);
-        return stamp_of(STAMP_MAIN, 0, clock);
-    }
-    return stamp_of(0, 0, clock);
+    return stamp_of(left_small || left_main ? STAMP_MAIN : 0, 0, eviction_clock(eviction));
 }
 
 /* Not inlined, so that most touches need no stack. */

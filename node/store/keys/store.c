@@ -13,6 +13,7 @@
 /* What all may hold back together, as a share of the total: 16384 slots x 2^-22 = 1/256. */
 #define PENDING_SHIFT 22
 #define HELD_PER_PENDING 512 /* a thread may hold back so many times as much as a keyspace */
+#define HELD_MIN 4096
 #define HELD_MAX 16384
 
 static_assert(PENDING_MAX <= INT16_MAX, "keyspace.pending holds it");
@@ -224,7 +225,8 @@ size_t store_expiry_count(const struct store *store)
     size_t count = 0;
     for (const struct database *at = &store->first; at != NULL;
          at = next_database(store, at->number + 1)) {
-        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        for (unsigned slot = next_filled(at, 0); slot < SLOT_COUNT;
+             slot = next_filled(at, slot + 1)) {
             count += keyspace_expiry_count(&at->keyspaces[slot]);
         }
     }
@@ -272,13 +274,22 @@ static void post(struct store *store, int64_t bytes)
     }
 }
 
-void store_post_memory(void)
+void store_begin_batches(struct store *store, struct store *beside)
+{
+    struct store_thread *thread = store_thread();
+    thread->held[0].store = store;
+    thread->held[1].store = beside;
+    thread->ticks.eviction = store->eviction;
+}
+
+void store_end_batch(void)
 {
     struct held_memory *held = store_thread()->held;
     for (size_t i = 0; i < HELD_STORES; i++) {
         post(held[i].store, held[i].bytes);
         held[i].bytes = 0;
     }
+    eviction_post(&store_thread()->ticks);
 }
 
 /* Below gigabytes, a keyspace may hold back less than a few keys. So the thread collects them. */
@@ -303,8 +314,11 @@ void keyspace_settle(struct keyspace *keys, uint64_t before)
     size_t share = store_memory(store) >> PENDING_SHIFT;
     int64_t limit = share < PENDING_MAX ? (int64_t)share : PENDING_MAX;
     if (pending > limit || pending < -limit || memory == 0) {
-        const int64_t held_max = memory == 0 ? 0 : limit * HELD_PER_PENDING;
-        post_or_hold(store, pending, held_max < HELD_MAX ? held_max : HELD_MAX);
+        const int64_t held = limit * HELD_PER_PENDING;
+        post_or_hold(store, pending,
+                     held < HELD_MIN   ? HELD_MIN
+                     : held < HELD_MAX ? held
+                                       : HELD_MAX);
         pending = 0;
     }
     keys->pending = (int16_t)pending;

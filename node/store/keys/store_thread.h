@@ -9,21 +9,30 @@
 
 #define HELD_STORES 2 /* a node has so many */
 
+struct eviction;
 struct store;
 
 struct store_thread {
     uint64_t noise; /* state of the random numbers for STAMP_FREQUENCY */
-    /* Changes that are not yet in store_memory. A thread that works in batches may name its stores
-     * here. It then calls store_post_memory after each batch. */
+    /* Changes that are not yet in store_memory. */
     struct held_memory {
         struct store *store; /* NULL = none */
         int64_t bytes;
     } held[HELD_STORES];
+    /* Changes that are not yet in the clock and the share of S3-FIFO. */
+    struct held_ticks {
+        struct eviction *eviction; /* NULL = none */
+        uint32_t count;
+        int64_t share;
+    } ticks;
 };
 
 /* The calling thread's. In a file of its own, so that the simulator can replace it. */
 struct store_thread *store_thread(void);
-/* Adds what this thread has held back to the totals of its stores. */
-void store_post_memory(void);
+/* From now on this thread may hold back changes of these stores until store_end_batch. */
+void store_begin_batches(struct store *store, struct store *beside);
+void store_end_batch(void);
+/* Internal to the store: applies the changes, and clears them. */
+void eviction_post(struct held_ticks *ticks);
 
 #endif

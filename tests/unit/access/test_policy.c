@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/prng.h"
 #include "node/access/draft.h"
+#include "node/access/token_cache.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -13,11 +14,13 @@
 static struct command_table *table;
 static struct policy *policy;
 static struct draft draft;
+static struct token_caches caches;
 
 /* Takes the settings over. */
 static void install(struct settings *settings)
 {
     struct policy *before = policy;
+    token_caches_flush(&caches, UINT64_MAX);
     policy = policy_create(table, settings, before);
     policy_release(before);
     settings_release(settings);
@@ -37,6 +40,7 @@ static void setup(void)
 static void teardown(void)
 {
     draft_deinit(&draft);
+    token_caches_flush(&caches, UINT64_MAX);
     policy_release(policy);
     command_table_destroy(table);
 }
@@ -57,12 +61,18 @@ static void limit_prefix(struct bytes prefix, uint32_t burst)
     (void)draft_set_limit(&draft, false, prefix, (struct bucket_rate){1, burst});
 }
 
-static bool passes(const char *key)
+static bool passes_at(unsigned worker, const char *key)
 {
     const struct bytes argv[] = {BYTES_LITERAL("get"), bytes_of(key)};
     const struct invocation request = {command_find(table, argv[0]), argv, 2, 0};
     uint64_t wait_ns = 0;
-    return policy_charge(policy, NULL, &request, SECOND_NS, &wait_ns) == NULL;
+    const struct token_charge charge = {worker, policy, NULL, &request, SECOND_NS};
+    return token_caches_charge(&caches, &charge, &wait_ns) == NULL;
+}
+
+static bool passes(const char *key)
+{
+    return passes_at(0, key);
 }
 
 /* The model counts tokens in billionths. */
@@ -132,6 +142,47 @@ START_TEST(test_rules_of_a_newer_release)
 }
 END_TEST
 
+START_TEST(test_limits_are_exact_whichever_workers_hold_their_tokens)
+{
+    enum { LIMITS = TOKEN_CACHE_LIMITS + 4, BURST = 300, FOR_ALL = LIMITS * BURST - 100 };
+    for (unsigned i = 0; i < LIMITS; i++) {
+        limit_prefix((struct bytes){(const char[]){'k', (char)('a' + i)}, 2}, BURST);
+    }
+    limit_prefix(BYTES_LITERAL("k"), FOR_ALL);
+    commit();
+    struct prng prng;
+    prng_init(&prng, 1);
+    unsigned passed[LIMITS] = {0};
+    unsigned all = 0;
+    for (unsigned i = 0; i < 2 * FOR_ALL; i++) {
+        const uint64_t limit = prng_below(&prng, LIMITS);
+        const bool expected = passed[limit] < BURST && all < FOR_ALL;
+        const char key[] = {'k', (char)('a' + limit), '\0'};
+        ck_assert_int_eq(passes_at((unsigned)prng_below(&prng, WORKERS_MAX), key), expected);
+        passed[limit] += expected;
+        all += expected;
+    }
+    token_caches_flush(&caches, UINT64_MAX);
+    ck_assert_uint_eq(atomic_load(&caches.refused), FOR_ALL);
+}
+END_TEST
+
+START_TEST(test_a_batch_writes_a_bucket_once_and_returns_the_rest)
+{
+    limit_prefix(BYTES_LITERAL("a"), 1000);
+    commit();
+    const struct bucket *bucket = &policy->prefix_limits.items[0].bucket;
+    ck_assert(passes("a"));
+    const uint64_t full_at_ns = atomic_load(&bucket->full_at_ns);
+    for (unsigned i = 1; i < 32; i++) {
+        ck_assert(passes("a"));
+    }
+    ck_assert_uint_eq(atomic_load(&bucket->full_at_ns), full_at_ns);
+    token_caches_flush(&caches, 1);
+    ck_assert_uint_eq(atomic_load(&bucket->full_at_ns), (1 + 32) * SECOND_NS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("policy");
@@ -140,6 +191,8 @@ int main(void)
     tcase_add_loop_test(tests, test_a_bucket_agrees_with_counting_tokens, 0, 3);
     tcase_add_test(tests, test_a_refusal_costs_nothing_and_other_changes_refill_nothing);
     tcase_add_test(tests, test_prefixes_are_bounded);
+    tcase_add_test(tests, test_limits_are_exact_whichever_workers_hold_their_tokens);
+    tcase_add_test(tests, test_a_batch_writes_a_bucket_once_and_returns_the_rest);
     tcase_add_loop_test(tests, test_rules_of_a_newer_release, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

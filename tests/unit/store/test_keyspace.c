@@ -414,7 +414,7 @@ START_TEST(a_thread_holds_back_a_little_until_its_batch_ends)
         require(store_memory(store) + elsewhere / 8000 >= elsewhere + keyspace_memory(keys));
     }
     ck_assert_uint_lt(changes, 50);
-    store_post_memory();
+    store_end_batch();
     ck_assert_uint_eq(store_memory(store), elsewhere + keyspace_memory(keys));
     store_thread()->held[1].store = NULL;
 }
@@ -454,6 +454,23 @@ START_TEST(prefetching_changes_nothing)
 }
 END_TEST
 
+START_TEST(new_keys_advance_the_clock_of_eviction_once_in_a_batch)
+{
+    struct eviction *eviction = store->eviction;
+    store_set_eviction(store, EVICTION_S3FIFO, true);
+    store_begin_batches(store, NULL);
+    atomic_store(&eviction->clock, STAMP_TIME - 1);
+    for (uint64_t hash = 0; hash < 32; hash++) {
+        ck_assert_uint_eq(eviction_admit(eviction, hash, 0), STAMP_TIME - 1);
+    }
+    store_end_batch();
+    ck_assert_uint_eq(eviction_clock(eviction), 31);
+    store_fit_eviction(store, 100); /* a full node with so few keys needs their exact order */
+    ck_assert_uint_eq(eviction_admit(eviction, 0, 0), 32);
+    *store_thread() = (struct store_thread){0};
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("keyspace");
@@ -480,6 +497,7 @@ int main(void)
     tcase_add_test(tests, a_thread_holds_back_a_little_until_its_batch_ends);
     tcase_add_test(tests, memory_is_that_of_the_objects);
     tcase_add_test(tests, prefetching_changes_nothing);
+    tcase_add_test(tests, new_keys_advance_the_clock_of_eviction_once_in_a_batch);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

@@ -1,0 +1,114 @@
+#include "node/access/token_cache.h"
+
+#define BATCH_TOKENS 64
+
+static void flush_locked(struct token_caches *caches, unsigned worker)
+{
+    struct token_cache *cache = &caches->by_worker[worker];
+    for (; cache->count > 0; cache->count--) {
+        const struct cached_tokens *item = &cache->items[cache->count - 1];
+        if (item->tokens > 0) {
+            bucket_refund(&item->limit->bucket, item->limit->rate, item->tokens);
+            atomic_fetch_and(&item->limit->borrowers, ~(UINT64_C(1) << worker));
+        }
+        if (item->refused > 0) {
+            atomic_fetch_add(&item->limit->refused, item->refused);
+            atomic_fetch_add(&caches->refused, item->refused);
+        }
+    }
+    policy_release(atomic_exchange(&cache->policy, NULL));
+}
+
+void token_caches_flush(struct token_caches *caches, uint64_t workers)
+{
+    for (; workers != 0; workers &= workers - 1) {
+        const unsigned worker = (unsigned)__builtin_ctzll(workers);
+        struct token_cache *cache = &caches->by_worker[worker];
+        if (atomic_load(&cache->policy) != NULL) {
+            spin_lock(&cache->lock);
+            flush_locked(caches, worker);
+            spin_unlock(&cache->lock);
+        }
+    }
+}
+
+static struct cached_tokens *find_locked(struct token_caches *caches,
+                                         const struct token_charge *charge, struct limit *limit)
+{
+    struct token_cache *cache = &caches->by_worker[charge->worker];
+    for (size_t i = 0; i < cache->count; i++) {
+        if (cache->items[i].limit == limit) {
+            return &cache->items[i];
+        }
+    }
+    if (cache->count == TOKEN_CACHE_LIMITS || atomic_load(&cache->policy) != charge->policy) {
+        flush_locked(caches, charge->worker);
+        atomic_store(&cache->policy, policy_retain(charge->policy));
+    }
+    cache->items[cache->count] = (struct cached_tokens){.limit = limit};
+    return &cache->items[cache->count++];
+}
+
+/* A worker's bit is among the borrowers while it holds tokens. */
+static void set_tokens_locked(struct cached_tokens *item, uint32_t tokens, unsigned worker)
+{
+    if ((item->tokens == 0) != (tokens == 0)) {
+        atomic_fetch_xor(&item->limit->borrowers, UINT64_C(1) << worker);
+    }
+    item->tokens = tokens;
+}
+
+/* As bucket_take. */
+static uint64_t take(struct token_caches *caches, const struct token_charge *charge,
+                     struct limit *limit)
+{
+    struct spinlock *lock = &caches->by_worker[charge->worker].lock;
+    for (bool has_recalled = false;; has_recalled = true) {
+        spin_lock(lock);
+        struct cached_tokens *item = find_locked(caches, charge, limit);
+        uint32_t tokens = item->tokens;
+        uint64_t wait_ns = 0;
+        if (tokens == 0) {
+            tokens = BATCH_TOKENS;
+            wait_ns = bucket_take_some(&limit->bucket, limit->rate, charge->now_ns, &tokens);
+        }
+        set_tokens_locked(item, tokens - (wait_ns == 0), charge->worker);
+        const uint64_t others = wait_ns == 0 || has_recalled ? 0 : atomic_load(&limit->borrowers);
+        item->refused += wait_ns > 0 && others == 0;
+        spin_unlock(lock);
+        if (others == 0) {
+            return wait_ns;
+        }
+        token_caches_flush(caches, others);
+    }
+}
+
+static void give_back(struct token_caches *caches, const struct token_charge *charge,
+                      struct limit *limit)
+{
+    struct spinlock *lock = &caches->by_worker[charge->worker].lock;
+    spin_lock(lock);
+    struct cached_tokens *item = find_locked(caches, charge, limit);
+    set_tokens_locked(item, item->tokens + 1, charge->worker);
+    spin_unlock(lock);
+}
+
+struct limit *token_caches_charge(struct token_caches *caches, const struct token_charge *charge,
+                                  uint64_t *wait_ns)
+{
+    assert(charge->worker < WORKERS_MAX);
+    struct limit *due[PREFIX_LIMITS_MAX + 1];
+    due[0] = charge->own;
+    size_t count = charge->own != NULL;
+    count += policy_find_prefix_limits(charge->policy, charge->request, due + count);
+    for (size_t i = 0; i < count; i++) {
+        *wait_ns = take(caches, charge, due[i]);
+        if (*wait_ns > 0) {
+            for (size_t paid = 0; paid < i; paid++) {
+                give_back(caches, charge, due[paid]);
+            }
+            return due[i];
+        }
+    }
+    return NULL;
+}
