@@ -31,6 +31,13 @@ void buf_deinit(struct buf *buf);
 
 /* Empties it; keeps at most `keep_bytes` of capacity allocated. Clears `failed`. */
 void buf_reset(struct buf *buf, size_t keep_bytes);
+/* The same, but only if it is empty and has not failed. */
+static inline void buf_trim(struct buf *buf, size_t keep_bytes)
+{
+    if (buf->capacity > keep_bytes && buf->start == buf->end && !buf->failed) {
+        buf_reset(buf, keep_bytes);
+    }
+}
 
 /* Makes room for `size` more bytes at buf_tail(). 0 or TORC_ENOMEM (also sets failed). */
 int buf_reserve(struct buf *buf, size_t size);

@@ -85,6 +85,7 @@
 #define SLOW_TICK_SECONDS 0.04
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
 #define REST_TICK_SECONDS 0.5 /* see rest.h */
+#define TRIM_MS 90            /* at each tick, new buffers would cost a busy worker 2 % */
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
@@ -521,8 +522,20 @@ static void tick_for_node(struct worker *worker, uint64_t now_ms)
     usage_tick(worker->node);
 }
 
+/* A node has trunks, links and streams for each worker and each peer, and most of them are idle. */
+static void trim_bus_buffers(struct worker *worker, uint64_t now_ms)
+{
+    if (now_ms >= worker->links->trim_at_ms) {
+        worker->links->trim_at_ms = now_ms + TRIM_MS;
+        links_trim(worker->links);
+        bus_connections_trim(worker);
+        stream_senders_trim(worker);
+    }
+}
+
 static void tick_for_sockets(struct worker *worker, uint64_t now_ms)
 {
+    trim_bus_buffers(worker, now_ms);
     connections_tick(worker, now_ms);
     cork_tick(worker);
     unread_tick(worker, now_ms, connection_close);

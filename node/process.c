@@ -77,6 +77,7 @@ static int create_parts(struct node *node)
         usage_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
+    node->peers->stream_context.account = &node->ledger.balance[ACCOUNT_BACKLOG];
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         copy_init(&node->slots[i].copy, (uint16_t)i);
         node->slots[i].keys = store_keyspace(node->store, (uint16_t)i);

@@ -40,6 +40,17 @@ void links_expire(struct links *links, uint64_t now_ms)
     }
 }
 
+void links_trim(struct links *links)
+{
+    trunks_trim(&links->trunks);
+    for (size_t i = 0; i < peer_count(links); i++) {
+        if (links->by_peer[i] != NULL) {
+            buf_trim(&links->by_peer[i]->in, 0);
+            buf_trim(&links->by_peer[i]->out, 0);
+        }
+    }
+}
+
 void links_give_up(struct links *links,
                    bool (*gone)(void *context, const struct link_request *request), void *context)
 {

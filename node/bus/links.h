@@ -20,12 +20,15 @@ struct links {
     bool (*is_abandoned)(const struct link_request *request);
     struct link *by_peer[NODES_MAX]; /* by the peer's index; NULL until needed */
     size_t count;                    /* links that were made */
+    uint64_t trim_at_ms;             /* when the owner calls links_trim next; monotonic clock */
 };
 
 /* The link to that peer; NULL without memory. */
 struct link *links_get(struct links *links, uint16_t peer);
 /* Ends the requests and the trunks that are past their deadlines. */
 void links_expire(struct links *links, uint64_t now_ms);
+/* Frees the empty buffers of all links and trunks. */
+void links_trim(struct links *links);
 /* See link_give_up. */
 void links_give_up(struct links *links,
                    bool (*gone)(void *context, const struct link_request *request), void *context);

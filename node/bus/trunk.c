@@ -295,6 +295,14 @@ void trunk_sent(struct trunk *trunk, size_t size)
     }
 }
 
+void trunk_trim(struct trunk *trunk)
+{
+    buf_trim(&trunk->out, 0);
+    for (struct channel *channel = trunk->channels; channel != NULL; channel = channel->next) {
+        buf_trim(&channel->in, 0);
+    }
+}
+
 void trunk_end(struct trunk *trunk, struct bytes final_input)
 {
     while (trunk->channels != NULL) {

@@ -58,6 +58,8 @@ struct transport_codec *trunk_open(struct trunk *trunk) TORC_MUST_USE;
 bool trunk_receive(struct trunk *trunk, struct bytes bytes) TORC_MUST_USE;
 /* Call it when `size` bytes of `out` were sent. */
 void trunk_sent(struct trunk *trunk, size_t size);
+/* Frees the buffers that are empty. */
+void trunk_trim(struct trunk *trunk);
 /* Call it when the connection is gone. Each channel delivers its buffered input, then
  * `final_input`, and ends. */
 void trunk_end(struct trunk *trunk, struct bytes final_input);

@@ -334,6 +334,14 @@ void trunks_tick(struct trunks *trunks, uint64_t now_ms)
     }
 }
 
+void trunks_trim(struct trunks *trunks)
+{
+    for (struct trunk_connection *at = trunks->first; at != NULL; at = at->next) {
+        buf_trim(&at->in, 0);
+        trunk_trim(&at->trunk);
+    }
+}
+
 void trunks_close(struct trunks *trunks)
 {
     while (trunks->first != NULL) {

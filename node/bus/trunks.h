@@ -40,6 +40,7 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
                    struct transport_codec *codec);
 /* Closes the trunks whose peer is silent, or has been restarted. */
 void trunks_tick(struct trunks *trunks, uint64_t now_ms);
+void trunks_trim(struct trunks *trunks); /* frees their empty buffers */
 void trunks_close(struct trunks *trunks);
 
 #endif

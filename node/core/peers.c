@@ -117,7 +117,7 @@ int peer_open_streams(struct peers *peers, struct peer *peer, unsigned shards)
         uint64_t generation = ++peers->last_generation;
         pthread_mutex_unlock(&peers->lock);
         struct replica_stream *stream =
-            replica_stream_create(peer->index, shard, generation, &peers->owned, shards);
+            replica_stream_create(peer->index, shard, generation, &peers->stream_context, shards);
         if (stream == NULL) {
             return TORC_ENOMEM;
         }
@@ -138,7 +138,7 @@ void peers_note_owned(struct peers *peers, const struct view *view, int self)
                 word |= (uint64_t)(owners[j] == self) << i;
             }
         }
-        atomic_store_explicit(&peers->owned.set[first / 64], word, memory_order_relaxed);
+        atomic_store_explicit(&peers->stream_context.owned[first / 64], word, memory_order_relaxed);
     }
 }
 
@@ -155,6 +155,16 @@ void peer_close_streams(struct peers *peers, struct peer *peer, unsigned shards)
         peers->closed = stream;
         pthread_mutex_unlock(&peers->lock);
     }
+}
+
+void peers_shrink_closed_streams(struct peers *peers)
+{
+    pthread_mutex_lock(&peers->lock);
+    for (struct replica_stream *at = peers->closed; at != NULL && at->tables != NULL;
+         at = at->next_closed) {
+        replica_stream_shrink(at);
+    }
+    pthread_mutex_unlock(&peers->lock);
 }
 
 enum receive_start peer_receive_begin(struct peer *peer, unsigned shard, uint64_t incarnation,

@@ -89,7 +89,7 @@ struct peers {
     _Atomic(struct peer *) items[NODES_MAX];
     struct replica_stream *closed; /* lock */
     uint64_t last_generation;      /* lock */
-    struct owned_slots owned;
+    struct stream_context stream_context;
 };
 
 struct peers *peers_create(void);
@@ -115,6 +115,8 @@ void peers_note_owned(struct peers *peers, const struct view *view, int self);
 /* Control thread; no slot may use the streams any more. From now on no reply waits for them. The
  * caller wakes the workers. */
 void peer_close_streams(struct peers *peers, struct peer *peer, unsigned shards);
+/* Control thread, after it has locked every slot in turn. Frees most of each closed stream. */
+void peers_shrink_closed_streams(struct peers *peers);
 
 /* A new stream connection from the peer begins. *out says from which position the peer should send,
  * and what was skipped last. From now on only `connection` may feed the stream. */

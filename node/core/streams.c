@@ -9,30 +9,36 @@
 #include <string.h>
 
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,
-                                             const struct owned_slots *owned, unsigned workers)
+                                             const struct stream_context *context, unsigned workers)
 {
-    const size_t size = sizeof(struct replica_stream) + workers * sizeof(struct stream_stage);
-    struct replica_stream *stream = aligned_alloc(CACHE_LINE, size);
-    if (stream != NULL) {
-        memset(stream, 0, size);
-        stream->stage_count = workers;
-        stream->stage_size = workers == 0 ? 0 : STREAM_STAGES_SIZE / workers;
-        stream->peer = peer;
-        stream->shard = shard;
-        stream->sender_index = shard;
-        stream->generation = generation;
-        stream->owned = owned;
-        stream_init(&stream->stream);
+    const size_t size = sizeof(struct stream_tables) + workers * sizeof(struct stream_stage);
+    struct stream_tables *tables = aligned_alloc(CACHE_LINE, size);
+    struct replica_stream *stream = aligned_alloc(CACHE_LINE, sizeof(*stream));
+    if (tables == NULL || stream == NULL) {
+        free(tables);
+        free(stream);
+        return NULL;
     }
+    const unsigned shares = workers == 0 ? 1 : workers;
+    *stream = (struct replica_stream){.peer = peer,
+                                      .shard = shard,
+                                      .generation = generation,
+                                      .context = context,
+                                      .tables = memset(tables, 0, size),
+                                      .short_size = STREAM_BACKLOG_SIZE_SHORT / shares,
+                                      .stage_count = workers,
+                                      .stage_size = STREAM_STAGES_SIZE / shares,
+                                      .sender_index = shard};
+    stream_init(&stream->stream);
     return stream;
 }
 
 static void free_stages(struct replica_stream *stream)
 {
-    for (unsigned i = 0; i < stream->stage_count; i++) {
-        spin_lock(&stream->stages[i].lock);
-        buf_deinit(&stream->stages[i].ops);
-        spin_unlock(&stream->stages[i].lock);
+    for (unsigned i = 0; stream->tables != NULL && i < stream->stage_count; i++) {
+        spin_lock(&stream->tables->stages[i].lock);
+        buf_deinit(&stream->tables->stages[i].ops);
+        spin_unlock(&stream->tables->stages[i].lock);
     }
 }
 
@@ -41,7 +47,20 @@ void replica_stream_destroy(struct replica_stream *stream)
     if (stream != NULL) {
         free_stages(stream);
         stream_deinit(&stream->stream);
+        free(stream->tables);
         free(stream);
+    }
+}
+
+/* Lock held. Whoever appends also counts, since the sender may be far behind. Small changes are
+ * left out, because all threads share the account. */
+static void count_backlog(struct replica_stream *stream, uint64_t size)
+{
+    const int64_t change = (int64_t)(size - stream->counted);
+    if (TORC_UNLIKELY((uint64_t)llabs(change) > (size == 0 ? 0 : stream->short_size / 8)) &&
+        stream->context->account != NULL) {
+        atomic_fetch_add_explicit(stream->context->account, change, memory_order_relaxed);
+        stream->counted = size;
     }
 }
 
@@ -49,13 +68,14 @@ void replica_stream_note_backlog(struct replica_stream *stream)
 {
     const uint64_t size = stream->stream.appended - stream->stream.acked + stream->open_count;
     atomic_store_explicit(&stream->backlog_size, size, memory_order_relaxed);
+    count_backlog(stream, atomic_load_explicit(&stream->closed, memory_order_relaxed) ? 0 : size);
 }
 
 /* Lock held. */
 static void close_stages(struct replica_stream *stream)
 {
     for (unsigned i = 0; i < stream->open_count; i++) {
-        struct stream_stage *stage = &stream->stages[stream->open[i]];
+        struct stream_stage *stage = &stream->tables->stages[stream->open[i]];
         spin_lock(&stage->lock);
         if (stream_append_at(&stream->stream, buf_bytes(&stage->ops), stage->start) != TORC_OK) {
             (void)fputs("out of memory for replication: stopping\n", stderr);
@@ -78,8 +98,8 @@ void replica_stream_lock_whole(struct replica_stream *stream)
 
 static bool owns(const void *context, uint16_t slot)
 {
-    const struct owned_slots *owned = context;
-    uint64_t word = atomic_load_explicit(&owned->set[slot / 64], memory_order_relaxed);
+    const struct stream_context *shared = context;
+    uint64_t word = atomic_load_explicit(&shared->owned[slot / 64], memory_order_relaxed);
     return (word >> slot % 64 & 1) != 0;
 }
 
@@ -94,23 +114,48 @@ void replica_stream_close(struct replica_stream *stream)
 {
     replica_stream_lock_whole(stream);
     free_stages(stream);
-    stream_abandon(&stream->stream, owns, stream->owned);
+    stream_abandon(&stream->stream, owns, stream->context);
     replica_stream_note_skipped(stream); /* before `closed`, which replies check first */
     atomic_store_explicit(&stream->closed, true, memory_order_release);
     /* Keep the struct, because replies may still point to it, but free its backlog. */
     if (!stream->sending) { /* otherwise its sender ends the stream */
         stream_end(&stream->stream);
     }
+    count_backlog(stream, 0);
     spin_unlock(&stream->lock);
+}
+
+void replica_stream_shrink(struct replica_stream *stream)
+{
+    assert(atomic_load(&stream->closed));
+    free(stream->tables);
+    stream->tables = NULL;
+}
+
+void replica_stream_trim(struct replica_stream *stream)
+{
+    spin_lock(&stream->lock);
+    struct backlog *backlog = &stream->stream.backlog;
+    if (backlog->first != NULL && backlog->size == 0 && stream->open_count == 0 &&
+        !atomic_load(&stream->closed)) {
+        backlog_deinit(backlog);
+        free_stages(stream);
+    }
+    spin_unlock(&stream->lock);
+}
+
+bool replica_stream_take_refusal(struct replica_stream *stream, uint16_t slot)
+{
+    const uint64_t bit = UINT64_C(1) << slot % 64;
+    return !atomic_load(&stream->closed) &&
+           (atomic_fetch_and(&stream->tables->refused[slot / 64], ~bit) & bit) != 0;
 }
 
 bool replica_stream_is_crowded(const struct node *node, const struct replica_stream *stream,
                                unsigned factor)
 {
-    const uint64_t own = atomic_load(&stream->backlog_size);
-    const uint64_t all = ledger_balance(&node->ledger, ACCOUNT_BACKLOG); /* it lags behind `own` */
-    return own * factor > STREAM_BACKLOG_SIZE_SHORT &&
-           (own > all ? own : all) * factor > ledger_allowance(node) / 2;
+    return replica_stream_is_long(stream, factor) &&
+           ledger_balance(&node->ledger, ACCOUNT_BACKLOG) * factor > ledger_allowance(node) / 2;
 }
 
 static const struct ack_range *ranges_of(const struct ack_set *set)
@@ -223,7 +268,7 @@ int replica_stream_append(struct replica_stream *stream, const struct op *op, ui
     replica_stream_lock_whole(stream);
     if (TORC_UNLIKELY(atomic_load_explicit(&stream->closed, memory_order_relaxed))) {
         /* The slot does not have the view yet that has closed the stream: see struct late_slots. */
-        *position = stream_append_abandoned(&stream->stream, op, owns(stream->owned, op->slot));
+        *position = stream_append_abandoned(&stream->stream, op, owns(stream->context, op->slot));
         replica_stream_note_skipped(stream);
         spin_unlock(&stream->lock);
         return TORC_OK;
@@ -252,7 +297,7 @@ static int add_to_stage(struct stream_stage *stage, const struct op *op, uint64_
 static int open_stage(struct replica_stream *stream, unsigned worker, const struct op *op,
                       uint64_t *position)
 {
-    struct stream_stage *stage = &stream->stages[worker];
+    struct stream_stage *stage = &stream->tables->stages[worker];
     spin_lock(&stream->lock);
     if (TORC_UNLIKELY(atomic_load_explicit(&stream->closed, memory_order_relaxed))) {
         spin_unlock(&stream->lock);
@@ -277,10 +322,10 @@ int replica_stream_stage(struct replica_stream *stream, unsigned worker, const s
 {
     assert(worker < stream->stage_count);
     const size_t size = op_size(op);
-    if (size > stream->stage_size) {
+    if (size > stream->stage_size || atomic_load(&stream->closed)) {
         return replica_stream_append(stream, op, position);
     }
-    struct stream_stage *stage = &stream->stages[worker];
+    struct stream_stage *stage = &stream->tables->stages[worker];
     spin_lock(&stage->lock);
     const size_t used = buf_size(&stage->ops);
     /* The slot's last operation may be in another worker's stage, which comes after this one. */

@@ -31,7 +31,7 @@
 
 #define ACK_SET_INLINE 4 /* so many streams fit into an ack_set without allocating */
 #ifndef STREAM_BACKLOG_SIZE_SHORT
-/* A backlog up to this size is not long. The parts of a large operation stay below it. */
+/* All streams to one peer share this size. A backlog within its share is not long. */
 #define STREAM_BACKLOG_SIZE_SHORT (STREAM_BACKLOG_SIZE_MAX / 400)
 #endif
 
@@ -49,25 +49,38 @@ struct stream_stage {
     uint64_t start; /* the position at which `ops` begin */
 };
 
-/* The slots that this node owns by the newest view. The control thread writes them, before it
- * closes the streams that the view ends. */
-struct owned_slots {
-    _Atomic uint64_t set[SLOT_COUNT / 64];
+/* What all streams of a node share. */
+struct stream_context {
+    /* The slots that this node owns by the newest view. The control thread writes them, before it
+     * closes the streams that the view ends. */
+    _Atomic uint64_t owned[SLOT_COUNT / 64];
+    _Atomic int64_t *account; /* the balance of ACCOUNT_BACKLOG; NULL = none */
+};
+
+/* Most of a stream's size. Only a thread that has found the stream open may use it, and only while
+ * it keeps the lock of a slot or of the stream. */
+struct stream_tables {
+    _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill or catch-up is refused */
+    struct stream_stage stages[];              /* by worker */
 };
 
 struct replica_stream {
-    struct mail mail; /* while `dirty`; first, so that a mail can be cast to its stream */
+    /* While `dirty`. It comes first, so that a mail can be cast to its stream. */
+    alignas(CACHE_LINE) struct mail mail;
 
     /* constant after creation */
-    uint16_t peer;                   /* index in peers */
-    unsigned shard;                  /* its slots, and the worker that refills them */
-    uint64_t generation;             /* distinguishes it from earlier streams to the same peer */
-    const struct owned_slots *owned; /* by the newest view; borrowed */
+    uint16_t peer;       /* index in peers */
+    unsigned shard;      /* its slots, and the worker that refills them */
+    uint64_t generation; /* distinguishes it from earlier streams to the same peer */
+    const struct stream_context *context; /* borrowed */
+    struct stream_tables *tables;         /* NULL after replica_stream_shrink */
+    uint64_t short_size;                  /* its share of STREAM_BACKLOG_SIZE_SHORT */
     unsigned stage_count;
     unsigned stage_size; /* the bytes, and so the positions, that each may take */
 
     struct spinlock lock;
     struct stream stream; /* lock */
+    uint64_t counted;     /* lock; bytes in ACCOUNT_BACKLOG */
     bool sending; /* lock; its sender reads from the backlog, which must not be freed meanwhile */
     unsigned unfinished_count; /* lock; large operations of which only some parts are appended */
     unsigned open_count;       /* lock */
@@ -95,22 +108,30 @@ struct replica_stream {
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
     _Atomic bool wakes_held;  /* at that acknowledgement, all workers retry their held requests */
-    _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill or catch-up is refused */
-    struct replica_stream *next_closed;        /* peers lock; kept until the node stops */
-
-    struct stream_stage stages[]; /* by worker */
+    struct replica_stream *next_closed; /* peers lock; kept until the node stops */
 };
 
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,
-                                             const struct owned_slots *owned, unsigned workers);
+                                             const struct stream_context *context,
+                                             unsigned workers);
 void replica_stream_destroy(struct replica_stream *stream);
 /* Takes the lock, and moves the stages into the backlog. Without memory it ends the process,
  * because the copies would differ. */
 void replica_stream_lock_whole(struct replica_stream *stream);
-/* Updates backlog_size. Lock held. */
+/* Updates backlog_size and the account. Lock held. */
 void replica_stream_note_backlog(struct replica_stream *stream);
 /* From now on no reply waits for the replica. */
 void replica_stream_close(struct replica_stream *stream);
+/* Frees the tables of a closed stream. Every slot must have been locked since it was closed. */
+void replica_stream_shrink(struct replica_stream *stream);
+/* Frees the buffers of a stream without a backlog. Only its sender may call it. */
+void replica_stream_trim(struct replica_stream *stream);
+/* True, once, if the replica has refused a refill or catch-up of the slot. Slot lock held. */
+bool replica_stream_take_refusal(struct replica_stream *stream, uint16_t slot);
+static inline bool replica_stream_is_long(const struct replica_stream *stream, unsigned factor)
+{
+    return atomic_load(&stream->backlog_size) * factor > stream->short_size;
+}
 /* True if the stream would be crowded if all backlogs were `factor` times as long. Any thread. */
 bool replica_stream_is_crowded(const struct node *node, const struct replica_stream *stream,
                                unsigned factor);

@@ -113,13 +113,6 @@ static void destroy_stack(struct transport_codec *codec)
     codec->destroy(codec);
 }
 
-static void trim_wire(struct buf *wire)
-{
-    if (buf_size(wire) == 0 && !wire->failed) {
-        buf_reset(wire, WIRE_KEPT_BYTES);
-    }
-}
-
 /* As `decode` of one codec. The inner codec gets more input only when it has used what it has. */
 static ssize_t decode_stack(struct transport_codec *outer, char *plain, size_t size)
 {
@@ -136,7 +129,7 @@ static ssize_t decode_stack(struct transport_codec *outer, char *plain, size_t s
         result = done == size ? -EAGAIN : outer->decode(outer, plain + done, size - done);
         buf_append(&inner->wire_in, plain + done, result > 0 ? (size_t)result : 0);
     } while (result > 0);
-    trim_wire(&inner->wire_in);
+    buf_trim(&inner->wire_in, WIRE_KEPT_BYTES);
     return done > 0 ? (ssize_t)done : result;
 }
 
@@ -151,7 +144,7 @@ static ssize_t encode_stack(struct transport_codec *outer, struct bytes plain)
     }
     const ssize_t passed = buf_size(between) > 0 ? outer->encode(outer, buf_bytes(between)) : 0;
     buf_consume(between, passed > 0 ? (size_t)passed : 0);
-    trim_wire(between);
+    buf_trim(between, WIRE_KEPT_BYTES);
     return passed < 0 && passed != -EAGAIN ? passed : encoded;
 }
 
@@ -572,7 +565,7 @@ static ssize_t finish_send(struct transport *transport, const struct io_call *ca
         (encoded == 0 || (codec->inner != NULL && buf_size(&codec->inner->wire_out) > 0))) {
         transport_want_send(transport); /* the codec may have been too full to accept output */
     }
-    trim_wire(&codec->wire_out);
+    buf_trim(&codec->wire_out, WIRE_KEPT_BYTES);
     return encoded;
 }
 

@@ -545,8 +545,7 @@ static uint64_t refill_size(void *context, uint16_t index)
 static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)
 {
     const struct copy_adapter *adapter = context;
-    const uint64_t bit = UINT64_C(1) << slot % 64;
-    const bool refused = (atomic_fetch_and(&member->stream->refused[slot / 64], ~bit) & bit) != 0;
+    const bool refused = replica_stream_take_refusal(member->stream, slot);
     if (refused && member->owner && member->stage == MEMBER_REFILLING) {
         atomic_store(&peers_at(adapter->node->peers, member->peer)->room.refused_ms,
                      clock_monotonic_ms());

@@ -36,7 +36,6 @@ struct stream_sender {
     uint64_t retry_at_ms;
     uint64_t opened_ms;
     uint64_t sent_ms; /* when everything was sent last */
-    uint64_t counted; /* bytes in ACCOUNT_BACKLOG */
     uint64_t move_at; /* the offset from which another worker is to send; or NOT_MOVING */
 };
 
@@ -77,17 +76,6 @@ static void note_full(struct stream_sender *sender, bool is_full)
     }
 }
 
-/* Rounds down, so that a short backlog causes no writes to the ledger, which all threads share. */
-static void count_backlog(struct stream_sender *sender)
-{
-    const uint64_t step = STREAM_BACKLOG_SIZE_SHORT / 16;
-    const uint64_t size = atomic_load(&sender->stream->backlog_size) / step * step;
-    if (size != sender->counted) {
-        ledger_enter(sender->worker->node, ACCOUNT_BACKLOG, (int64_t)(size - sender->counted));
-        sender->counted = size;
-    }
-}
-
 static void sender_close(struct stream_sender *sender)
 {
     note_full(sender, false); /* the replica reports it again on the next connection */
@@ -103,9 +91,6 @@ static void sender_close(struct stream_sender *sender)
 static void sender_destroy(struct stream_sender *sender)
 {
     sender_close(sender);
-    if (sender->counted > 0) {
-        ledger_enter(sender->worker->node, ACCOUNT_BACKLOG, -(int64_t)sender->counted);
-    }
     sender->stream->sender = NULL;
     LIST_REMOVE(sender->worker->senders, sender, next, previous);
     buf_deinit(&sender->in);
@@ -235,7 +220,6 @@ static void poll_sender(struct stream_sender *sender, uint64_t now_ms)
     if (move_on(sender)) {
         return;
     }
-    count_backlog(sender);
     atomic_store_explicit(&sender->stream->lazy, false, memory_order_relaxed);
     sender->sent_ms = now_ms;
     if (sender->state == SENDER_IDLE) {
@@ -282,6 +266,14 @@ void stream_senders_tick(struct worker *worker, uint64_t now_ms)
     }
 }
 
+void stream_senders_trim(struct worker *worker)
+{
+    for (struct stream_sender *at = worker->senders; at != NULL; at = at->next) {
+        buf_trim(&at->in, 0);
+        replica_stream_trim(at->stream);
+    }
+}
+
 void stream_senders_destroy(struct worker *worker)
 {
     while (worker->senders != NULL) {
@@ -323,7 +315,6 @@ static void wake_waiting(struct stream_sender *sender)
         waiting |=
             UINT64_C(1) << sender->stream->shard; /* there may be room for more of a refill */
     }
-    count_backlog(sender);
     if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held))) {
         atomic_store(&sender->stream->wakes_held, false);
         workers_look_again(node);
@@ -374,7 +365,7 @@ static int accept_ack(struct stream_sender *sender, enum ack_kind kind, uint64_t
     if (number >= SLOT_COUNT) {
         return TORC_ECORRUPT;
     }
-    atomic_fetch_or(&stream->refused[number / 64], UINT64_C(1) << number % 64);
+    atomic_fetch_or(&stream->tables->refused[number / 64], UINT64_C(1) << number % 64);
     return TORC_OK;
 }
 

@@ -21,6 +21,8 @@ struct worker;
 void stream_senders_send(struct worker *worker);
 /* Connects new streams, forgets closed ones, and sends what is lazy and has waited long enough. */
 void stream_senders_tick(struct worker *worker, uint64_t now_ms);
+/* Frees the empty buffers of the streams that the worker sends. */
+void stream_senders_trim(struct worker *worker);
 void stream_senders_destroy(struct worker *worker);
 
 #endif

@@ -237,6 +237,9 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     mark_streams(node, view);
     atomic_store(&node->handovers.stopped_us, clock_monotonic_us());
     assign_slots(node, adapter, &installed);
+    if (node->late_slots.count == 0) {
+        peers_shrink_closed_streams(node->peers);
+    }
     peers_note_owned(node->peers, view, self);
     renew_streams(node, view);
     /* The groups come after the slots, so that a lock that has moved to another slot gets a higher

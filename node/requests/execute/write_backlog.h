@@ -22,8 +22,13 @@ enum backlog_verdict {
 /* A quick test before backlog_judge. False: a write may go on. Slot lock held. */
 static inline bool backlog_is_long(const struct node *node, const struct slot *slot)
 {
-    return slot_has_member_behind(slot, STREAM_BACKLOG_SIZE_SHORT) ||
-           TORC_UNLIKELY(atomic_load_explicit(&node->crowded_queues, memory_order_relaxed) != 0);
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (member->stage == MEMBER_ATTACHED && replica_stream_is_long(member->stream, 1)) {
+            return true;
+        }
+    }
+    return TORC_UNLIKELY(atomic_load_explicit(&node->crowded_queues, memory_order_relaxed) != 0);
 }
 
 /* For a write to a slot that this node leads. Slot lock held. */

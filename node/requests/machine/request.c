@@ -74,12 +74,12 @@ static void empty_rare(struct request *request)
 
 static bool pool_may_hold(const struct worker *worker, size_t bytes)
 {
-    if (TORC_LIKELY(bytes <= SPARE_BYTES_MIN)) {
+    const size_t at_all_workers = bytes * worker->node->worker_count;
+    if (TORC_LIKELY(at_all_workers <= SPARE_BYTES_MIN)) {
         return true;
     }
     const uint64_t limit = ledger_watermark(worker->node, WATERMARK_LIMIT);
-    return bytes <= SPARE_BYTES_MAX &&
-           (limit == 0 || bytes * worker->node->worker_count <= limit / SPARE_SHARE);
+    return bytes <= SPARE_BYTES_MAX && (limit == 0 || at_all_workers <= limit / SPARE_SHARE);
 }
 
 static void keep_spare(struct worker *worker, struct request *request)

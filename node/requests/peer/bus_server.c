@@ -723,6 +723,14 @@ void bus_connections_go_on(struct worker *worker)
     }
 }
 
+void bus_connections_trim(struct worker *worker)
+{
+    for (struct bus_connection *bus = worker->bus_connections; bus != NULL; bus = bus->next) {
+        buf_trim(&bus->in, 0);
+        buf_trim(&bus->out, 0);
+    }
+}
+
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
     struct bus_connection *bus = worker->bus_connections;

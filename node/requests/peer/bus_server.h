@@ -24,5 +24,7 @@ void bus_connections_go_on(struct worker *worker);
 /* Continues the worker's streams that waited for a view, and closes connections of peers that never
  * sent a hello. */
 void bus_connections_tick(struct worker *worker, uint64_t now_ms);
+/* Frees their empty buffers. */
+void bus_connections_trim(struct worker *worker);
 
 #endif

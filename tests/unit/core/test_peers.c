@@ -97,7 +97,8 @@ START_TEST(test_owned_slots)
         for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
             uint16_t owners[COPIES_MAX];
             ck_assert_uint_eq(view_owners(view, (uint16_t)slot, owners), 1);
-            bool owned = (atomic_load(&peers->owned.set[slot / 64]) >> slot % 64 & 1) != 0;
+            bool owned =
+                (atomic_load(&peers->stream_context.owned[slot / 64]) >> slot % 64 & 1) != 0;
             ck_assert_int_eq(owned, owners[0] == self);
         }
     }
@@ -109,7 +110,7 @@ END_TEST
 START_TEST(test_streams)
 {
     struct peers *peers = peers_create();
-    atomic_store(&peers->owned.set[0], 1);
+    atomic_store(&peers->stream_context.owned[0], 1);
     struct peer *peer = get(peers, 1);
     struct peer *other = get(peers, 2);
     ck_assert_int_eq(peer_open_streams(peers, peer, 3), TORC_OK);

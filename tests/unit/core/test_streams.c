@@ -44,10 +44,12 @@ static void skip(struct replica_stream *stream, uint64_t position)
     atomic_store_explicit(&stream->skipped_any, true, memory_order_release);
 }
 
+static _Atomic int64_t account;
+
 static struct replica_stream *make_stream(unsigned shard)
 {
-    static const struct owned_slots owned = {.set = {1}}; /* slot 0 */
-    struct replica_stream *stream = replica_stream_create(3, shard, 100 + shard, &owned, WORKERS);
+    static const struct stream_context context = {.owned = {1}, .account = &account}; /* slot 0 */
+    struct replica_stream *stream = replica_stream_create(3, shard, 100 + shard, &context, WORKERS);
     ck_assert_ptr_nonnull(stream);
     return stream;
 }
@@ -470,6 +472,52 @@ START_TEST(test_an_open_stage_needs_no_lock_of_the_stream)
 }
 END_TEST
 
+START_TEST(test_all_streams_to_a_peer_share_one_short_backlog)
+{
+    struct replica_stream *stream = make_stream(0);
+    uint64_t size = 0;
+    while (!replica_stream_is_long(stream, 1)) {
+        size = append(stream);
+    }
+    ck_assert_uint_le((size - OP_HEADER_SIZE) * WORKERS, STREAM_BACKLOG_SIZE_SHORT);
+    replica_stream_destroy(stream);
+}
+END_TEST
+
+START_TEST(test_a_backlog_is_in_the_account_before_its_sender_has_looked)
+{
+    atomic_store(&account, 0);
+    struct replica_stream *stream = make_stream(0);
+    for (unsigned i = 0; i < 1000; i++) {
+        const uint64_t size = append(stream);
+        ck_assert_uint_le(size - (uint64_t)atomic_load(&account), stream->short_size / 8);
+    }
+    replica_stream_close(stream);
+    ck_assert_int_eq(atomic_load(&account), 0);
+    replica_stream_destroy(stream);
+}
+END_TEST
+
+START_TEST(test_only_an_idle_stream_frees_its_buffers)
+{
+    struct replica_stream *stream = make_stream(0);
+    uint64_t position = append(stream);
+    acknowledge(stream, position);
+    ck_assert_int_eq(replica_stream_stage(stream, 1, &(struct op){.kind = OP_EFFECT}, &position),
+                     TORC_OK);
+    replica_stream_trim(stream);
+    append(stream);
+    replica_stream_trim(stream);
+    ck_assert_uint_eq(stream->stream.backlog.size, 2 * OP_HEADER_SIZE);
+    stream_sent(&stream->stream, OP_HEADER_SIZE);
+    acknowledge(stream, stream->stream.appended);
+    replica_stream_trim(stream);
+    ck_assert_ptr_null(stream->stream.backlog.first);
+    ck_assert_uint_eq(stream->tables->stages[1].ops.capacity, 0);
+    replica_stream_destroy(stream);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("streams");
@@ -487,6 +535,9 @@ int main(void)
     tcase_add_loop_test(tests, test_stages_keep_the_order_of_slots_and_each_write_its_verdict, 0,
                         10);
     tcase_add_test(tests, test_an_open_stage_needs_no_lock_of_the_stream);
+    tcase_add_test(tests, test_all_streams_to_a_peer_share_one_short_backlog);
+    tcase_add_test(tests, test_a_backlog_is_in_the_account_before_its_sender_has_looked);
+    tcase_add_test(tests, test_only_an_idle_stream_frees_its_buffers);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -252,6 +252,22 @@ START_TEST(each_worker_looks_at_its_share)
 }
 END_TEST
 
+START_TEST(the_view_after_a_stream_has_closed_frees_most_of_it)
+{
+    install(1, 2, NODE_UP, NODE_UP);
+    struct replica_stream *stream = fake_stream(fake, 1);
+    install(2, 2, NODE_DOWN, NODE_UP);
+    ck_assert_ptr_nonnull(stream->tables);
+    install(3, 2, NODE_SYNCING, NODE_UP);
+    ck_assert_ptr_null(stream->tables);
+    ck_assert_ptr_nonnull(fake_stream(fake, 1)->tables);
+    uint64_t position = 0;
+    ck_assert_int_eq(replica_stream_stage(stream, 0, &(struct op){.kind = OP_EFFECT}, &position),
+                     TORC_OK);
+    ck_assert(!replica_stream_take_refusal(stream, 0));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("refills");
@@ -263,6 +279,7 @@ int main(void)
     tcase_add_test(tests, a_member_that_skips_its_attachment_is_attached_anew);
     tcase_add_test(tests, members_whose_stream_has_ended_wait_for_another);
     tcase_add_test(tests, each_worker_looks_at_its_share);
+    tcase_add_test(tests, the_view_after_a_stream_has_closed_frees_most_of_it);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
