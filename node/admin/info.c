@@ -285,8 +285,8 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         STAT(node, misses), channels_total(node->pubsub->channels, LISTEN_CHANNEL),
         channels_total(node->pubsub->channels, LISTEN_PATTERN),
         channels_total(node->pubsub->channels, LISTEN_SHARD),
-        (unsigned long long)stat_read(&node->tracking->keys),
-        (unsigned long long)stat_read(&node->tracking->items),
+        (unsigned long long)striped_sum(&node->tracking->keys),
+        (unsigned long long)striped_sum(&node->tracking->items),
         (unsigned long long)stat_read(&node->tracking->prefixes), STAT(node, error_replies),
         STAT(node, transactions_committed), STAT(node, transactions_restarted));
     access_write_stats(node->access, out);

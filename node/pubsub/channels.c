@@ -1,7 +1,7 @@
 #include "node/pubsub/channels.h"
 
 #include "base/linked_list.h"
-#include "node/os/spinlock.h"
+#include "node/os/striped.h"
 #include "node/resp/glob.h"
 
 #include <stdatomic.h>
@@ -11,14 +11,15 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define SHARDS 64u /* so that workers seldom contend */
+#define SHARD_BITS 4 /* so that subscribers seldom contend, and a visit locks only a part */
+#define SHARDS (1u << SHARD_BITS)
 /* Messages keep their order, so no helper can take one. All patterns together get so many steps for
  * a message. After that, each still gets enough for an ordinary name. */
 #define MESSAGE_STEPS (1 << 21)
 #define PATTERN_STEPS 64
 
 struct shard {
-    struct spinlock lock;
+    struct striped_lock lock;
     struct chains by_name;
 };
 
@@ -26,7 +27,7 @@ struct channels {
     unsigned worker_count;
     struct chains *by_client;    /* for each worker, which alone uses it */
     struct shard shards[SHARDS]; /* channels and shard channels */
-    struct spinlock pattern_lock;
+    struct striped_lock pattern_lock;
     struct chains patterns, beginnings;
     _Atomic size_t totals[LISTEN_KINDS];
 };
@@ -100,14 +101,16 @@ struct subscription *channels_find(struct channels *channels, unsigned worker,
 
 /* ---- channels ---- */
 
-static struct spinlock *lock_of(struct channels *channels, enum listen_kind kind, uint64_t hash)
+static struct striped_lock *lock_of(struct channels *channels, enum listen_kind kind, uint64_t hash)
 {
-    return kind == LISTEN_PATTERN ? &channels->pattern_lock : &channels->shards[hash >> 58].lock;
+    return kind == LISTEN_PATTERN ? &channels->pattern_lock
+                                  : &channels->shards[hash >> (64 - SHARD_BITS)].lock;
 }
 
 static struct chains *table_of(struct channels *channels, enum listen_kind kind, uint64_t hash)
 {
-    return kind == LISTEN_PATTERN ? &channels->patterns : &channels->shards[hash >> 58].by_name;
+    return kind == LISTEN_PATTERN ? &channels->patterns
+                                  : &channels->shards[hash >> (64 - SHARD_BITS)].by_name;
 }
 
 /* Lock held. */
@@ -170,14 +173,14 @@ struct subscription *channels_add(struct channels *channels, unsigned worker,
                                   struct bytes name)
 {
     const uint64_t hash = hash_of(kind, name);
-    struct spinlock *lock = lock_of(channels, kind, hash);
+    struct striped_lock *lock = lock_of(channels, kind, hash);
     struct subscription *added = calloc(1, sizeof(*added));
     if (added == NULL || chains_add(&channels->by_client[worker], &added->by_client,
                                     client_hash(hash, connection)) != 0) {
         free(added);
         return NULL;
     }
-    spin_lock(lock);
+    striped_lock_all(lock);
     struct channel *channel = find(channels, kind, name, hash);
     channel = channel != NULL ? channel : create(channels, kind, name, hash);
     if (channel != NULL) {
@@ -186,7 +189,7 @@ struct subscription *channels_add(struct channels *channels, unsigned worker,
         channel->count++;
         LIST_PREPEND(channel->first[worker], added, next, previous);
     }
-    spin_unlock(lock);
+    striped_unlock_all(lock);
     if (channel == NULL) {
         chains_remove(&channels->by_client[worker], &added->by_client);
         free(added);
@@ -198,14 +201,14 @@ struct subscription *channels_add(struct channels *channels, unsigned worker,
 void channels_remove(struct channels *channels, unsigned worker, struct subscription *subscription)
 {
     struct channel *channel = subscription->channel;
-    struct spinlock *lock = lock_of(channels, channel->kind, channel->by_name.hash);
+    struct striped_lock *lock = lock_of(channels, channel->kind, channel->by_name.hash);
     chains_remove(&channels->by_client[worker], &subscription->by_client);
-    spin_lock(lock);
+    striped_lock_all(lock);
     LIST_REMOVE(channel->first[worker], subscription, next, previous);
     if (--channel->count == 0) {
         destroy(channels, channel);
     }
-    spin_unlock(lock);
+    striped_unlock_all(lock);
     free(subscription);
 }
 
@@ -233,7 +236,7 @@ static void hear_patterns(struct channels *channels, unsigned worker, struct byt
     struct bytes beginnings[INTEREST_LENGTHS];
     const size_t count = channel_beginnings(name, beginnings);
     struct meter meter = {.steps_left = MESSAGE_STEPS};
-    spin_lock(&channels->pattern_lock);
+    struct spinlock *own = striped_lock_one(&channels->pattern_lock, worker);
     for (size_t i = 0; i < count; i++) {
         struct chained *at =
             chains_first(&channels->beginnings, hash_of(LISTEN_PATTERN, beginnings[i]));
@@ -246,7 +249,7 @@ static void hear_patterns(struct channels *channels, unsigned worker, struct byt
             }
         }
     }
-    spin_unlock(&channels->pattern_lock);
+    spin_unlock(own);
 }
 
 void channels_hear(struct channels *channels, unsigned worker, enum listen_kind kind,
@@ -254,13 +257,12 @@ void channels_hear(struct channels *channels, unsigned worker, enum listen_kind 
 {
     if (atomic_load_explicit(&channels->totals[kind], memory_order_relaxed) > 0) {
         const uint64_t hash = hash_of(kind, name);
-        struct spinlock *lock = lock_of(channels, kind, hash);
-        spin_lock(lock);
+        struct spinlock *own = striped_lock_one(lock_of(channels, kind, hash), worker);
         struct channel *channel = find(channels, kind, name, hash);
         if (channel != NULL) {
             hear(channels, worker, (struct hearer){channel, false}, audience);
         }
-        spin_unlock(lock);
+        spin_unlock(own);
     }
     if (kind == LISTEN_CHANNEL &&
         atomic_load_explicit(&channels->totals[LISTEN_PATTERN], memory_order_relaxed) > 0) {
@@ -287,26 +289,25 @@ void channels_visit(struct channels *channels, enum listen_kind kind, channel_vi
                     void *context)
 {
     if (kind == LISTEN_PATTERN) {
-        spin_lock(&channels->pattern_lock);
+        struct spinlock *own = striped_lock_one(&channels->pattern_lock, 0);
         visit_table(channels, &channels->patterns, kind, visit, context);
-        spin_unlock(&channels->pattern_lock);
+        spin_unlock(own);
         return;
     }
     for (unsigned i = 0; i < SHARDS; i++) {
-        spin_lock(&channels->shards[i].lock);
+        struct spinlock *own = striped_lock_one(&channels->shards[i].lock, 0);
         visit_table(channels, &channels->shards[i].by_name, kind, visit, context);
-        spin_unlock(&channels->shards[i].lock);
+        spin_unlock(own);
     }
 }
 
 size_t channels_count(struct channels *channels, enum listen_kind kind, struct bytes name)
 {
     const uint64_t hash = hash_of(kind, name);
-    struct spinlock *lock = lock_of(channels, kind, hash);
-    spin_lock(lock);
+    struct spinlock *own = striped_lock_one(lock_of(channels, kind, hash), 0);
     const struct channel *channel = find(channels, kind, name, hash);
     const size_t count = channel == NULL ? 0 : channel->count;
-    spin_unlock(lock);
+    spin_unlock(own);
     return count;
 }
 

@@ -68,12 +68,12 @@ void tracking_destroy(struct tracking *tracking)
 
 static struct tracker *acquire_tracker(struct tracking *tracking)
 {
-    spin_lock(&tracking->lock);
+    striped_lock_all(&tracking->lock);
     struct tracker *tracker = tracking->unused;
     if (tracker != NULL) {
         tracking->unused = tracker->next;
     }
-    spin_unlock(&tracking->lock);
+    striped_unlock_all(&tracking->lock);
     return tracker != NULL ? tracker : calloc(1, sizeof(*tracker));
 }
 
@@ -189,7 +189,7 @@ int tracking_begin(struct node *node, struct session *session,
             return TORC_ENOMEM;
         }
     }
-    spin_lock(&tracking->lock);
+    striped_lock_all(&tracking->lock);
     atomic_store(&tracker->receiver, receiver);
     atomic_store(&tracker->client, self);
     atomic_store(&tracker->noloop, (options->flags & SESSION_NOLOOP) != 0);
@@ -209,7 +209,7 @@ int tracking_begin(struct node *node, struct session *session,
     tracker->broadcast = broadcast;
     tracker->prefixes = prefixes;
     tracker->prefix_count = prefix_count;
-    spin_unlock(&tracking->lock);
+    striped_unlock_all(&tracking->lock);
     free(before); /* the prefixes' bytes now belong to the new array */
     session->tracker = tracker;
     atomic_store(&session->redirect, options->redirect);
@@ -228,7 +228,7 @@ void tracking_end(struct node *node, struct session *session)
     session->tracker = NULL;
     atomic_fetch_and(&session->modes, ~TRACKING_MODES);
     atomic_store(&session->redirect, 0);
-    spin_lock(&tracking->lock);
+    striped_lock_all(&tracking->lock);
     atomic_store(&tracker->id, 0);
     LIST_REMOVE(tracking->first, tracker, next, previous);
     atomic_fetch_sub(count_for(tracking, session), 1);
@@ -246,7 +246,7 @@ void tracking_end(struct node *node, struct session *session)
     }
     tracker->next = tracking->unused;
     tracking->unused = tracker;
-    spin_unlock(&tracking->lock);
+    striped_unlock_all(&tracking->lock);
     free_prefixes(prefixes, 0, prefix_count);
 }
 
@@ -291,6 +291,12 @@ void tracking_deliver(struct connection *connection)
 }
 
 /* ---- posting ---- */
+
+/* `self`: the calling worker; NULL = another thread. */
+static unsigned stripe_of(const struct worker *self)
+{
+    return self == NULL ? 0 : self->index;
+}
 
 /* Finds who gets the invalidation. False if the tracker no longer belongs to that client, or if the
  * client made the change itself and has NOLOOP. */
@@ -340,7 +346,7 @@ bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct byte
 static void add_listeners(struct tracking *tracking, struct posting *posting,
                           const struct worker *worker, uint64_t writer)
 {
-    spin_lock(&tracking->lock);
+    struct spinlock *lock = striped_lock_one(&tracking->lock, stripe_of(posting->self));
     for (const struct tracker *tracker = tracking->first; tracker != NULL;
          tracker = tracker->next) {
         client_place receiver = 0;
@@ -357,7 +363,7 @@ static void add_listeners(struct tracking *tracking, struct posting *posting,
             posting_add(posting, receiver, client, prefix);
         }
     }
-    spin_unlock(&tracking->lock);
+    spin_unlock(lock);
 }
 
 static void add_broadcast(struct tracking *tracking, struct posting *posting, uint64_t writer)
@@ -377,10 +383,11 @@ void tracking_tell_everywhere(struct worker *worker, struct bytes key, uint64_t 
 }
 
 /* Frees a key that was taken out, and counts it off. */
-static void forget_key(struct tracking *tracking, struct tracked_key *key)
+static void forget_key(struct tracking *tracking, const struct worker *self,
+                       struct tracked_key *key)
 {
-    atomic_fetch_sub_explicit(&tracking->keys, 1, memory_order_relaxed);
-    atomic_fetch_sub_explicit(&tracking->items, key->count, memory_order_relaxed);
+    striped_add(&tracking->keys, stripe_of(self), -1);
+    striped_add(&tracking->items, stripe_of(self), -(int64_t)key->count);
     tracked_key_free(key);
 }
 
@@ -404,7 +411,7 @@ static void key_changed(struct node *node, const struct worker *self, struct slo
     follow_tracked(slot);
     if (taken != NULL) {
         add_watchers(&posting, taken, writer);
-        forget_key(node->tracking, taken);
+        forget_key(node->tracking, self, taken);
     }
     add_broadcast(node->tracking, &posting, writer);
     posting_send(&posting);
@@ -432,14 +439,11 @@ void tracking_note_key(struct worker *worker, struct tracked **tracked,
         abort(); /* otherwise the client would cache the key and never hear of changes */
     }
     if (growth.item) {
-        atomic_fetch_add_explicit(&node->tracking->items, 1, memory_order_relaxed);
+        striped_add(&node->tracking->items, worker->index, 1);
     }
     if (growth.key) {
-        uint64_t keys =
-            atomic_fetch_add_explicit(&node->tracking->keys, 1, memory_order_relaxed) + 1;
-        uint64_t limit = stat_read(&node->config.tracking_keys_max);
-        worker->tracking.is_over_limit =
-            worker->tracking.is_over_limit || (limit != 0 && keys > limit);
+        striped_add(&node->tracking->keys, worker->index, 1);
+        worker->tracking.is_over_limit = worker->tracking.is_over_limit || tracking_is_over(node);
     }
 }
 
@@ -491,7 +495,7 @@ static void empty_slot(struct node *node, const struct worker *self, struct slot
             add_watchers(&one, key, 0);
             posting_send(&one);
         }
-        forget_key(node->tracking, key);
+        forget_key(node->tracking, self, key);
     }
     follow_tracked(slot);
     if (telling != TELL_NOTHING) {
@@ -526,7 +530,7 @@ void tracking_keys_frozen(struct node *node, struct slot *slot, const struct key
         posting_init(&posting, node, NULL, tracked_key_bytes(key));
         add_watchers(&posting, key, 0);
         posting_send(&posting);
-        forget_key(node->tracking, key);
+        forget_key(node->tracking, NULL, key);
         key = next;
     }
     /* The keys that a BCAST client caches are unknown, so all are invalidated: once, not for each
@@ -553,12 +557,12 @@ void tracking_tell_all(struct node *node, const struct worker *self)
     }
     struct posting all;
     posting_init(&all, node, self, (struct bytes){NULL, 0});
-    spin_lock(&tracking->lock);
+    striped_lock_all(&tracking->lock);
     for (const struct tracker *tracker = tracking->first; tracker != NULL;
          tracker = tracker->next) {
         posting_add(&all, atomic_load(&tracker->receiver), atomic_load(&tracker->client), 0);
     }
-    spin_unlock(&tracking->lock);
+    striped_unlock_all(&tracking->lock);
     posting_send(&all);
 }
 
@@ -621,7 +625,7 @@ void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint6
             add_watchers(&one, taken, writer);
             posting_send(&one);
         }
-        forget_key(node->tracking, taken);
+        forget_key(node->tracking, worker, taken);
         taken = next;
     }
     posting_send(&all);
@@ -630,7 +634,7 @@ void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint6
 bool tracking_is_over(const struct node *node)
 {
     uint64_t limit = stat_read(&node->config.tracking_keys_max);
-    return limit != 0 && stat_read(&node->tracking->keys) > limit;
+    return limit != 0 && striped_exceeds(&node->tracking->keys, limit);
 }
 
 /* Drops keys that were read at other nodes, and keys of one slot after the other, until their

@@ -17,7 +17,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "node/os/spinlock.h"
+#include "node/os/striped.h"
 #include "node/tracking/tracked_keys.h"
 
 #include <pthread.h>
@@ -39,14 +39,15 @@ struct tracker;
 struct worker;
 
 struct tracking {
-    struct spinlock lock;
+    struct striped_lock lock;
     struct tracker *first;  /* lock: trackers in use */
     struct tracker *unused; /* lock */
     /* any thread */
     _Atomic uint32_t clients;
     _Atomic uint32_t peers;        /* connections of other nodes that track for their clients */
     _Atomic uint32_t broadcasting; /* clients with BCAST */
-    _Atomic uint64_t keys, items, prefixes;
+    _Atomic uint64_t prefixes;
+    struct striped_counter keys, items;
     /* The version of the key groups that BCAST clients were last told of. */
     _Atomic uint64_t frozen_version;
     _Atomic bool all_invalidated; /* the lease was lost, all clients were told, and nothing was

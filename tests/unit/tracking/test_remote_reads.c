@@ -83,7 +83,7 @@ static void teardown(void)
 
 static uint64_t noted(void)
 {
-    return atomic_load(&fake->node.tracking->keys);
+    return striped_sum(&fake->node.tracking->keys);
 }
 
 /* Whether something was posted for a client; what was is taken away. */
