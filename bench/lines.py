@@ -10,7 +10,7 @@ adds about 0.5. Below the table come the places in the code that add most.
 Valgrind makes commands slow, and so exaggerates what goes by the clock. Such things
 are left out: the first worker, which walks all slots on a timer, the searches for
 large slots and expired keys, and the samples for hot keys, of which every slow
-command gives one.
+command gives one. No node is full, since valgrind's own memory would count.
 """
 
 import collections
@@ -38,8 +38,9 @@ SETTINGS: dict[str, tuple[list[object], int]] = {  # the options of the nodes, a
     "with a rate limit": ([], 1),
     "with `HOTKEYS START`": ([], 1),
     "with `--memory`": (["--memory", "1gb"], 1),
-    "full, and evicting": (["--memory", "96mb"], 1),
     "with compression": (["--memory", "1gb", "--compress", "auto"], 1),
+    "with an index of all keys": ([], 1),
+    "with listeners for other keys": (["--notify-keyspace-events", "K$"], 1),
     "with expiring keys": ([], 1),
     "with `--eviction lfu`": (["--eviction", "lfu"], 1),
     "with `--persist everysec`": (["--persist", "everysec"], 1),
@@ -97,15 +98,6 @@ def keys_by_client() -> list[list[str]]:
     return [[keys[slot] for slot in range(client, CLIENTS * PIPELINE, CLIENTS)] for client in range(CLIENTS)]
 
 
-def fill(client: torc_cluster.Raw) -> None:
-    """A node that is nearly empty counts its memory exactly."""
-    for first in range(0, 20_000, PIPELINE):
-        client.send(b"".join(torc_cluster.encode("SETRANGE", f"key:filler:{first + each}", 900, "x")
-                             for each in range(PIPELINE)))
-        for _ in range(PIPELINE):
-            client.reply()
-
-
 def count(node: torc_cluster.Node, clients: list[torc_cluster.Raw], keys: list[list[str]], command: Command,
           rounds: int) -> Places:
     def send(number: int) -> None:
@@ -143,13 +135,17 @@ def measure_setting(options: harness.Options, tool: str, label: str) -> dict[str
             assert all(client.command("AUTH", *LOGIN) == b"OK" for client in clients)
         # A client that tracks stays at its worker. With OPTIN none of its keys is tracked.
         assert all(client.command("CLIENT", "TRACKING", "ON", "OPTIN") == b"OK" for client in clients)
-        fill(clients[0])
         if "HOTKEYS" in label:
             target.command("HOTKEYS", "START", "METRICS", 2, "CPU", "NET")
         if "rate limit" in label:
             target.command("TORC.LIMIT", "SET", "PREFIX", "key:", 1_000_000)
         if "compression" in label:
             target.command("DEBUG", "COMPRESS-ALL", 1)
+        if "index" in label:
+            target.command("FT.CREATE", "all", "SCHEMA", "name", "TAG")
+        if "listeners" in label:
+            for words in ("CLIENT TRACKING ON BCAST PREFIX other:", "PSUBSCRIBE __keyspace@0__:other:*"):
+                stack.enter_context(target.connect()).command(*words.split())
         value = (VALUE, "EX", 3600) if "expiring" in label else (VALUE,)
         commands: dict[str, Command] = {
             "`SET`": lambda key, _: ("SET", key, *value), "`GET`": lambda key, _: ("GET", key),

@@ -262,6 +262,7 @@ void marks_start(struct search *search)
 {
     search->observer.key_will_change = key_will_change;
     search->observer.all_will_change = all_will_change;
+    search->observer.ignores_strings = true;
     store_set_observer(search->node->store, &search->observer);
     store_set_observer(search->node->incoming_store, &search->observer);
     search->node->index_holds_write = marks_hold_write;

@@ -164,7 +164,7 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
 int keyspace_put(struct keyspace *keys, uint64_t hash, const struct object_draft *draft,
                  uint64_t expire_at_ms, struct object **out)
 {
-    keyspace_will_change(keys, draft->key, hash);
+    keyspace_will_put(keys, draft, hash);
     const bool noted = keyspace_is_journaled(keys) && journal_replace(keys, draft->key, hash);
     int result = put(keys, hash, draft, expire_at_ms, out);
     if (TORC_UNLIKELY(noted) && result != 0) {

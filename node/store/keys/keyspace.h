@@ -95,10 +95,13 @@ static inline struct object *keyspace_plain_at(struct keyspace *keys, struct pla
                : object;
 }
 
+enum key_change { CHANGE_ANYHOW, CHANGE_TO_STRING, CHANGE_TO_NOTHING };
+
 /* Defined in snapshot.c and observer.c. Call them only through the functions below. */
 void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
 void snapshot_save_all(struct keyspace *keys);
-void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash, bool deletes);
+void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash,
+                           enum key_change change);
 void keyspace_announce_all(struct keyspace *keys);
 
 /* Call this before a key is changed, created or deleted, and before the journal is told: a running
@@ -107,7 +110,7 @@ void keyspace_announce_all(struct keyspace *keys);
 static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
-        keyspace_announce_key(keys, key, hash, false);
+        keyspace_announce_key(keys, key, hash, CHANGE_ANYHOW);
     }
 }
 
@@ -115,7 +118,17 @@ static inline void keyspace_will_change(struct keyspace *keys, struct bytes key,
 static inline void keyspace_will_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
-        keyspace_announce_key(keys, key, hash, true);
+        keyspace_announce_key(keys, key, hash, CHANGE_TO_NOTHING);
+    }
+}
+
+/* The same, if the key gets a whole new value. */
+static inline void keyspace_will_put(struct keyspace *keys, const struct object_draft *draft,
+                                     uint64_t hash)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot || keys->is_observed)) {
+        keyspace_announce_key(keys, draft->key, hash,
+                              draft->type == OBJECT_STRING ? CHANGE_TO_STRING : CHANGE_ANYHOW);
     }
 }
 

@@ -83,9 +83,19 @@ bool store_derived_is_compacting(const struct store *store)
     return store->observer != NULL && LOAD(store->observer->is_compacting);
 }
 
+static bool changes_only_a_string(struct keyspace *keys, struct bytes key, uint64_t hash,
+                                  enum key_change change)
+{
+    if (change == CHANGE_ANYHOW) {
+        return false;
+    }
+    const struct object *old = keyspace_find(keys, key, hash);
+    return old == NULL ? change == CHANGE_TO_STRING : object_type(old) == OBJECT_STRING;
+}
+
 /* Not inlined, so that the usual path of keyspace_announce_key saves no registers. */
 static __attribute__((noinline)) void announce(struct keyspace *keys, struct bytes key,
-                                               uint64_t hash, bool deletes)
+                                               uint64_t hash, enum key_change change)
 {
     struct key_observer *observer = keyspace_store(keys)->observer;
     if (keys->has_snapshot) {
@@ -96,16 +106,19 @@ static __attribute__((noinline)) void announce(struct keyspace *keys, struct byt
     for (size_t i = 0; groups != 0 && i < key.size && i < PREFIX_FILTER_DEPTH; i++) {
         groups &= LOAD(observer->groups[i][(uint8_t)key.data[i]]);
     }
-    if (groups != 0) {
-        observer->key_will_change(observer, keys, keys->slot, key, hash, deletes);
+    if (groups != 0 &&
+        !(observer->ignores_strings && changes_only_a_string(keys, key, hash, change))) {
+        observer->key_will_change(observer, keys, keys->slot, key, hash,
+                                  change == CHANGE_TO_NOTHING);
     }
 }
 
-void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash, bool deletes)
+void keyspace_announce_key(struct keyspace *keys, struct bytes key, uint64_t hash,
+                           enum key_change change)
 {
     if (TORC_UNLIKELY(keys->has_snapshot || key.size == 0 ||
                       LOAD(keyspace_store(keys)->observer->groups[0][(uint8_t)key.data[0]]) != 0)) {
-        announce(keys, key, hash, deletes);
+        announce(keys, key, hash, change);
     }
 }
 

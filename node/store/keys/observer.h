@@ -35,6 +35,7 @@ struct key_observer {
                             struct bytes key, uint64_t hash, bool deletes);
     /* Any keys may go or come, without a call for each. */
     void (*all_will_change)(struct key_observer *observer, struct keyspace *keys, uint16_t slot);
+    bool ignores_strings; /* it need not hear of a string that is created, replaced or deleted */
 
     /* Derived data follows its keys with a delay. The observer reports here what that means for the
      * store's memory; any thread. */

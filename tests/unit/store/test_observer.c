@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
+#include "node/store/types/list/list.h"
 #include "tests/unit/store/support.h"
 
 #define SLOT 7
@@ -146,6 +147,24 @@ START_TEST(derived_data_counts_in_the_memory_of_the_store)
 }
 END_TEST
 
+START_TEST(strings_are_ignored_unless_they_replace_another_type)
+{
+    const struct bytes key = BYTES_LITERAL("key");
+    observer.ignores_strings = true;
+    observe((const char *const[]){"", NULL});
+    ck_assert(!write_is_reported("key"));
+    ck_assert(!write_is_reported("key"));
+    ck_assert(keyspace_delete(keys, key, key_hash(key)));
+    ck_assert_uint_eq(key_calls, 0);
+    struct object *list;
+    ck_assert_int_eq(keyspace_list_push(keys, key, key_hash(key), LIST_HEAD, &key, 1, &list),
+                     TORC_OK);
+    ck_assert_uint_gt(key_calls, 0);
+    ck_assert(write_is_reported("key"));
+    observer.ignores_strings = false;
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("observer");
@@ -158,6 +177,7 @@ int main(void)
     tcase_add_test(tests, an_undo_is_reported_too);
     tcase_add_test(tests, a_swap_is_reported_and_leaves_the_observation_in_place);
     tcase_add_test(tests, derived_data_counts_in_the_memory_of_the_store);
+    tcase_add_test(tests, strings_are_ignored_unless_they_replace_another_type);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
