@@ -110,6 +110,21 @@ struct compressor *compressor_begin(struct worker *thread)
 
 void compressor_end(struct compressor *compressor)
 {
+    struct node *node = compressor->thread->node;
+    if (compressor->copied_freed != 0) {
+        atomic_fetch_sub(&node->ledger.copied, compressor->copied_freed);
+        compressor->copied_freed = 0;
+    }
+    for (enum walk_goal goal = 0; goal < WALKS; goal++) {
+        struct walk *walk = &shared_of(compressor)->walks[goal];
+        const int64_t missed = compressor->missed_bytes[goal];
+        if (missed > 0 && LOAD(walk->next) != NEED_URGENT &&
+            atomic_fetch_add(&walk->missed_bytes, missed) + missed >
+                compression_limit(node) / MISSED_SHARE) {
+            walk_ask(walk, NEED_URGENT);
+        }
+        compressor->missed_bytes[goal] = 0;
+    }
     stat_add(&compressor->thread->stats.compress_ns, thread_cpu_ns() - compressor->began_ns);
 }
 
@@ -209,8 +224,7 @@ int64_t compressor_account(struct compressor *compressor, const struct slot *slo
 {
     const int64_t freed = (int64_t)before - (int64_t)keyspace_memory(keys);
     if (freed != 0 && walk_of_slot(slot) == WALK_COPIED && !slot->copy.is_loading) {
-        atomic_fetch_sub_explicit(&compressor->thread->node->ledger.copied, freed,
-                                  memory_order_relaxed);
+        compressor->copied_freed += freed;
     }
     return freed;
 }
@@ -235,6 +249,7 @@ static bool has_room_for_hot(struct compressor *compressor, const struct slot *s
     const enum walk_goal goal = walk_of_slot(slot);
     return compressor->fill < fill_for(goal) ||
            (goal == WALK_LED && compressor->is_on && compressor->fill <= FILL_FULL &&
+            LOAD(shared_of(compressor)->expand_bytes) > 0 &&
             atomic_fetch_sub(&shared_of(compressor)->expand_bytes, (int64_t)object_weight(object)) >
                 0);
 }
@@ -243,12 +258,7 @@ static bool has_room_for_hot(struct compressor *compressor, const struct slot *s
 static void leave_plain(struct compressor *compressor, enum walk_goal goal,
                         const struct object *object, struct bytes plain)
 {
-    struct walk *walk = &shared_of(compressor)->walks[goal];
-    if (LOAD(walk->next) != NEED_URGENT &&
-        atomic_fetch_add(&walk->missed_bytes, (int64_t)plain.size) >
-            compression_limit(compressor->thread->node) / MISSED_SHARE) {
-        walk_ask(walk, NEED_URGENT);
-    }
+    compressor->missed_bytes[goal] += (int64_t)plain.size;
     const unsigned kind =
         compressor->fill < FILL_SAMPLES ? KIND_NOISE : kind_of_object(compressor, object, plain);
     if (kind != KIND_NOISE && compressor->dictionaries[kind] == NULL) {

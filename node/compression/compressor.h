@@ -25,6 +25,10 @@ struct compressor {
     int fill;
     uint64_t began_ns;
 
+    /* For compressor_end to pass on, since all threads share these counters. */
+    int64_t copied_freed;
+    int64_t missed_bytes[WALKS];
+
     bool notes_are_fruitless; /* the last ones have freed nothing */
     struct buf late_notes;    /* struct value_note; tried again at the next tick */
     struct buf found;         /* the objects of one step of a walk */

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNCOUNTED_MAX (STREAM_BACKLOG_SIZE_SHORT / 16) /* of one backlog */
+
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,
                                              const struct stream_context *context, unsigned workers)
 {
@@ -57,7 +59,8 @@ void replica_stream_destroy(struct replica_stream *stream)
 static void count_backlog(struct replica_stream *stream, uint64_t size)
 {
     const int64_t change = (int64_t)(size - stream->counted);
-    if (TORC_UNLIKELY((uint64_t)llabs(change) > (size == 0 ? 0 : stream->short_size / 8)) &&
+    const uint64_t step = stream->short_size < UNCOUNTED_MAX ? stream->short_size : UNCOUNTED_MAX;
+    if (TORC_UNLIKELY((uint64_t)llabs(change) > (size == 0 ? 0 : step)) &&
         stream->context->account != NULL) {
         atomic_fetch_add_explicit(stream->context->account, change, memory_order_relaxed);
         stream->counted = size;

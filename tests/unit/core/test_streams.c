@@ -490,7 +490,7 @@ START_TEST(test_a_backlog_is_in_the_account_before_its_sender_has_looked)
     struct replica_stream *stream = make_stream(0);
     for (unsigned i = 0; i < 1000; i++) {
         const uint64_t size = append(stream);
-        ck_assert_uint_le(size - (uint64_t)atomic_load(&account), stream->short_size / 8);
+        ck_assert_uint_le(size - (uint64_t)atomic_load(&account), stream->short_size);
     }
     replica_stream_close(stream);
     ck_assert_int_eq(atomic_load(&account), 0);
