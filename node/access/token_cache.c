@@ -1,6 +1,6 @@
 #include "node/access/token_cache.h"
 
-#define BATCH_TOKENS 64
+#define BATCH_TOKENS_MAX 64
 
 static void flush_locked(struct token_caches *caches, unsigned worker)
 {
@@ -58,6 +58,14 @@ static void set_tokens_locked(struct cached_tokens *item, uint32_t tokens, unsig
     item->tokens = tokens;
 }
 
+/* The bucket fills while a worker holds tokens, so these can add to a burst. Therefore a worker
+ * holds no more than the rate gives in a millisecond. */
+static uint32_t batch_tokens(struct bucket_rate rate)
+{
+    const uint32_t tokens = 1 + rate.per_second / 1000;
+    return tokens < BATCH_TOKENS_MAX ? tokens : BATCH_TOKENS_MAX;
+}
+
 /* As bucket_take. */
 static uint64_t take(struct token_caches *caches, const struct token_charge *charge,
                      struct limit *limit)
@@ -69,17 +77,16 @@ static uint64_t take(struct token_caches *caches, const struct token_charge *cha
         uint32_t tokens = item->tokens;
         uint64_t wait_ns = 0;
         if (tokens == 0) {
-            tokens = BATCH_TOKENS;
+            tokens = batch_tokens(limit->rate);
             wait_ns = bucket_take_some(&limit->bucket, limit->rate, charge->now_ns, &tokens);
         }
         set_tokens_locked(item, tokens - (wait_ns == 0), charge->worker);
-        const uint64_t others = wait_ns == 0 || has_recalled ? 0 : atomic_load(&limit->borrowers);
-        item->refused += wait_ns > 0 && others == 0;
+        item->refused += wait_ns > 0 && has_recalled;
         spin_unlock(lock);
-        if (others == 0) {
+        if (wait_ns == 0 || has_recalled) {
             return wait_ns;
         }
-        token_caches_flush(caches, others);
+        token_caches_flush(caches, atomic_load(&limit->borrowers));
     }
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define SECOND_NS UINT64_C(1000000000)
+#define RATE 100000
 
 static struct command_table *table;
 static struct policy *policy;
@@ -58,7 +59,7 @@ static void commit(void)
 
 static void limit_prefix(struct bytes prefix, uint32_t burst)
 {
-    (void)draft_set_limit(&draft, false, prefix, (struct bucket_rate){1, burst});
+    (void)draft_set_limit(&draft, false, prefix, (struct bucket_rate){RATE, burst});
 }
 
 static bool passes_at(unsigned worker, const char *key)
@@ -179,7 +180,17 @@ START_TEST(test_a_batch_writes_a_bucket_once_and_returns_the_rest)
     }
     ck_assert_uint_eq(atomic_load(&bucket->full_at_ns), full_at_ns);
     token_caches_flush(&caches, 1);
-    ck_assert_uint_eq(atomic_load(&bucket->full_at_ns), (1 + 32) * SECOND_NS);
+    ck_assert_uint_eq(atomic_load(&bucket->full_at_ns), SECOND_NS + 32 * SECOND_NS / RATE);
+}
+END_TEST
+
+START_TEST(test_no_worker_holds_tokens_of_a_low_rate)
+{
+    (void)draft_set_limit(&draft, false, BYTES_LITERAL("a"), (struct bucket_rate){500, 100});
+    commit();
+    ck_assert(passes("a"));
+    ck_assert_uint_eq(atomic_load(&policy->prefix_limits.items[0].bucket.full_at_ns),
+                      SECOND_NS + SECOND_NS / 500);
 }
 END_TEST
 
@@ -193,6 +204,7 @@ int main(void)
     tcase_add_test(tests, test_prefixes_are_bounded);
     tcase_add_test(tests, test_limits_are_exact_whichever_workers_hold_their_tokens);
     tcase_add_test(tests, test_a_batch_writes_a_bucket_once_and_returns_the_rest);
+    tcase_add_test(tests, test_no_worker_holds_tokens_of_a_low_rate);
     tcase_add_loop_test(tests, test_rules_of_a_newer_release, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
