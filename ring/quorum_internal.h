@@ -82,13 +82,13 @@ struct quorum {
     uint64_t answered_ms[VOTERS_MAX]; /* [voter of the view]: when it last answered; 0 = never */
     uint64_t ready_epoch;             /* the epoch in which slots were reported ready to move */
     uint64_t ready_since_ms;          /* since when they are */
-    uint64_t synced_epoch;     /* the epoch in which a node has waited to come up with others */
-    uint64_t synced_since_ms;  /* since when it has */
-    uint64_t looked_epoch;     /* the epoch for which membership_input.looked is set */
-    uint64_t pending_since_ms; /* since when another view is called for; 0 = none is */
-    uint64_t died_ms;          /* when a watcher last reported the end of a node; 0 = never */
-    struct shortage shortage;  /* the last one that held a ring change back */
-    uint64_t shortage_ms;      /* when it was computed */
+    uint64_t synced_last_up;          /* of the last nodes that have waited to come up together */
+    uint64_t synced_since_ms;         /* since when they have */
+    uint64_t looked_epoch;            /* the epoch for which membership_input.looked is set */
+    uint64_t pending_since_ms;        /* since when another view is called for; 0 = none is */
+    uint64_t died_ms;         /* when a watcher last reported the end of a node; 0 = never */
+    struct shortage shortage; /* the last one that held a ring change back */
+    uint64_t shortage_ms;     /* when it was computed */
 
     struct quorum_queue plain;  /* messages that may leave at any time */
     struct quorum_queue sealed; /* messages that leave only when the votes are on disk */

@@ -256,8 +256,8 @@ static void hold_synced_back(struct quorum *quorum, struct member_state *states)
             states[i].complete_epoch != view->epoch || !has_unsynced_peer(view, states, node)) {
             continue;
         }
-        if (quorum->synced_epoch != view->epoch) {
-            quorum->synced_epoch = view->epoch;
+        if (node->last_up > quorum->synced_last_up) {
+            quorum->synced_last_up = node->last_up;
             quorum->synced_since_ms = quorum->now_ms;
         }
         if (quorum->now_ms < quorum->synced_since_ms + SYNCED_WAIT_MS) {
