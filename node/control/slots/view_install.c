@@ -24,7 +24,13 @@ static void map_peers(struct node *node, const struct view *view, uint16_t *peer
         peers[i] = PEER_NONE;
         if (!node_id_equal(&view->nodes[i].id, &node->id)) {
             struct peer *peer = peers_get(node->peers, &view->nodes[i].id);
-            peers[i] = peer == NULL ? PEER_NONE : peer->index;
+            if (peer == NULL) {
+                log_error(&node->log,
+                          "out of memory, or this process has met more than %d nodes: stopping",
+                          NODES_MAX);
+                abort(); /* writes would be acknowledged without that node's copy */
+            }
+            peers[i] = peer->index;
         }
     }
 }

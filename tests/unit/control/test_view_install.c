@@ -5,6 +5,7 @@
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -440,6 +441,19 @@ START_TEST(test_syncing_alone)
 }
 END_TEST
 
+/* The member would get no writes, and nobody would wait for it. */
+START_TEST(test_a_node_stops_if_it_has_no_room_for_a_member)
+{
+    struct fake_node *fake = fake_node_create();
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        struct node_id id;
+        memcpy(memset(&id, 0xee, sizeof(id)), &i, sizeof(i));
+        ck_assert_ptr_nonnull(peers_get(fake->node.peers, &id));
+    }
+    (void)install(fake, 1, UP, UP, UP);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roles");
@@ -456,6 +470,7 @@ int main(void)
     tcase_add_test(tests, test_a_long_command_and_a_demotion);
     tcase_add_test(tests, test_syncing_itself);
     tcase_add_test(tests, test_syncing_alone);
+    tcase_add_test_raise_signal(tests, test_a_node_stops_if_it_has_no_room_for_a_member, SIGABRT);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
