@@ -192,7 +192,8 @@ def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, 
 
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
-                                            ("failover", [4 * [2], [4], [1]])])
+                                            ("failover", [4 * [2], [4], [1]]),
+                                            ("gigabytes", [[6, 6, 2, 6]])])
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
 
@@ -221,8 +222,8 @@ def test_a_comparison_of_documents_has_all_its_figures(tables):
 
 
 def test_a_measurement_finds_few_cache_lines_that_workers_share(tables):
-    [rows] = tables("lines", "--only", "users", "everysec")
-    assert shape([rows]) == [2 * [3]]
+    [rows] = tables("lines", "--only", "users", "rate limit", "HOTKEYS", "everysec")
+    assert shape([rows]) == [4 * [4]]
     assert max(moves for row in rows.values() for moves in row.values()) < 1, rows
 
 
