@@ -184,6 +184,13 @@ void memory_set_up_disks(void)
     scenario.persist = (enum persist_mode)draw(1, PERSIST_ALWAYS);
 }
 
+void memory_set_up_disks_without_eviction(void)
+{
+    memory_set_up_disks();
+    scenario.has_large_values = chance(0.5);
+    scenario.eviction = "none";
+}
+
 /* ---- a disk hangs, or a replica is slow ---- */
 
 static char hot_tag[16]; /* "" = the keys that are overwritten lie in several slots */

@@ -10,6 +10,7 @@ void memory_watch_nodes(void);
 
 /* For the workloads, under faults. */
 void memory_set_up_disks(void);
+void memory_set_up_disks_without_eviction(void);
 
 void memory_set_up_one_hanging_disk(void);
 void memory_beside_a_hanging_disk(struct client *client);

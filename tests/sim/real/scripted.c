@@ -595,6 +595,7 @@ static void with_disks_that_fail_together(void)
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"full-memory-on-disks", memory_set_up_disks, NULL},
+    {"full-memory-without-eviction", memory_set_up_disks_without_eviction, NULL},
     {"compression-of-a-full-cache", compression_set_up, compression_of_a_full_cache},
     {"compression-at-a-lower-limit", compression_set_up, compression_at_a_lower_limit},
     {"compression-through-kills", compression_set_up_kills, compression_through_kills},
