@@ -9,9 +9,7 @@
 
 #define LEVEL 1 /* level 3 saves another 3 %, for a third more time and five times the tables */
 #define NUMBERS 256
-#define STRIPES                                                                                    \
-    32 /* of counters: as many as a node has workers and helpers by default, at most               \
-        */
+#define STRIPES 32 /* of counters; by default, a node has no more threads that store values */
 
 /* RFC 8878, 3.1.1. Our frames have a single segment, a size of 4 bytes, and no dictionary ID. */
 #define MAGIC_SIZE 4
