@@ -113,7 +113,8 @@ def test_dictionaries_follow_the_values(new_cluster):
     pages = range(100, 6 * PLAIN_KEYS)  # they replace all records but the first
     write(node, pages, page)
     assert len(present(node, pages[::10], page)) > 3 * PLAIN_KEYS / 10
-    wait_until(lambda: figure(node, "compress_dictionaries") == 1, 30, "the first dictionary is freed")
+    # It takes up to three walks over all keys, each of 0.2 s of work at 1 % of the time.
+    wait_until(lambda: figure(node, "compress_dictionaries") == 1, 90, "the first dictionary is freed")
     assert present(node, range(100))
 
 

@@ -86,14 +86,15 @@ def last_reply(node, commands):
     return all_replies(node, commands)[-1]
 
 
-# A read over slots holds its value three times. With a quarter of the memory, no other key is left to evict.
+# A script, and a read over slots, hold their value three times. With a quarter of the memory, no other key is
+# left to evict.
 FIFTH = LARGE[:MEMORY // 5]
 
 
 @pytest.mark.parametrize("value, writes, reads", [
     (LARGE, [("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
     (LARGE, [("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
-    (LARGE, [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", LARGE)],
+    (FIFTH, [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", FIFTH)],
      [("EVAL", "return {redis.call('GET', KEYS[1])}", 1, "large")]),
     (FIFTH, [("MULTI",), ("SET", "other", "x"), ("SET", "large", FIFTH), ("EXEC",)],
      [("MULTI",), ("GET", "large"), ("GET", "other"), ("EXEC",)]),
