@@ -83,7 +83,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     first = Target([], [(cluster[0].host, cluster[0].port)])
     expected = contents(first)
     torc_cluster.wait_until(
-        lambda: all(b"aof_rewrite_in_progress:0" in node.ask("INFO", "persistence") for node in cluster.nodes),
+        lambda: all(b"aof_rewrite_in_progress:0" in node.ask("INFO") for node in cluster.nodes),
         servers.LIMIT_SECONDS, "the checkpoints have ended")
 
     def step(label: str, action: Callable[[], object], has_clients: bool = True) -> None:
