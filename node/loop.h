@@ -6,7 +6,6 @@
 #ifndef TORC_NODE_LOOP_H
 #define TORC_NODE_LOOP_H
 
-#include "base/attributes.h"
 #include "node/bus/links.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
@@ -42,8 +41,6 @@ struct worker *worker_create(struct node *node, unsigned index);
  * workers, once their threads have ended, and before any is destroyed. */
 void worker_close_all(struct worker *worker);
 void worker_destroy(struct worker *worker);
-/* Opens the worker's listening sockets. TORC_EIO, with the reason logged. */
-int worker_listen(struct worker *worker) TORC_MUST_USE;
 /* The thread's function: runs until the node stops. */
 void *worker_run(void *worker);
 

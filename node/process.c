@@ -29,6 +29,7 @@
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/client/accepted_socket.h"
+#include "node/requests/client/listening.h"
 #include "node/rescue/export_data.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/script_cache.h"
@@ -241,7 +242,7 @@ static int listen_everywhere(struct node *node)
     }
     int result = node->credentials == NULL ? TORC_EINVAL : accepted_socket_start(node);
     for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
-        result = worker_listen(node->workers[i]);
+        result = listening_start(node->workers[i]);
     }
     return result == TORC_OK ? control_listen(node->control) : result;
 }

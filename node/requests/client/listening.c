@@ -1,0 +1,82 @@
+#include "node/requests/client/listening.h"
+
+#include "base/error.h"
+#include "node/config/config_ports.h"
+#include "node/os/net.h"
+#include "node/os/unix_socket.h"
+#include "node/requests/client/accepting.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The first worker creates the socket, and the others share it. A failure is only a warning: config
+ * files that were written for Redis may name a socket, and such files started nodes while the
+ * option had no effect. */
+static void listen_at_unix_socket(struct worker *worker)
+{
+    const struct config *config = &worker->node->config;
+    struct listener *listener = &worker->listeners[LISTEN_UNIX];
+    const int first = worker->node->workers[0]->listeners[LISTEN_UNIX].fd;
+    if (worker->index > 0) {
+        listener->fd = first < 0 ? -1 : fcntl(first, F_DUPFD_CLOEXEC, 0);
+    } else if (unix_socket_listen(config->unix_socket,
+                                  (unsigned)strtoul(config->unix_socket_mode, NULL, 8),
+                                  &listener->fd) != TORC_OK) {
+        log_warning(&worker->node->log,
+                    "cannot listen at %s (--unixsocket): %s; going on without it",
+                    config->unix_socket, strerror(errno));
+    }
+    if (listener->fd >= 0) {
+        accepting_start(listener);
+    }
+}
+
+int listening_start(struct worker *worker)
+{
+    const struct config *config = &worker->node->config;
+    static const char *const names[] = {"--port",
+                                        "--direct-port",
+                                        "--bus-port",
+                                        "--tls-port",
+                                        "--tls-direct-port",
+                                        "--sentinel-port",
+                                        "--replica-port",
+                                        "--tls-replica-port",
+                                        "--memcached-port",
+                                        "--tls-memcached-port"};
+    const uint16_t ports[] = {config->port,
+                              config->direct_port,
+                              config->bus_port,
+                              config->tls_port,
+                              config->tls_direct_port,
+                              config->sentinel_port,
+                              config->replica_port,
+                              config->tls_replica_port,
+                              config->memcached_port,
+                              config->tls_memcached_port};
+    for (int kind = 0; kind < LISTEN_UNIX; kind++) {
+        struct listener *listener = &worker->listeners[kind];
+        if (ports[kind] == 0) {
+            continue;
+        }
+        /* The first worker makes sure that no other process listens there. */
+        int result = worker->index == 0 ? net_probe_free(config->bind, ports[kind]) : TORC_OK;
+        if (result == TORC_OK) {
+            result = net_listen(config->bind, ports[kind], true, &listener->fd);
+        }
+        if (result != TORC_OK) {
+            log_error(&worker->node->log,
+                      "cannot listen on %s port %u (%s): %s. " CONFIG_PORT_REMEDY, config->bind,
+                      ports[kind], names[kind],
+                      result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
+            return TORC_EIO;
+        }
+        accepting_start(listener);
+    }
+    if (config->unix_socket[0] != '\0') {
+        listen_at_unix_socket(worker);
+    }
+    return TORC_OK;
+}
