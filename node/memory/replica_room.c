@@ -212,7 +212,8 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
         bytes = evict_some(worker, &evictor, &scope, wanted).bytes;
     }
     /* Accept the write if keys were only spared or busy: they can be evicted later. */
-    return wanted == 0 || bytes > 0 || !(eviction_only_volatile(policy) || evictor.is_dry) ||
+    return wanted == 0 || bytes > 0 || evictor_has_candidates(&evictor) ||
+           !(eviction_only_volatile(policy) || evictor.is_dry) ||
            atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
 }
 

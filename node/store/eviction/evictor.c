@@ -49,9 +49,14 @@ static unsigned wanted_queue(const struct evictor *evictor, const struct evictio
                (int64_t)atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
 }
 
+bool evictor_has_candidates(const struct evictor *evictor)
+{
+    return evictor->best_count[0] + evictor->best_count[1] > 0;
+}
+
 bool evictor_must_look(const struct evictor *evictor)
 {
-    if (evictor->best_count[0] + evictor->best_count[1] == 0) {
+    if (!evictor_has_candidates(evictor)) {
         return true;
     }
     if (evictor->passed >= PASSED_MAX || is_random(evictor->policy)) {

@@ -66,6 +66,7 @@ static inline bool eviction_only_volatile(enum eviction_policy policy)
 void evictor_init(struct evictor *evictor, uint64_t seed);
 /* Call before the steps. Forgets candidates that were found for another policy. */
 void evictor_begin(struct evictor *evictor, enum eviction_policy policy);
+bool evictor_has_candidates(const struct evictor *evictor);
 /* True if the next step is to look at keys; false: to choose one. */
 bool evictor_must_look(const struct evictor *evictor);
 /* The slot to look at. The caller may jump over slots without keys (store_next_filled). */

@@ -176,6 +176,23 @@ START_TEST(a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write)
 }
 END_TEST
 
+/* Each such key is spared once, and there are more than one write may look at. */
+START_TEST(keys_that_came_with_a_refill_are_no_reason_to_refuse)
+{
+    const bool expire = _i == 1;
+    char key[16];
+    atomic_store(&fake->node.config.eviction, EVICTION_VOLATILE_LRU);
+    for (unsigned i = 0; i < 20000; i++) {
+        snprintf(key, sizeof(key), "refilled:%u", i);
+        fake_set(fake, led, key, "value", expire ? NOW_MS + 1000 : 0);
+    }
+    set_limit(node_memory(&fake->node) / 2);
+    ck_assert(ledger_is_full(&fake->node));
+    fake_set(fake, led, "growth", "value", 0);
+    ck_assert_int_eq(replica_room_admit(&fake->worker, led, 100), expire);
+}
+END_TEST
+
 START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
 {
     const uint64_t bytes = 4 * node_memory(&fake->node);
@@ -308,6 +325,7 @@ int main(void)
     tcase_add_test(tests, one_big_victim_is_enough);
     tcase_add_test(tests, slots_that_are_not_served_yet_are_no_reason_to_refuse);
     tcase_add_test(tests, a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write);
+    tcase_add_loop_test(tests, keys_that_came_with_a_refill_are_no_reason_to_refuse, 0, 2);
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
     tcase_add_test(tests, who_is_busy_frees_for_as_long_while_memory_is_short);
