@@ -152,5 +152,5 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                                               : take(worker, evictor, scope, &bytes);
         evicted += progress == EVICT_DONE;
     }
-    return (struct eviction){bytes, progress == EVICT_NONE};
+    return (struct eviction){bytes, progress == EVICT_NONE, evictor->is_dry};
 }

@@ -19,6 +19,7 @@ struct evict_scope {
 struct eviction {
     uint64_t bytes;  /* that were evicted */
     bool found_none; /* a whole round has found no more keys that may be evicted */
+    bool is_dry;     /* neither this search nor the last whole round has found such a key */
 };
 
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often

@@ -138,6 +138,10 @@ static bool make_room(struct worker *worker, int64_t size)
     const int64_t led = node_led_memory(node);
     const int64_t crowd = led - LOAD(ledger->crowded_max);
     const int64_t above = led - LOAD(ledger->led_max);
+    if (LOAD(ledger->led_max) <= 0 && ledger_books(node).stock.led_permille == 0 &&
+        !ledger_is_full(node)) {
+        return true; /* the node is getting its first slots to lead, and they have no part yet */
+    }
     if (crowd < 0 || !node_may_evict(node)) {
         return crowd < 0;
     }
@@ -161,8 +165,7 @@ static bool make_room(struct worker *worker, int64_t size)
         evict(worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX});
     /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
      * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
-    return done.bytes > 0 || !(done.found_none || worker->evictor.is_dry) ||
-           node_has_busy_slots(node) ||
+    return done.bytes > 0 || !(done.found_none || done.is_dry) || node_has_busy_slots(node) ||
            (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(node));
 }
 

@@ -2,6 +2,7 @@
  * together in memory. */
 #include "node/memory/memory.h"
 
+#include "node/compression/compression_state.h"
 #include "node/core/slot.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/replica_room.h"
@@ -193,6 +194,31 @@ START_TEST(keys_that_came_with_a_refill_are_no_reason_to_refuse)
 }
 END_TEST
 
+START_TEST(a_write_may_come_before_the_first_led_slots_are_counted)
+{
+    atomic_store(&fake->node.config.eviction, _i == 0 ? EVICTION_VOLATILE_LRU : EVICTION_NONE);
+    set_limit(UINT64_C(1) << 30);
+    fake->node.ledger.stock.led_permille = 0;
+    ledger_review(&fake->node);
+    ck_assert(may_write());
+}
+END_TEST
+
+START_TEST(an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room)
+{
+    struct node *node = &fake->node;
+    atomic_store(&node->config.eviction, EVICTION_LRU);
+    set_limit(node_memory(node) - 100);
+    fake->worker.evictor.is_dry = true;
+    atomic_store(&node->config.compress, COMPRESS_AUTO);
+    atomic_store(&node->feature_level, FEATURE_LEVEL);
+    atomic_store(&node->uses_compression, true);
+    atomic_store(&node->compression->is_training, true);
+    ck_assert(may_write());
+    ck_assert_uint_eq(fake->worker.stats.evicted, 0);
+}
+END_TEST
+
 START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
 {
     const uint64_t bytes = 4 * node_memory(&fake->node);
@@ -325,6 +351,8 @@ int main(void)
     tcase_add_test(tests, one_big_victim_is_enough);
     tcase_add_test(tests, slots_that_are_not_served_yet_are_no_reason_to_refuse);
     tcase_add_test(tests, a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write);
+    tcase_add_loop_test(tests, a_write_may_come_before_the_first_led_slots_are_counted, 0, 2);
+    tcase_add_test(tests, an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room);
     tcase_add_loop_test(tests, keys_that_came_with_a_refill_are_no_reason_to_refuse, 0, 2);
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
