@@ -275,6 +275,18 @@ void memory_set_up_without_acks(void)
     APPEND(scenario.options, "--acks primary ");
 }
 
+/* The backlog may take half of the free memory, and keys take nearly half of all. The resident size
+ * would not show a larger backlog, because fast senders are slowed down at the margin. */
+static void watch_backlog(struct client *client)
+{
+    (void)client;
+    for (; scenario.phase == PHASE_LOAD; fiber_sleep(MS)) {
+        if (ledger_balance(&host_at(0)->node->ledger, ACCOUNT_BACKLOG) > MEMORY_LIMIT / 3) {
+            fail("memory", "the backlog takes over a third of --memory");
+        }
+    }
+}
+
 /* No reply waits for the replica here, so only the bound on the backlog stops the writes. */
 void memory_beside_a_slow_replica(struct client *client)
 {
@@ -285,6 +297,7 @@ void memory_beside_a_slow_replica(struct client *client)
         snprintf(hot_tag, sizeof(hot_tag), "{%u}", i);
         slot = (unsigned)must(client, client_call(client, "CLUSTER KEYSLOT %s", hot_tag))->number;
     }
+    scenario_add_listener("backlog watcher", watch_backlog);
     route->delay = LEASE / 4;
     overwrite(client, SECOND, false);
     route->delay = 0;
