@@ -24,7 +24,7 @@ static uint64_t permille(size_t part, size_t all)
 }
 
 void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
-                           unsigned copies)
+                           const struct view *view)
 {
     struct ledger *ledger = &node->ledger;
     const int64_t share = (int64_t)permille(led_slots, led_slots + copied_slots);
@@ -33,7 +33,9 @@ void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_sl
     atomic_store(&node->room_request, 0); /* it was for other slots */
     atomic_store(&ledger->stock_is_due, ledger_watermark(node, WATERMARK_LIMIT) != 0);
     spin_lock(&ledger->lock);
-    ledger->stock.even_permille = 1000 / copies;
+    ledger->stock.even_permille = 1000 / view_most_copies(view);
+    /* The first keys may move before the next tick takes stock. */
+    ledger->stock.keys_move = key_groups_step(view->groups) >= GROUPS_DRAIN;
     ledger->stock.led_permille =
         share > ledger->stock.led_permille ? share : ledger->stock.led_permille;
     spin_unlock(&ledger->lock);
@@ -153,12 +155,12 @@ void memory_take_stock(struct node *node)
     if (tally.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
-    stock.keys_move = key_groups_step(groups) >= GROUPS_DRAIN;
     /* Indexes are built after their slots have arrived, and are no new data. */
     end_lenience_if_grown(node, kept - (int64_t)store_derived_memory(node->store),
                           tally.slots_arrive);
     spin_lock(&ledger->lock);
     stock.even_permille = ledger->stock.even_permille;
+    stock.keys_move = ledger->stock.keys_move;
     ledger->stock = stock;
     atomic_store(&ledger->led_base, (int64_t)tally.led_bytes - (kept - copied));
     spin_unlock(&ledger->lock);

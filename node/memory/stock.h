@@ -6,12 +6,13 @@
 #include <stddef.h>
 
 struct node;
+struct view;
 
 /* Call this for a new view. If the part of --memory for led slots grows, the change applies at
  * once, so that writes to new slots are not refused. If the part shrinks, it changes at the next
- * memory_take_stock. `copies`: the larger number of the view's two rings. */
+ * memory_take_stock. */
 void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
-                           unsigned copies);
+                           const struct view *view);
 /* Counts all slots. Worker 0, ten times a second while there is a limit. */
 void memory_take_stock(struct node *node);
 

@@ -155,7 +155,7 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
     assert(assigned.led + assigned.copied + node->late_slots.count <= SLOT_COUNT);
     atomic_store(&node->unserved_slots, assigned.unserved);
-    memory_slots_assigned(node, assigned.led, assigned.copied, view_most_copies(installed->view));
+    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view);
 }
 
 /* True if replies must no longer wait for the peer: the peer is down, removed or restarted, or was

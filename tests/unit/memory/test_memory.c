@@ -304,7 +304,7 @@ static void grow(unsigned percent)
 static void take_view_with_room(void)
 {
     set_limit(2 * node_memory(&fake->node));
-    memory_slots_assigned(&fake->node, 1, 0, 1);
+    memory_slots_assigned(&fake->node, 1, 0, fake->node.view);
     memory_take_stock(&fake->node);
 }
 
@@ -340,6 +340,25 @@ START_TEST(slots_that_arrive_are_no_new_data)
 }
 END_TEST
 
+/* The steps of a change follow each other without a tick between them. */
+START_TEST(keys_may_move_before_stock_is_taken)
+{
+    const struct fake_view described = {.epoch = 2, .status = {NODE_UP, NODE_UP, NODE_UP}};
+    ck_assert(fake_node_install(fake, &described));
+    atomic_store(&fake->node.config.eviction, EVICTION_NONE);
+    set_limit(node_memory(&fake->node) * 3 / 2);
+    ck_assert(!may_write()); /* half of the memory is for copies */
+    struct view *view = fake_view_create(&described);
+    view->groups = &(struct key_groups){.step = GROUPS_COPY};
+    memory_slots_assigned(&fake->node, 1, 1, view);
+    ck_assert(may_write());
+    view->groups = NULL;
+    memory_slots_assigned(&fake->node, 1, 1, view);
+    ck_assert(!may_write());
+    view_release(view);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
@@ -361,6 +380,7 @@ int main(void)
     tcase_add_test(tests, ticks_free_it_all);
     tcase_add_loop_test(tests, new_data_ends_the_lenience_of_a_view, 0, 2);
     tcase_add_test(tests, slots_that_arrive_are_no_new_data);
+    tcase_add_test(tests, keys_may_move_before_stock_is_taken);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
