@@ -8,7 +8,9 @@ import threading
 from torc_cluster import encode, parse_info, wait_until
 
 DEAR = "local n = 0 for i = 1, 30000 do n = n + i % 7 end return redis.call('INCR', KEYS[1])"
-LOADERS, DEPTH = 40, 32
+# Far below a worker's time for one script, also on a busy machine. Helpers would leave the worker idle.
+BRIEF = DEAR.replace("30000", "3000")
+LOADERS, DEPTH = 40, 128
 
 
 @contextlib.contextmanager
@@ -17,7 +19,7 @@ def saturated(node):
     def load(number):
         with node.raw() as raw:
             while not done.is_set():
-                raw.send(DEPTH * encode("EVAL", DEAR, 1, f"load:{number}"))
+                raw.send(DEPTH * encode("EVAL", BRIEF, 1, f"load:{number}"))
                 replies[number] += [raw.reply() for _ in range(DEPTH)]
 
     done, replies = threading.Event(), [[] for _ in range(LOADERS)]
