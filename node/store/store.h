@@ -60,6 +60,8 @@ struct object;   /* a key with its value; borrowed until its keyspace changes */
 
 /* Any thread may use a store. NULL if there is no memory. */
 struct store *store_create(void);
+/* Likewise, with slot 0 alone. All slots take a megabyte for each database in use. */
+struct store *store_create_small(void);
 /* Creates a second store, in which a slot can be rebuilt while the first has its old keys. The two
  * stores share their eviction state. Destroy it before the first. NULL if there is no memory. */
 struct store *store_create_beside(struct store *first);

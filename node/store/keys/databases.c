@@ -20,7 +20,7 @@ static struct database *database_at(const struct store *store, unsigned number)
 static struct database *create(struct store *store, unsigned number)
 {
     struct database *none = NULL;
-    struct database *created = aligned_alloc(CACHE_LINE, sizeof(*created));
+    struct database *created = aligned_alloc(CACHE_LINE, database_size(store->slot_count));
     if (created == NULL) {
         return NULL;
     }

@@ -43,7 +43,7 @@ struct database {
     _Atomic(struct keyspace_journal *) journals;
     _Atomic(struct keyspace_snapshot **) snapshots; /* the same */
     _Atomic uint64_t filled[FILLED_WORDS]; /* any thread; a bit for each keyspace with keys */
-    struct keyspace keyspaces[SLOT_COUNT];
+    struct keyspace keyspaces[SLOT_COUNT]; /* last: only store.slot_count of them exist */
 };
 
 struct store {
@@ -61,10 +61,11 @@ struct store {
     _Atomic uint32_t producer_duration_s, producer_count_max; /* see store_set_producer_limits */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
+    unsigned slot_count;           /* constant */
     struct key_observer *observer; /* constant once threads run; or NULL */
     struct eviction *eviction;     /* constant; `own_eviction`, or that of another store */
     alignas(CACHE_LINE) struct eviction own_eviction;
-    struct database first; /* database 0 */
+    struct database first; /* database 0; last, for its keyspaces */
 };
 
 static inline struct database *keyspace_database(const struct keyspace *keys)
@@ -76,6 +77,11 @@ static inline struct database *keyspace_database(const struct keyspace *keys)
 static inline struct store *keyspace_store(const struct keyspace *keys)
 {
     return keyspace_database(keys)->store;
+}
+
+static inline size_t database_size(unsigned slot_count)
+{
+    return offsetof(struct database, keyspaces) + slot_count * sizeof(struct keyspace);
 }
 
 /* For a new database: empty keyspaces. */

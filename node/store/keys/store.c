@@ -28,7 +28,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
     for (size_t i = 0; i < FILLED_WORDS; i++) {
         atomic_init(&database->filled[i], 0);
     }
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+    for (size_t slot = 0; slot < store->slot_count; slot++) {
         struct keyspace *keys = &database->keyspaces[slot];
         table_init(&keys->table);
         keys->pending = 0;
@@ -41,12 +41,14 @@ void database_init(struct database *database, struct store *store, unsigned numb
     }
 }
 
-struct store *store_create(void)
+static struct store *create(unsigned slot_count)
 {
-    struct store *store = aligned_alloc(CACHE_LINE, sizeof(*store));
+    struct store *store =
+        aligned_alloc(CACHE_LINE, offsetof(struct store, first) + database_size(slot_count));
     if (store == NULL) {
         return NULL;
     }
+    store->slot_count = slot_count;
     atomic_init(&store->memory, 0);
     atomic_init(&store->expiring, 0);
     atomic_init(&store->timed, 0);
@@ -72,9 +74,19 @@ struct store *store_create(void)
     return store;
 }
 
+struct store *store_create(void)
+{
+    return create(SLOT_COUNT);
+}
+
+struct store *store_create_small(void)
+{
+    return create(1);
+}
+
 static void destroy_keys(struct database *database)
 {
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+    for (size_t slot = 0; slot < database->store->slot_count; slot++) {
         keyspace_clear(&database->keyspaces[slot]);
     }
     free(atomic_load(&database->journals));
@@ -120,7 +132,7 @@ void store_destroy(struct store *store)
     if (store == NULL) {
         return;
     }
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) { /* a transaction may have one */
+    for (size_t slot = 0; slot < store->slot_count; slot++) { /* a transaction may have one */
         keyspace_journal_end(&store->first.keyspaces[slot]);
     }
     destroy_keys(&store->first);
@@ -162,7 +174,7 @@ void keyspace_note_filled(struct keyspace *keys)
 
 struct keyspace *store_keyspace(struct store *store, uint16_t slot)
 {
-    assert(slot < SLOT_COUNT);
+    assert(slot < store->slot_count);
     return &store->first.keyspaces[slot];
 }
 

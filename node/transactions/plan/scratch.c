@@ -9,7 +9,7 @@
 struct keyspace *scratch_keys(struct worker *worker, unsigned database)
 {
     if (worker->transactions.scratch == NULL) {
-        worker->transactions.scratch = store_create();
+        worker->transactions.scratch = store_create_small();
     }
     if (worker->transactions.scratch == NULL) {
         return NULL;

@@ -1,6 +1,7 @@
 """Numbered databases: beside redis-server through all nodes at once, through failures, moves and restarts,
 and for libraries that begin in database 1."""
 
+import re
 import threading
 
 import pytest
@@ -212,6 +213,22 @@ def test_the_founder_says_how_many_there_are(new_cluster):
     assert joined.client().config_get("databases") == {"databases": "3"}
     with pytest.raises(redis.ResponseError, match="DB index is out of range"):
         joined.client().execute_command("SELECT", 3)
+
+
+def test_workers_keep_no_memory_for_each_database(new_cluster):
+    """A command over several slots runs in its worker's private keyspace."""
+    def allocated():
+        return int(re.search(rb"Allocated: (\d+)", raw.command("MEMORY", "MALLOC-STATS"))[1])
+
+    with new_cluster(1, ["--threads", 1])[0].raw() as raw:
+        for database in range(16):
+            raw.command("SELECT", database)
+            assert [raw.command("SADD", key, "x") for key in "ab"] == [1, 1]
+        before = allocated()
+        for database in range(16):
+            raw.command("SELECT", database)
+            assert raw.command("SUNION", "a", "b") == [b"x"]
+        assert allocated() - before < 4 << 20
 
 
 class Writer(threading.Thread):
