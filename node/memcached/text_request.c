@@ -1,12 +1,10 @@
 /* Parses the lines of the text protocol. meta_request.c has the meta commands. */
 #include "node/memcached/text_protocol.h"
 
-#include "node/commands/describe/repeated_keys.h"
 #include "node/resp/request_parser.h"
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
 #define COMMAND_KEYS_MAX 128
-#define REPEATING_KEYS_MAX 4096 /* see send_if_repeating */
 #define BAD_EXPIRY "CLIENT_ERROR invalid exptime argument"
 
 static const struct pending_head plain;
@@ -73,31 +71,6 @@ static inline bool may_add_key(const struct translator *self, size_t count)
            count * self->last_value_size < COMMAND_REPLY_BYTES;
 }
 
-/* A get that repeats its keys becomes one command, so that the node can refuse it if its reply is
- * too large. Then it takes the keys off the input, and returns true. */
-static __attribute__((noinline)) bool send_if_repeating(struct translator *self,
-                                                        struct bytes *input)
-{
-    struct bytes keys[REPEATING_KEYS_MAX];
-    struct bytes rest = *input;
-    size_t count = 0;
-    enum key_end end = KEY_BEFORE_MORE;
-    while (end == KEY_BEFORE_MORE && count < REPEATING_KEYS_MAX) {
-        struct bytes behind = rest;
-        end = take_key(&behind, &keys[count]);
-        rest = keys[count].size > 0 ? behind : rest;
-        end = keys[count].size > 0 ? end : KEY_CUT_SHORT; /* the caller sees to what follows */
-        count += keys[count].size > 0;
-    }
-    self->get_may_repeat = keys_are_repeated(keys, count);
-    if (self->get_may_repeat) {
-        self->expecting = end == KEY_BEFORE_LINE_END ? EXPECTING_REQUEST : EXPECTING_KEY;
-        translator_send_keys(self, keys, count, end == KEY_BEFORE_LINE_END);
-        *input = rest;
-    }
-    return self->get_may_repeat;
-}
-
 size_t text_read_keys(struct translator *self, struct bytes input)
 {
     struct bytes keys[COMMAND_KEYS_MAX];
@@ -108,10 +81,6 @@ size_t text_read_keys(struct translator *self, struct bytes input)
         end = take_key(&rest, &keys[count]);
         count += keys[count].size > 0;
     } while (end == KEY_BEFORE_MORE && may_add_key(self, count));
-    struct bytes unread = input;
-    if (end == KEY_BEFORE_MORE && self->get_may_repeat && send_if_repeating(self, &unread)) {
-        return input.size - unread.size;
-    }
     const bool is_last = end == KEY_BEFORE_LINE_END;
     self->expecting = is_last ? EXPECTING_REQUEST : EXPECTING_KEY;
     if (TORC_LIKELY(count > 0)) {
@@ -153,7 +122,6 @@ static const char *begin_get(struct translator *self, struct bytes name, struct 
         end_get(self, TEXT_BAD_FORMAT, EXPECTING_LINE_END);
     } else {
         self->options_size = 0;
-        self->get_may_repeat = !touches;
         if (touches || with_token) {
             const unsigned given =
                 (touches ? ITEM_EXPIRY : 0u) | (with_token ? ITEM_NEED_TOKEN : 0u);

@@ -67,7 +67,6 @@ struct translator {
     size_t to_pass, to_drop; /* bytes of the present reply that are still to come, in this order */
     size_t elements_left;    /* of the array that answers a command for several keys */
     size_t last_value_size;  /* of the last hit; an estimate for the next ones */
-    bool get_may_repeat;     /* the get that is being read: see text_request.c */
     bool owes_end;           /* END follows the value */
     bool get_has_failed;     /* the replies for the remaining keys of a get are dropped */
 };

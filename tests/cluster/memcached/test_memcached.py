@@ -266,13 +266,12 @@ def test_a_get_of_very_many_keys(any_client):
 
 def test_a_get_of_more_than_fits_into_memory(new_cluster):
     node = new_cluster(1, [*OPTIONS, "--memory", "64mb", "--threads", 1])[0]
-    value = random_bytes(3 * MEGABYTE)
-    repeats = 30  # from 32 on, the reply is built in one piece
+    value = random_bytes(MEGABYTE)
     with connect(node, limit=60) as client:
         assert client.ask(storing("key", value)) == b"STORED"
         for _ in range(2):  # the second time, the port knows how large the values are
-            client.send(b"get" + b" key" * repeats + b"\r\n")
-            for _ in range(repeats):
+            client.send(b"get" + b" key" * 100 + b"\r\n")
+            for _ in range(100):
                 client.expect(found("key", value))
             assert client.line() == b"END"
 

@@ -55,12 +55,18 @@ def test_a_reply_beyond_the_limit_is_refused(full, read, times):
     expect_no_harm(full, keys)
 
 
-def test_a_memcached_get_beyond_the_limit_is_refused(full):
+def test_a_memcached_get_beyond_the_limit_is_served(full):
+    """Its values are fetched a few at a time."""
     keys = ok(full[0], "DBSIZE")
     for node in full.nodes * 2:
         with Raw(node.memcached_port) as raw:
             raw.send(" ".join(["get", *full.string * TIMES]).encode() + b"\r\n")
-            assert raw.socket.recv(100).startswith(b"SERVER_ERROR")
+            with raw.socket.makefile("rb") as lines:
+                hits = 0
+                while (line := lines.readline()).startswith(b"VALUE "):
+                    assert lines.readline() == b"x" * SIZE + b"\r\n"
+                    hits += 1
+            assert line == b"END\r\n" and hits >= 0.9 * VALUES * TIMES
     expect_no_harm(full, keys)
 
 
