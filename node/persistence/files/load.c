@@ -234,6 +234,7 @@ static bool defer_slots(struct load *load)
 static void begin_compressing(struct load *load)
 {
     load->compresses = true;
+    log_info(&load->node->log, "the keys are near --memory: the load pauses to compress them");
     compression_begin_load(load->node);
     for (size_t i = 0; i < 2 * load->slot_count && !atomic_load(&load->node->stopping); i++) {
         struct slot *slot = lock_loading(load, load->slots[i % load->slot_count].index);
@@ -559,6 +560,20 @@ static int fill_some(struct load *load)
                                                              : result;
 }
 
+/* The most that the node can have held with this limit. Writes that were under way may have taken
+ * it up to WATERMARK_PROMISE, and a replica cannot refuse the large values of its primaries. */
+static int64_t most_held(const struct load *load)
+{
+    int64_t bytes = capacity(load, WATERMARK_PROMISE);
+    const struct view *view = worker_view(load->helper);
+    const bool is_replica = view->node_count > 1 && view_most_copies(view) > 1;
+    for (size_t i = 0; i < LARGEST_VALUES && is_replica && bytes != INT64_MAX; i++) {
+        const int64_t size = (int64_t)load->eviction.largest[i];
+        bytes += size < watermark_of(load, WATERMARK_LIMIT) / 2 ? size : 0;
+    }
+    return bytes;
+}
+
 static int fill(struct load *load)
 {
     const uint64_t all = load->eviction.kept;
@@ -566,10 +581,9 @@ static int fill(struct load *load)
     const int64_t kept = (int64_t)load->eviction.kept;
     /* A pass needs room beside the kept keys only if it loads keys that are then evicted. */
     const enum watermark most = kept == (int64_t)all ? WATERMARK_SHORT : WATERMARK_FULL;
-    const int64_t promised = capacity(load, WATERMARK_PROMISE);
+    const bool was_held = (int64_t)all <= most_held(load);
     load->exceeds = kept > capacity(load, most);
-    /* Writes that were under way may have taken a full node up to WATERMARK_PROMISE. */
-    if (load->exceeds && !load->may_exceed && (kept < (int64_t)all || kept > promised)) {
+    if (load->exceeds && !load->may_exceed && !was_held) {
         const double bytes = (double)kept * (load->weight > 1 ? load->weight : 1);
         load->loader->needed_bytes = (uint64_t)(bytes * NEEDED_FACTOR + (double)load->overhead);
         return TORC_ETOOBIG;

@@ -90,6 +90,19 @@ static void count_object(void *context, const struct object *object)
     }
 }
 
+static void note_if_largest(void *context, const struct object *object)
+{
+    uint64_t *largest = ((struct walk *)context)->eviction->largest;
+    uint64_t size = object_memory(object);
+    for (size_t i = 0; i < LARGEST_VALUES; i++) {
+        if (size > largest[i]) {
+            const uint64_t displaced = largest[i];
+            largest[i] = size;
+            size = displaced;
+        }
+    }
+}
+
 void load_eviction_count(struct load_eviction *eviction, struct slot *slot)
 {
     assert(eviction->below == 0);
@@ -98,6 +111,7 @@ void load_eviction_count(struct load_eviction *eviction, struct slot *slot)
     if (begin_walk(&walk, eviction, slot)) {
         walk_slot(&walk, slot, count_object);
     }
+    walk_slot(&walk, slot, note_if_largest);
 }
 
 void load_eviction_fit(struct load_eviction *eviction, int64_t room)

@@ -13,6 +13,8 @@
 #include "node/core/slot.h"
 #include "replication/thinning.h"
 
+#define LARGEST_VALUES 3
+
 struct key_groups;
 
 /* All sizes are those of the store. A key's size includes its share of the slot's tables. */
@@ -24,9 +26,10 @@ struct load_eviction {
     uint64_t ranks[THINNING_RANKS]; /* the counted keys that may be evicted */
     unsigned below;                 /* the keys of lower ranks are to go */
     uint64_t evicted_keys, evicted_bytes;
+    uint64_t largest[LARGEST_VALUES]; /* of the counted keys */
 };
 
-/* Adds a fully loaded slot to `kept` and `ranks`. */
+/* Adds a fully loaded slot to `kept`, `ranks` and `largest`. */
 void load_eviction_count(struct load_eviction *eviction, struct slot *slot);
 /* Raises `below` until `kept` is at most `room`, or no key is left to evict. */
 void load_eviction_fit(struct load_eviction *eviction, int64_t room);

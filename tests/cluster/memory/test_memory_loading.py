@@ -9,7 +9,7 @@ from memory_peak import LIMIT, MIB, assert_within, peak, send, send_well
 from persisted import MODES, is_ready, kill_all, ok, persisting, start, stop_all
 from released import NEW, each_of, from_level, released
 from ring_tool import run
-from torc_cluster import BUILD, parse_info, wait_until
+from torc_cluster import BUILD, parse_info, slot_of, wait_until
 
 pytestmark = pytest.mark.failover
 PART = 5000  # bytes; a value has two parts
@@ -185,6 +185,26 @@ def check_full_node(new_cluster, programs, size):
 @pytest.mark.parametrize("size", [3000, 70_000, 1_100_000])
 def test_a_full_node_loads_all_its_keys_with_the_same_limit(new_cluster, size):
     check_full_node(new_cluster, NEW, size)
+
+
+@pytest.mark.parametrize("policy", ["none", "volatile-lru"])
+def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, policy):
+    """The primaries have room, and all their copies gather at one node, which cannot refuse them."""
+    cluster = persisting(new_cluster, 4, "snapshot", "--eviction", policy, "--memory", LIMIT, "--threads", 1,
+                         "--lease-ms", 5000)
+    replica, primaries = cluster[0], cluster.primaries()
+    tags = {}
+    for tag in (f"{{{number}}}" for number in range(200)):
+        ok(replica, "SET", tag, "")
+        if ok(replica, "CLUSTER", "COUNTKEYSINSLOT", slot_of(tag)) > 0:
+            tags[primaries[slot_of(tag)]] = tag
+    for node in cluster.nodes[:2]:
+        fill_up(node, tags[node], 100_000)
+    ok(cluster[2], "SET", tags[cluster[2]], b"v" * (13 * MIB))
+    assert replica.resident_bytes() > 1.1 * LIMIT
+    count = ok(replica, "DBSIZE")
+    restart(cluster, stop_all, *[LIMIT] * 4)
+    assert ok(replica, "DBSIZE") == count
 
 
 @pytest.fixture
