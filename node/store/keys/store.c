@@ -185,9 +185,10 @@ size_t store_memory(const struct store *store)
     return memory > SIZE_MAX / 2 ? 0 : memory;
 }
 
-static unsigned next_filled(const struct database *database, unsigned from)
+/* The result is at least `end` if no slot before that has keys. */
+static unsigned next_filled_before(const struct database *database, unsigned from, unsigned end)
 {
-    for (unsigned word = from / 64; word < FILLED_WORDS; word++) {
+    for (unsigned word = from / 64; word * 64 < end; word++) {
         uint64_t bits = atomic_load_explicit(&database->filled[word], memory_order_relaxed);
         bits &= word == from / 64 ? UINT64_MAX << (from % 64) : UINT64_MAX;
         if (bits != 0) {
@@ -195,6 +196,11 @@ static unsigned next_filled(const struct database *database, unsigned from)
         }
     }
     return SLOT_COUNT;
+}
+
+static unsigned next_filled(const struct database *database, unsigned from)
+{
+    return next_filled_before(database, from, SLOT_COUNT);
 }
 
 /* The database of that number, or the next one that exists. NULL: there is none. */
@@ -213,7 +219,7 @@ unsigned store_next_filled(const struct store *store, unsigned from)
     unsigned first = SLOT_COUNT;
     for (const struct database *at = &store->first; at != NULL;
          at = next_database(store, at->number + 1)) {
-        const unsigned slot = next_filled(at, from);
+        const unsigned slot = next_filled_before(at, from, first);
         first = slot < first ? slot : first;
     }
     return first;
