@@ -12,6 +12,7 @@
 /* Limits of one call: evictions, and steps of some hundred nanoseconds each. */
 #define EVICTIONS_MAX 64
 #define STEPS_MAX 1024
+#define DOUBTFUL_ROUNDS 2 /* this round, and the time until the next one has ended */
 
 enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE };
 
@@ -52,7 +53,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     }
     const bool may_delete = maintenance_may_delete(worker, slot);
     if (!may_delete && slot->copy.role == COPY_PRIMARY) {
-        evictor->doubtful_rounds = 2; /* this round, and the time until the next one has ended */
+        evictor->doubtful_rounds = DOUBTFUL_ROUNDS;
     }
     if (may_delete && is_in_scope(slot, scope)) {
         const struct key_groups *groups = node_groups(node);
@@ -138,6 +139,11 @@ bool evict_holds_writes(const struct node *node)
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                            const struct evict_scope *scope, uint64_t wanted)
 {
+    if (!worker->has_lease) {
+        /* Nothing may be deleted. A search would only take the CPU that the lease needs. */
+        evictor->doubtful_rounds = DOUBTFUL_ROUNDS;
+        return (struct eviction){.found_none = true};
+    }
     const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
     enum evict_progress progress = EVICT_DONE;
     uint64_t bytes = 0;

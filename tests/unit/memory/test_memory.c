@@ -359,6 +359,25 @@ START_TEST(keys_may_move_before_stock_is_taken)
 }
 END_TEST
 
+/* Each worker searched in each tick, and on a busy machine the lease never came back. */
+START_TEST(a_node_without_a_lease_does_not_search_for_victims)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        fake_set(fake, (uint16_t)slot, "key", "value", 0);
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    set_limit((uint64_t)node_led_memory(&fake->node) / 2);
+    const unsigned before = evictor_slot(&fake->worker.evictor);
+    fake->worker.has_lease = false;
+    memory_tick(&fake->worker, NOW_MS);
+    ck_assert_uint_eq(evictor_slot(&fake->worker.evictor), before);
+    ck_assert(!fake->node.ledger.is_shrinking);
+    fake->worker.has_lease = true;
+    memory_tick(&fake->worker, NOW_MS);
+    ck_assert_uint_gt(fake->worker.stats.evicted, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
@@ -381,6 +400,7 @@ int main(void)
     tcase_add_loop_test(tests, new_data_ends_the_lenience_of_a_view, 0, 2);
     tcase_add_test(tests, slots_that_arrive_are_no_new_data);
     tcase_add_test(tests, keys_may_move_before_stock_is_taken);
+    tcase_add_test(tests, a_node_without_a_lease_does_not_search_for_victims);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
