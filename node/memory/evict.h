@@ -18,7 +18,7 @@ struct evict_scope {
 
 struct eviction {
     uint64_t bytes;  /* that were evicted */
-    bool found_none; /* a whole round has found no more keys that may be evicted */
+    bool found_none; /* a whole round has found no more keys that may be evicted; or no lease */
     bool is_dry;     /* neither this search nor the last whole round has found such a key */
 };
 

@@ -169,7 +169,9 @@ static void evict_excess(struct worker *worker, struct peer *peer)
 void replica_room_tick(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    const size_t count = is_wanted(node, now_ms) ? atomic_load(&node->peers->count) : 0;
+    /* A search without a lease would count as failed, and large values would not be spared. */
+    const size_t count =
+        worker->has_lease && is_wanted(node, now_ms) ? atomic_load(&node->peers->count) : 0;
     bool more = false;
     for (size_t i = 0; i < count; i++) {
         struct peer *peer = peers_at(node->peers, (uint16_t)i);

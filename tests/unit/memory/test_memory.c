@@ -5,6 +5,7 @@
 #include "node/compression/compression_state.h"
 #include "node/core/slot.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/evict.h"
 #include "node/memory/replica_room.h"
 #include "node/memory/stock.h"
 #include "node/store/types/hash/hash.h"
@@ -366,15 +367,31 @@ START_TEST(a_node_without_a_lease_does_not_search_for_victims)
         fake_set(fake, (uint16_t)slot, "key", "value", 0);
     }
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
-    set_limit((uint64_t)node_led_memory(&fake->node) / 2);
-    const unsigned before = evictor_slot(&fake->worker.evictor);
+    const struct evict_scope scope = {COPY_PEER_NONE, UINT64_MAX, UINT64_MAX};
+    struct evictor *evictor = &fake->worker.evictor;
+    const unsigned before = evictor_slot(evictor);
     fake->worker.has_lease = false;
-    memory_tick(&fake->worker, NOW_MS);
-    ck_assert_uint_eq(evictor_slot(&fake->worker.evictor), before);
-    ck_assert(!fake->node.ledger.is_shrinking);
+    ck_assert(evict_some(&fake->worker, evictor, &scope, 1).found_none);
+    ck_assert_uint_eq(evictor_slot(evictor), before);
     fake->worker.has_lease = true;
-    memory_tick(&fake->worker, NOW_MS);
-    ck_assert_uint_gt(fake->worker.stats.evicted, 0);
+    for (unsigned calls = 0; evict_some(&fake->worker, evictor, &scope, 1).bytes == 0; calls++) {
+        ck_assert_uint_lt(calls, CALLS_MAX); /* the first round spares keys that nobody has used */
+    }
+}
+END_TEST
+
+START_TEST(a_replicas_request_waits_for_the_lease)
+{
+    struct replica_room *room = &peers_at(fake->node.peers, fake_peer(fake, 1))->room;
+    limit(EVICTION_LRU);
+    room->request = 1500;
+    room->until_ms = fake->node.replica_room_until_ms = NOW_MS + 1;
+    fake->worker.has_lease = false;
+    replica_room_tick(&fake->worker, NOW_MS);
+    ck_assert_uint_eq(room->measured_for, 0);
+    fake->worker.has_lease = true;
+    replica_room_tick(&fake->worker, NOW_MS);
+    ck_assert_uint_eq(room->measured_for, 1500);
 }
 END_TEST
 
@@ -401,6 +418,7 @@ int main(void)
     tcase_add_test(tests, slots_that_arrive_are_no_new_data);
     tcase_add_test(tests, keys_may_move_before_stock_is_taken);
     tcase_add_test(tests, a_node_without_a_lease_does_not_search_for_victims);
+    tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
