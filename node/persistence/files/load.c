@@ -588,6 +588,11 @@ static int fill(struct load *load)
         load->loader->needed_bytes = (uint64_t)(bytes * NEEDED_FACTOR + (double)load->overhead);
         return TORC_ETOOBIG;
     }
+    if (load->exceeds) {
+        log_warning(&load->node->log, "the keys need %llu MiB: loading them beyond --memory",
+                    (unsigned long long)((double)all * load->weight + (double)load->overhead) >>
+                        20);
+    }
     order_slots(load, all == 0 ? 1 : (double)kept / (double)all);
     int result = TORC_OK;
     while (result == TORC_OK && has_pending(load)) {

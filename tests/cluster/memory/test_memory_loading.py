@@ -205,6 +205,7 @@ def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, pol
     count = ok(replica, "DBSIZE")
     restart(cluster, stop_all, *[LIMIT] * 4)
     assert ok(replica, "DBSIZE") == count
+    assert "loading them beyond --memory" in replica.log()
 
 
 @pytest.fixture
