@@ -237,9 +237,10 @@ int64_t budget_credit(const struct books *books)
         return INT64_MAX;
     }
     int64_t free = -slots_excess(books, WATERMARK_FULL) - passing(books);
+    /* The average overhead lags behind a refill. */
+    const int64_t most = watermark(books, is_syncing ? WATERMARK_FULL : WATERMARK_STREAMS);
+    free = smaller(free, most - budget_taken(books));
     if (is_syncing) {
-        /* The average overhead lags behind a refill. */
-        free = smaller(free, watermark(books, WATERMARK_FULL) - budget_taken(books));
         free = books->full_bytes == 0 ? free : books->full_bytes - books->kept;
         free += margin(books, WATERMARK_OVER);
     }

@@ -505,6 +505,18 @@ START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
 }
 END_TEST
 
+/* A node that joins gets its slots within seconds, and its overhead grows with them. */
+START_TEST(the_credit_for_moving_slots_heeds_new_overhead)
+{
+    books.stock.awaited = 100 * MB;
+    ck_assert_int_eq(budget_credit(&books), 50 * MB);
+    books.overhead_now += 60 * MB;
+    ck_assert_int_eq(budget_credit(&books), 10 * MB);
+    books.overhead_now += 20 * MB;
+    ck_assert_int_eq(budget_credit(&books), 0);
+}
+END_TEST
+
 int main(void)
 {
     const char *seeds = getenv("TORC_SEEDS");
@@ -540,6 +552,7 @@ int main(void)
         tests, a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions, 0, 25);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
+    tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
     suite_add_tcase(suite, tests);
