@@ -27,10 +27,12 @@ def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
     ok(first, "CONFIG", "SET", "memory", "2gb")
     for node in others:  # keys, hit ratio
         ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (200 - 3 * step) // 200}mb")
+    # At the direct port, since a lapse of the lease disconnects the clients of the other one.
     for _ in range(4):  # descriptors, memory: requests that never end
-        held.enter_context(first.raw()).send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
+        sender = held.enter_context(first.raw(direct=True))
+        sender.send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
     channels = [f"{step}:{number:01000}" for number in range(1000)]  # overhead
-    subscriber = held.enter_context(first.raw(limit=60))
+    subscriber = held.enter_context(first.raw(direct=True, limit=60))
     subscriber.send(encode("SUBSCRIBE", *channels))
     for _ in channels:
         subscriber.reply()
