@@ -360,7 +360,7 @@ START_TEST(keys_may_move_before_stock_is_taken)
 }
 END_TEST
 
-/* Each worker searched in each tick, and on a busy machine the lease never came back. */
+/* Such a search cannot succeed, and each worker would repeat it in each tick. */
 START_TEST(a_node_without_a_lease_does_not_search_for_victims)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
