@@ -656,7 +656,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         link->moved_ms = now_ms;
     }
     if (link->state == LINK_GREETING &&
-        now_ms > link->opened_ms + BUS_GREETING_LIMIT_MS) { /* perhaps opened after `now_ms` */
+        trunks_greeting_is_overdue(&link->transport, link->opened_ms, now_ms)) {
         link_break(link, TORC_ECONNECT);
         return;
     }

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define READ_SIZE (128u * 1024)
+#define BUSY_PEER_LIMIT_MS 10000 /* as long as the peer keeps a handshake */
 
 struct trunk_connection {
     struct trunk_connection *next, *previous;
@@ -300,6 +301,7 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
         transport_close(&connection->transport);
         buf_reset(&connection->in, 0);
         buf_reset(&connection->greeting, 0);
+        connection->asked_ms = clock_monotonic_ms();
     } else if ((connection = create(trunks, peer)) == NULL) {
         transport_discard(fd, codec);
         return;
@@ -321,14 +323,37 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
 
 /* ---- closing ---- */
 
+/* If the peer's kernel acknowledges what it is sent, the peer is only busy. A new connection would
+ * cost it another TLS handshake, and with many workers it would never end one in time. */
+bool trunks_greeting_is_overdue(const struct transport *transport, uint64_t asked_ms,
+                                uint64_t now_ms)
+{
+    if (now_ms <= asked_ms + BUS_GREETING_LIMIT_MS) { /* perhaps asked after `now_ms` */
+        return false;
+    }
+    struct net_state state;
+    const bool is_peer_busy = transport->fd >= 0 && transport->codec != NULL &&
+                              net_ask_state(transport->fd, &state) && !state.has_hung_up &&
+                              !state.is_retransmitting;
+    return !is_peer_busy || now_ms > asked_ms + BUSY_PEER_LIMIT_MS;
+}
+
+/* Links and streams reconnect when their connection seems dead. If the trunk does not answer their
+ * new hello, it must be replaced too. */
+static bool is_silent(const struct trunk_connection *connection, uint64_t now_ms)
+{
+    const uint64_t asked_ms = connection->asked_ms;
+    return asked_ms != 0 &&
+           (connection->welcomed
+                ? now_ms > asked_ms + BUS_GREETING_LIMIT_MS
+                : trunks_greeting_is_overdue(&connection->transport, asked_ms, now_ms));
+}
+
 void trunks_tick(struct trunks *trunks, uint64_t now_ms)
 {
     for (struct trunk_connection *at = trunks->first, *next; at != NULL; at = next) {
         next = at->next;
-        /* Links and streams reconnect when their connection seems dead. If the trunk does not
-         * answer their new hello, it must be replaced too. */
-        if (is_outdated(at) ||
-            (at->asked_ms != 0 && now_ms > at->asked_ms + BUS_GREETING_LIMIT_MS)) {
+        if (is_outdated(at) || is_silent(at, now_ms)) {
             close_connection(at);
         }
     }

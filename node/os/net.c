@@ -250,6 +250,7 @@ bool net_ask_state(int fd, struct net_state *out)
     }
     *out = (struct net_state){.has_hung_up = info.tcpi_state != TCP_ESTABLISHED,
                               .is_reset = info.tcpi_state == TCP_CLOSE,
+                              .is_retransmitting = info.tcpi_retransmits > 0,
                               .silent_ms = info.tcpi_last_data_recv};
     return true;
 }

@@ -56,7 +56,8 @@ bool net_is_reset(int fd);
 struct net_state {
     bool has_hung_up; /* the other end sends no more; what it sent may still be readable */
     bool is_reset;
-    uint32_t silent_ms; /* since its last bytes arrived */
+    bool is_retransmitting; /* an acknowledgement is overdue */
+    uint32_t silent_ms;     /* since its last bytes arrived */
 };
 /* False if it is no TCP socket. */
 bool net_ask_state(int fd, struct net_state *out) TORC_MUST_USE;

@@ -1,5 +1,9 @@
 /* Requests and responses on a link, in any order, late, broken and refused. */
+#include "node/security/credentials.h"
+#include "node/security/datagrams.h"
 #include "tests/unit/bus/link_fixture.h"
+
+#include <sys/mman.h>
 
 START_TEST(test_request_and_response)
 {
@@ -470,6 +474,67 @@ START_TEST(test_give_up_while_done_sends)
 }
 END_TEST
 
+static void accept_no_channel(void *context, struct transport_codec *codec)
+{
+    (void)context;
+    (void)codec;
+    ck_abort();
+}
+
+static void give_secret(struct node *node)
+{
+    const int fd = memfd_create("secret", 0);
+    ck_assert_int_gt(dprintf(fd, "a secret that is long enough\n"), 0);
+    snprintf(node->config.secret_file, sizeof(node->config.secret_file), "/proc/self/fd/%d", fd);
+    node->credentials = credentials_create(&node->config, &node->log, "host");
+    ck_assert_ptr_nonnull(node->credentials);
+    datagrams_start(node->credentials, -1, &node->id);
+    close(fd);
+}
+
+/* The seconds after which the node closes a TLS connection that gets no answer. */
+static unsigned seconds_until_given_up(bool has_trunks, bool is_reachable)
+{
+    struct fixture *fixture = setup();
+    give_secret(&fixture->node);
+    fixture->node.feature_level = FEATURE_LEVEL;
+    fixture->trunks.accept = has_trunks ? accept_no_channel : NULL;
+    if (!is_reachable) { /* a listener with a full queue drops further attempts */
+        struct gossip_address address;
+        ck_assert_int_eq(listen(fixture->listener, 0), 0);
+        ck_assert(peer_address(fixture->peer, &address));
+        ck_assert_int_eq(net_connect(&address, &fixture->connection), TORC_OK);
+        TURN_UNTIL(fixture, net_peer_address(fixture->connection, &address));
+    }
+    struct test_request request;
+    ck_assert_int_eq(send_request(fixture, &request, 5), TORC_OK);
+    TURN_UNTIL(fixture, !is_reachable || peer_accepts(fixture));
+    const uint64_t opened_ms = fixture->link.opened_ms;
+    unsigned seconds = 0;
+    while (has_trunks ? fixture->trunks.first != NULL : fixture->link.state != LINK_IDLE) {
+        ck_assert_uint_lt(++seconds, 60);
+        link_expire(&fixture->link, opened_ms + seconds * UINT64_C(1000) + 1);
+        trunks_tick(&fixture->trunks, opened_ms + seconds * UINT64_C(1000) + 1);
+    }
+    credentials_destroy(fixture->node.credentials);
+    teardown(fixture);
+    return seconds;
+}
+
+START_TEST(test_a_busy_peer_has_time_for_its_handshake)
+{
+    ck_assert_uint_eq(seconds_until_given_up(true, true), 10);
+    ck_assert_uint_eq(seconds_until_given_up(false, true), 10);
+}
+END_TEST
+
+START_TEST(test_a_peer_out_of_reach_is_soon_tried_again)
+{
+    ck_assert_uint_eq(seconds_until_given_up(true, false), 2);
+    ck_assert_uint_eq(seconds_until_given_up(false, false), 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("link");
@@ -493,6 +558,8 @@ int main(void)
     tcase_add_test(tests, test_give_up_on_some);
     tcase_add_test(tests, test_give_up_in_order);
     tcase_add_test(tests, test_give_up_while_done_sends);
+    tcase_add_test(tests, test_a_busy_peer_has_time_for_its_handshake);
+    tcase_add_test(tests, test_a_peer_out_of_reach_is_soon_tried_again);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
