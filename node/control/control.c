@@ -13,6 +13,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
+#include "node/os/thread.h"
 #include "node/persistence/persistence.h"
 #include "node/security/datagrams.h"
 #include "node/store/keys/databases.h"
@@ -409,6 +410,7 @@ static void on_datagram(struct ev_loop *loop, ev_io *watcher, int events)
 static void run_loop(struct control *control)
 {
     assert(control->thread.quorum != NULL);
+    thread_set_urgent(); /* the lease must not lapse because the workers are busy */
     ev_io_init(&control->udp_reader, on_datagram, control->gossip.udp_fd, EV_READ);
     ev_timer_init(&control->tick, on_tick, 0, TICK_SECONDS);
     control->udp_reader.data = &control->gossip;

@@ -12,6 +12,8 @@
 #define TIMER_SLACK_NS 1000UL
 #define GUARD_SIZE ((size_t)64 * 1024) /* below a stack: more than any frame */
 #define NICE_MAX 19
+#define URGENT_NICE (-10) /* the weight of nine workers */
+#define RESET_ON_FORK 1   /* SCHED_FLAG_RESET_ON_FORK */
 #define BACKGROUND_NICE 5 /* added to the process's: a quarter of a core beside a busy worker */
 /* From Linux 6.12 on, a thread that wakes up preempts one with a longer time slice at once, not at
  * the next timer tick. The default slice is at most 3 ms. */
@@ -74,11 +76,27 @@ void thread_set_punctual(void)
     (void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 }
 
+/* False if the operator has chosen a policy. */
+static bool read_scheduling(struct scheduling *own)
+{
+    return syscall(SYS_sched_getattr, 0, own, sizeof(*own), 0) == 0 && own->policy == SCHED_OTHER;
+}
+
+void thread_set_urgent(void)
+{
+    struct scheduling own = {0};
+    if (read_scheduling(&own) && own.nice == 0) { /* any other value is the operator's */
+        own.nice = URGENT_NICE;
+        own.flags |= RESET_ON_FORK;
+        (void)syscall(SYS_sched_setattr, 0, &own, 0);
+    }
+}
+
 void thread_set_computing(bool background)
 {
     struct scheduling own = {0};
-    if (syscall(SYS_sched_getattr, 0, &own, sizeof(own), 0) != 0 || own.policy != SCHED_OTHER) {
-        return; /* the operator has chosen a policy */
+    if (!read_scheduling(&own)) {
+        return;
     }
     const int32_t nice = own.nice + (background ? BACKGROUND_NICE : 0);
     own.nice = nice < NICE_MAX ? nice : NICE_MAX;

@@ -21,6 +21,9 @@ void thread_set_name(const char *name);
 /* For a thread that computes for long: threads that wake up get its core first. In the `background`
  * it also gets a smaller part of a busy core, but still a part, since it may hold a lock. */
 void thread_set_computing(bool background);
+/* For a thread that does little, but has deadlines: it gets a larger part of a busy core, if the
+ * system allows that. Threads that it starts do not. */
+void thread_set_urgent(void);
 /* Short sleeps of the calling thread end on time. By default Linux may add 50 us to each. */
 void thread_set_punctual(void);
 

@@ -7,6 +7,7 @@ import os
 import pathlib
 import socket
 import struct
+import subprocess
 import time
 
 import pytest
@@ -182,3 +183,16 @@ def test_keys_expire_at_a_node_that_rests(new_cluster):
         raw.command("SUBSCRIBE", "__keyevent@0__:expired")
         assert node.ask("SET", "soon", 1, "PX", 4000) == b"OK"
         assert raw.reply()[-1] == b"soon"
+
+
+def test_one_thread_comes_before_the_workers_where_the_system_allows_it(new_cluster):
+    node = new_cluster(1, ["--threads", 2])[0]
+    own = os.getpriority(os.PRIO_PROCESS, 0)
+    allowed = subprocess.check_output(["nice", "-n", "-10", "nice"]) == b"-10\n"
+
+    def urgent():
+        tasks = pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+        return [(task / "comm").read_text() for task in tasks
+                if os.getpriority(os.PRIO_PROCESS, int(task.name)) < own]
+
+    wait_until(lambda: urgent() == (["torc-node\n"] if allowed else []), what="only one thread is urgent")

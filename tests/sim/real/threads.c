@@ -289,6 +289,10 @@ REPLACE(void, thread_set_computing, bool background)
     fiber_self()->is_background = true;
 }
 
+REPLACE(void, thread_set_urgent, void)
+{
+}
+
 REPLACE(void, thread_set_punctual, void)
 {
 }
