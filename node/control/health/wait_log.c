@@ -34,11 +34,11 @@ static bool all_are_up(const struct view *view)
 /* Finds a node that is up, but has not answered a request of a takeover. */
 static struct waited find_silent(const struct wait_log *log, const struct view *view)
 {
-    for (size_t i = 0; i < view->node_count; i++) {
+    const uint32_t slots = (uint32_t)atomic_load(&log->thread->node->unserved_slots);
+    for (size_t i = 0; i < view->node_count && slots > 0; i++) {
         uint16_t peer = log->thread->peers_of_view[i];
         if (peer != PEER_NONE && takeover_driver_waits_for(log->takeover, peer)) {
-            return (struct waited){(int)i,
-                                   (uint32_t)atomic_load(&log->thread->node->unserved_slots),
+            return (struct waited){(int)i, slots,
                                    "which has not confirmed that it no longer serves them"};
         }
     }
