@@ -55,6 +55,17 @@ def test_a_reply_beyond_the_limit_is_refused(full, read, times):
     expect_no_harm(full, keys)
 
 
+def test_a_memcached_get_beyond_the_limit_waits_for_a_client_that_does_not_read(full):
+    keys = ok(full[0], "DBSIZE")
+    for node in full.nodes:
+        with Raw(node.memcached_port) as raw:
+            raw.send(" ".join(["get", *full.string * TIMES]).encode() + b"\r\n")
+            assert raw.socket.recv(6) == b"VALUE "
+            for _ in range(200):  # turns in which the node could fetch more
+                ok(node, "DBSIZE")
+            expect_no_harm(full, keys)
+
+
 def test_a_memcached_get_beyond_the_limit_is_served(full):
     """Its values are fetched a few at a time."""
     keys = ok(full[0], "DBSIZE")
