@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
+#include "node/security/tunnel.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -181,6 +182,7 @@ static int link_connect(struct link *link)
         return TORC_ECONNECT;
     }
     link->state = LINK_GREETING;
+    link->incarnation = atomic_load(&link->peer->incarnation); /* until the welcome */
     hello_encode(&link->greeting, &hello);
     link->opened_ms = clock_monotonic_ms();
     link->sent = link->received = link->seen = 0;
@@ -640,6 +642,14 @@ static bool end_overdue(struct link *link, uint64_t now_ms)
     return expired;
 }
 
+/* A bare link has clients' writes, which must fail while it is certain that they were not sent. */
+static bool is_welcome_overdue(const struct link *link, uint64_t now_ms)
+{
+    return now_ms > link->opened_ms + BUS_GREETING_LIMIT_MS && /* perhaps opened after `now_ms` */
+           (link->is_bare || is_outdated(link) ||
+            !tunnel_is_worth_waiting(&link->transport, now_ms - link->opened_ms));
+}
+
 void link_expire(struct link *link, uint64_t now_ms)
 {
     if ((link->state == LINK_OPEN && is_outdated(link)) ||
@@ -655,8 +665,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         link->seen = link->sent + link->received;
         link->moved_ms = now_ms;
     }
-    if (link->state == LINK_GREETING &&
-        trunks_greeting_is_overdue(&link->transport, link->opened_ms, now_ms)) {
+    if (link->state == LINK_GREETING && is_welcome_overdue(link, now_ms)) {
         link_break(link, TORC_ECONNECT);
         return;
     }

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #define READ_SIZE (128u * 1024)
-#define BUSY_PEER_LIMIT_MS 10000 /* as long as the peer keeps a handshake */
 
 struct trunk_connection {
     struct trunk_connection *next, *previous;
@@ -176,6 +175,11 @@ static int dial(const struct trunks *trunks, const struct gossip_address *addres
     return TORC_OK;
 }
 
+static uint64_t incarnation_by_view(const struct peer *peer)
+{
+    return atomic_load_explicit(&peer->incarnation, memory_order_relaxed);
+}
+
 static struct trunk_connection *open_trunk(struct trunks *trunks, struct peer *peer,
                                            const struct gossip_address *address)
 {
@@ -192,6 +196,7 @@ static struct trunk_connection *open_trunk(struct trunks *trunks, struct peer *p
                                     .incarnation = node->incarnation};
         hello_encode(&connection->greeting, &hello);
         connection->address = *address;
+        connection->incarnation = incarnation_by_view(peer); /* until the welcome */
         connection->opened_here = true;
         if (connection->greeting.failed ||
             dial(trunks, address, &connection->transport, &trunk_owner, connection) != TORC_OK) {
@@ -201,11 +206,6 @@ static struct trunk_connection *open_trunk(struct trunks *trunks, struct peer *p
     }
     view_release(view);
     return connection;
-}
-
-static uint64_t incarnation_by_view(const struct peer *peer)
-{
-    return atomic_load_explicit(&peer->incarnation, memory_order_relaxed);
 }
 
 static bool is_outdated(const struct trunk_connection *connection)
@@ -323,30 +323,17 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
 
 /* ---- closing ---- */
 
-/* If the peer's kernel acknowledges what it is sent, the peer is only busy. A new connection would
- * cost it another TLS handshake, and with many workers it would never end one in time. */
-bool trunks_greeting_is_overdue(const struct transport *transport, uint64_t asked_ms,
-                                uint64_t now_ms)
-{
-    if (now_ms <= asked_ms + BUS_GREETING_LIMIT_MS) { /* perhaps asked after `now_ms` */
-        return false;
-    }
-    struct net_state state;
-    const bool is_peer_busy = transport->fd >= 0 && transport->codec != NULL &&
-                              net_ask_state(transport->fd, &state) && !state.has_hung_up &&
-                              !state.is_retransmitting;
-    return !is_peer_busy || now_ms > asked_ms + BUSY_PEER_LIMIT_MS;
-}
-
 /* Links and streams reconnect when their connection seems dead. If the trunk does not answer their
  * new hello, it must be replaced too. */
 static bool is_silent(const struct trunk_connection *connection, uint64_t now_ms)
 {
     const uint64_t asked_ms = connection->asked_ms;
-    return asked_ms != 0 &&
-           (connection->welcomed
-                ? now_ms > asked_ms + BUS_GREETING_LIMIT_MS
-                : trunks_greeting_is_overdue(&connection->transport, asked_ms, now_ms));
+    if (asked_ms == 0 || now_ms <= asked_ms + BUS_GREETING_LIMIT_MS) {
+        return false;
+    }
+    return connection->welcomed ||
+           connection->incarnation < incarnation_by_view(connection->peer) ||
+           !tunnel_is_worth_waiting(&connection->transport, now_ms - asked_ms);
 }
 
 void trunks_tick(struct trunks *trunks, uint64_t now_ms)

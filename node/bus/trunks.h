@@ -38,9 +38,6 @@ void trunks_note_closed(struct node *node, bool *is_bare);
 /* Takes over a socket whose hello has asked for a trunk, with its codec; that may be NULL. */
 void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
                    struct transport_codec *codec);
-/* True if a new connection has waited too long for its welcome. */
-bool trunks_greeting_is_overdue(const struct transport *transport, uint64_t asked_ms,
-                                uint64_t now_ms);
 /* Closes the trunks whose peer is silent, or has been restarted. */
 void trunks_tick(struct trunks *trunks, uint64_t now_ms);
 void trunks_trim(struct trunks *trunks); /* frees their empty buffers */

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#define BUSY_PEER_LIMIT_MS 10000
 /* Output that is encrypted but unsent escapes the limits on a client's output, so keep it small. */
 #define ENCODE_SIZE_MAX ((size_t)64 * 1024)
 /* RFC 8446, section 5.5, allows 2^24.5 full records under one AES-GCM key. A replication stream
@@ -372,4 +373,12 @@ int tunnel_connect_bus(struct credentials *credentials, const struct gossip_addr
     }
     *codec = &tunnel->codec;
     return TORC_OK;
+}
+
+bool tunnel_is_worth_waiting(const struct transport *transport, uint64_t waited_ms)
+{
+    const bool has_tunnel = transport->codec != NULL && transport->codec->decode == decode;
+    struct net_state state;
+    return has_tunnel && waited_ms <= BUSY_PEER_LIMIT_MS && net_ask_state(transport->fd, &state) &&
+           !state.has_hung_up && !state.is_retransmitting;
 }

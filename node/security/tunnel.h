@@ -61,5 +61,8 @@ bool tunnel_has_peer_certificate(const struct tunnel *tunnel);
  * if this node has no secret. */
 int tunnel_connect_bus(struct credentials *credentials, const struct gossip_address *to, int *fd,
                        struct transport_codec **codec) TORC_MUST_USE;
+/* True if a new connection to a node should wait longer for an answer, since that node is only
+ * busy. Another connection would cost it another handshake, and it might never end one in time. */
+bool tunnel_is_worth_waiting(const struct transport *transport, uint64_t waited_ms);
 
 #endif

@@ -11,6 +11,7 @@
 #include "node/os/resolver.h"
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
+#include "node/security/tunnel.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -100,7 +101,7 @@ void seed_ask(struct seed *seed, const char *question)
         buf_append(&seed->out, command, (size_t)size);
         redisFreeCommand(command);
     }
-    seed->deadline_ms = clock_monotonic_ms() + CALL_LIMIT_MS;
+    seed->asked_ms = clock_monotonic_ms();
     seed->asked = true;
     transport_want_send(&seed->transport);
 }
@@ -339,11 +340,19 @@ static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
     }
 }
 
+/* If plain connections are allowed, a seed may be silent because it knows no TLS. */
+static bool is_overdue(const struct seed *seed, uint64_t now_ms)
+{
+    return now_ms >= seed->asked_ms + CALL_LIMIT_MS &&
+           (credentials_allow_plain(seed->calls->thread->node->credentials) ||
+            !tunnel_is_worth_waiting(&seed->transport, now_ms - seed->asked_ms));
+}
+
 void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms)
 {
     for (size_t i = 0; i < calls->count; i++) {
         struct seed *seed = &calls->seeds[i];
-        if (!seed->asked || now_ms < seed->deadline_ms) {
+        if (!seed->asked || !is_overdue(seed, now_ms)) {
             continue;
         }
         if (seed->transport.blocked) {

@@ -43,9 +43,9 @@ struct seed {
     unsigned way;          /* how the connection is protected: see seed_calls.c */
     char tls_failure[160]; /* why an earlier way of this call has failed; "" = none has */
     bool asked;            /* a question is under way */
-    uint64_t deadline_ms;  /* for its answer */
-    uint64_t due_ms;       /* when to ask next */
-    uint64_t complain_ms;  /* no warning is logged before */
+    uint64_t asked_ms;
+    uint64_t due_ms;      /* when to ask next */
+    uint64_t complain_ms; /* no warning is logged before */
 };
 
 struct seed_calls {

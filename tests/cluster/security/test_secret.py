@@ -100,6 +100,21 @@ def test_nodes_without_the_secret_get_nothing_and_the_log_says_why_once(new_clus
     without.kill()
 
 
+@pytest.mark.failover
+def test_a_busy_seed_gets_no_second_handshake(new_cluster, tmp_path):
+    node = new_cluster(1, ["--secret-file", write_secrets(tmp_path / "secret", OLD)])[0]
+    node.kill()
+    node.forget()
+    with socket.create_server(("127.0.0.1", 0)) as seed:
+        seed.settimeout(20 * PATIENCE)
+        node.arguments += ["--join", f"127.0.0.1:{seed.getsockname()[1]}"]
+        node.start()
+        with seed.accept()[0], pytest.raises(TimeoutError):
+            seed.settimeout(3)  # a seed that is out of reach is given up after 2 s
+            seed.accept()
+    node.kill()
+
+
 @contextlib.contextmanager
 def writing(node):
     """Counts up keys of all nodes meanwhile. No write may fail, be lost, or count twice."""

@@ -3,6 +3,7 @@
 #include "node/security/datagrams.h"
 #include "tests/unit/bus/link_fixture.h"
 
+#include <linux/filter.h>
 #include <sys/mman.h>
 
 START_TEST(test_request_and_response)
@@ -492,14 +493,30 @@ static void give_secret(struct node *node)
     close(fd);
 }
 
+enum peer_state { BUSY, UNREACHABLE, RESTARTED, CUT_OFF };
+
+/* The peer's kernel drops what comes from now on. */
+static void cut_off(struct fixture *fixture)
+{
+    struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+    const struct sock_fprog filter = {1, &drop};
+    ck_assert_int_eq(
+        setsockopt(fixture->connection, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+    const int fd = fixture->link.transport.fd;
+    ck_assert_int_eq(write(fd, "x", 1), 1);
+    struct net_state state;
+    TURN_UNTIL(fixture, net_ask_state(fd, &state) && state.is_retransmitting);
+}
+
 /* The seconds after which the node closes a TLS connection that gets no answer. */
-static unsigned seconds_until_given_up(bool has_trunks, bool is_reachable)
+static unsigned seconds_until_given_up(bool has_trunks, enum peer_state state)
 {
     struct fixture *fixture = setup();
     give_secret(&fixture->node);
+    fixture->peer->incarnation = 5;
     fixture->node.feature_level = FEATURE_LEVEL;
     fixture->trunks.accept = has_trunks ? accept_no_channel : NULL;
-    if (!is_reachable) { /* a listener with a full queue drops further attempts */
+    if (state == UNREACHABLE) { /* a listener with a full queue drops further attempts */
         struct gossip_address address;
         ck_assert_int_eq(listen(fixture->listener, 0), 0);
         ck_assert(peer_address(fixture->peer, &address));
@@ -508,7 +525,11 @@ static unsigned seconds_until_given_up(bool has_trunks, bool is_reachable)
     }
     struct test_request request;
     ck_assert_int_eq(send_request(fixture, &request, 5), TORC_OK);
-    TURN_UNTIL(fixture, !is_reachable || peer_accepts(fixture));
+    TURN_UNTIL(fixture, state == UNREACHABLE || peer_accepts(fixture));
+    fixture->peer->incarnation += state == RESTARTED;
+    if (state == CUT_OFF) {
+        cut_off(fixture);
+    }
     const uint64_t opened_ms = fixture->link.opened_ms;
     unsigned seconds = 0;
     while (has_trunks ? fixture->trunks.first != NULL : fixture->link.state != LINK_IDLE) {
@@ -523,15 +544,18 @@ static unsigned seconds_until_given_up(bool has_trunks, bool is_reachable)
 
 START_TEST(test_a_busy_peer_has_time_for_its_handshake)
 {
-    ck_assert_uint_eq(seconds_until_given_up(true, true), 10);
-    ck_assert_uint_eq(seconds_until_given_up(false, true), 10);
+    ck_assert_uint_eq(seconds_until_given_up(true, BUSY), 10);
+    ck_assert_uint_eq(seconds_until_given_up(false, BUSY), 10);
 }
 END_TEST
 
 START_TEST(test_a_peer_out_of_reach_is_soon_tried_again)
 {
-    ck_assert_uint_eq(seconds_until_given_up(true, false), 2);
-    ck_assert_uint_eq(seconds_until_given_up(false, false), 2);
+    ck_assert_uint_eq(seconds_until_given_up(true, UNREACHABLE), 2);
+    ck_assert_uint_eq(seconds_until_given_up(false, UNREACHABLE), 2);
+    ck_assert_uint_eq(seconds_until_given_up(true, RESTARTED), 2);
+    ck_assert_uint_eq(seconds_until_given_up(false, RESTARTED), 2);
+    ck_assert_uint_eq(seconds_until_given_up(false, CUT_OFF), 2);
 }
 END_TEST
 
