@@ -402,6 +402,14 @@ static bool wait_for_value(struct request *request)
     return wait_for(request, WAIT_VALUE);
 }
 
+/* True if an earlier request for the slot may still be with a helper or a coordinator here. If the
+ * slot has moved, it comes back unexecuted, and must be the first to go to the new primary. */
+static bool has_local_work(const struct worker *worker, uint16_t slot)
+{
+    return worker_is_behind(worker, slot) &&
+           (worker->coordinated[slot] > 0 || slot_is_busy(&worker->node->slots[slot]));
+}
+
 /* This node does not serve the slot now: forwards the request to the primary, or holds it. */
 static bool find_leader(struct request *request)
 {
@@ -429,6 +437,10 @@ static bool find_leader(struct request *request)
         return false;
     }
     struct peer *leader = peers_get(worker->node->peers, owner);
+    if (TORC_UNLIKELY(has_local_work(worker, request->slot))) {
+        /* The route stays unknown, so that each request is checked here. */
+        return is_behind(request) ? wait_for(request, WAIT_EARLIER) : send_to_peer(request, leader);
+    }
     struct slot_route *route = &worker->routes[request->slot];
     route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
     route->has_copy = false;

@@ -629,6 +629,7 @@ const struct script scripts[] = {
     {"turns-after-a-hand-over", turns_set_up, turns_after_a_hand_over},
     {"turns-at-a-busy-node", turns_set_up_one_copy, turns_at_a_busy_node},
     {"turns-beside-long-commands", turns_set_up, turns_beside_long_commands},
+    {"order-behind-a-long-command", turns_set_up, turns_behind_a_long_command},
     {"crowd-gives-up", crowd_set_up, crowd_gives_up},
     {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
     {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},

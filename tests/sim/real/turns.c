@@ -319,6 +319,60 @@ void turns_beside_long_commands(struct client *client)
     scenario_end_load(client);
 }
 
+/* `first` makes the key 10001 bytes long, and waits for a helper while its slot is handed over.
+ * `second` appends a byte, and must not get to the new primary before it. */
+static void keep_order_in_a_hand_over(struct client *client, const char *first, const char *second)
+{
+    struct client writer, reader, busy;
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "DEL key other"));
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    connect_to(&writer, "writer", 0);
+    connect_to(&reader, "reader", 0);
+    connect_to(&busy, "busy", 0);
+    /* A connection's requests overlap only once the node knows that its replies are small. */
+    for (unsigned i = 0; i < 20; i++) {
+        must(&writer, client_call(&writer, "MSET a 1 b 1"));
+    }
+    freeze_helpers();
+    /* A transaction then waits for the other slot, and has no task in its own. */
+    client_queue(&busy, chance(0.5) ? "SETRANGE other 20000 x" : "PING");
+    client_send(&busy);
+    fiber_sleep(MS);
+    client_queue(&writer, "%s", first);
+    client_listen(&writer, SETTLED);
+    client_connect_to(client, host_at(1));
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(draw(0, LONG_TIME / 2));
+    client_queue(&reader, "EXISTS key"); /* the worker may learn the new route by this */
+    client_send(&reader);
+    fiber_sleep(MS);
+    client_queue(&writer, "%s", second);
+    must(&writer, client_read(&writer));
+    if (must(&writer, client_read(&writer))->number != 10002) {
+        fail("order", "`%s` has overtaken `%s`", second, first);
+    }
+    must(&reader, client_read(&reader));
+    must(&busy, client_read(&busy));
+    client_close(&busy);
+    client_close(&reader);
+    client_close(&writer);
+    fiber_sleep(LEASE);
+}
+
+void turns_behind_a_long_command(struct client *client)
+{
+    keep_order_in_a_hand_over(client, "SETRANGE key 10000 x", "APPEND key y");
+    for (unsigned i = 0; i < 2; i++) {
+        keep_order_in_a_hand_over(client,
+                                  "EVAL `redis.call('set', ARGV[1], 1) return "
+                                  "redis.call('setrange', KEYS[1], 10000, 'x')` 1 key other",
+                                  "EVAL `return redis.call('append', ARGV[1], 'y')` 1 key key");
+    }
+    scenario_end_load(client);
+}
+
 /* ---- hot keys ---- */
 
 #define HOT_CLIENTS 12
