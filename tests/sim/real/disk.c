@@ -60,7 +60,7 @@ static struct drive {
 
     uint64_t fault_count;
     uint64_t stalled_until;
-    bool seems_to_hang;
+    bool seems_to_fail;
     uint64_t capacity;
     uint64_t limit; /* the capacity that another program leaves; NEVER = all */
     double write_failures, sync_failures; /* chances */
@@ -306,9 +306,9 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
     world_after(time, mend, disk, ++disk->fault_count);
 }
 
-void disk_note_frozen_writer(const struct host *host)
+void disk_note_failing_writer(const struct host *host)
 {
-    disks[host->index].seems_to_hang = true;
+    disks[host->index].seems_to_fail = true;
 }
 
 void disks_await_stalls(void)
@@ -324,7 +324,7 @@ bool disks_have_misbehaved(void)
 {
     bool any = false;
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
-        any = any || disks[i].fault_count > 0 || disks[i].seems_to_hang;
+        any = any || disks[i].fault_count > 0 || disks[i].seems_to_fail;
     }
     return any;
 }

@@ -20,8 +20,8 @@ enum disk_fault { DISK_STALLS, DISK_IS_FULL, DISK_FAILS_WRITES, DISK_FAILS_SYNCS
 void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t time);
 /* Also counts as misbehaving. */
 void disk_set_capacity(const struct host *host, uint64_t bytes);
-/* The host's writer is frozen, which looks like a disk that hangs. */
-void disk_note_frozen_writer(const struct host *host);
+/* The host's writer is frozen or has no memory, which looks like a disk that fails. */
+void disk_note_failing_writer(const struct host *host);
 void disks_await_stalls(void);
 bool disks_have_misbehaved(void);
 /* Such a disk writes about 4 MB a second, so a load without pauses leaves it seconds behind. */

@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/cgroup.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/planted.h"
@@ -290,6 +291,10 @@ REPLACE(ssize_t, write, int fd, const void *data, size_t size)
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
     if (memmem(data, size, "Slots that need it", strlen("Slots that need it")) != NULL) {
         process_self()->has_logged_damage = true;
+    }
+    if (memmem(data, size, "cannot write to", strlen("cannot write to")) != NULL &&
+        process_self()->lacked_memory) {
+        disk_note_failing_writer(host_self());
     }
     trace("%s logs %.*s", host_self()->name, (int)(size - LOG_PREFIX_SIZE - 1),
           (const char *)data + LOG_PREFIX_SIZE);
