@@ -180,7 +180,9 @@ static bool move_on(struct stream_sender *sender)
     struct replica_stream *stream = sender->stream;
     struct worker *worker = sender->worker;
     const unsigned wanted = stream->shard % balancer_width(worker->node).senders;
-    if (TORC_LIKELY(wanted == worker->index) || sender->state != SENDER_OPEN) {
+    /* A new connection would admit writes until it has learned that the replica is full. */
+    if (TORC_LIKELY(wanted == worker->index) || sender->state != SENDER_OPEN ||
+        sender->replica_is_full) {
         if (TORC_UNLIKELY(sender->move_at != NOT_MOVING)) {
             sender->move_at = NOT_MOVING;
             transport_want_send(&sender->transport);

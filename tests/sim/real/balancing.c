@@ -91,6 +91,12 @@ void balancing_set_up(void)
         (struct scenario){.node_count = NODES, .copies = 2, .threads = THREADS, .is_calm = true};
 }
 
+void balancing_set_up_copies_everywhere(void)
+{
+    balancing_set_up();
+    scenario.copies = NODES;
+}
+
 static uint64_t sum_of(size_t stats_offset)
 {
     uint64_t sum = 0;
@@ -184,6 +190,28 @@ void balancing_moves_everything(struct client *client)
         fail("balancing", "too little has moved");
     }
     must(client, client_call(client, "DEL large:0 large:1 large:2"));
+    scenario_end_load(client);
+}
+
+/* Only the last node has a limit, and it copies every slot. */
+void balancing_beside_a_full_replica(struct client *client)
+{
+    moves = MOVES_BY_CHANCE;
+    client_connect_to(client, host_at(NODES - 1));
+    must(client, client_call(client, "CONFIG SET eviction none"));
+    for (unsigned i = 0; i < 5; i++) {
+        must(client, client_call(client, "SET large:%u #%ld", i, MEMORY_LIMIT / 4));
+    }
+    must(client, client_call(client, "CONFIG SET memory %ld", MEMORY_LIMIT));
+    fiber_sleep(2 * SECOND);
+    for (unsigned i = 0; i < 300; i++) {
+        client_connect_to(client, host_at(i % NODES));
+        if (client_call(client, "SET small:%u 1", i)->type != REPLY_FAILURE) {
+            fail("balancing", "a stream that moves forgets that its replica is full");
+        }
+        fiber_sleep(MS);
+    }
+    must(client, client_call(client, "FLUSHALL"));
     scenario_end_load(client);
 }
 

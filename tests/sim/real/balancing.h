@@ -12,8 +12,10 @@
 void balancing_choose(void);
 
 void balancing_set_up(void);
+void balancing_set_up_copies_everywhere(void);
 /* Pipelines, large values, kills and redirected invalidations, while everything keeps moving. */
 void balancing_moves_everything(struct client *client);
+void balancing_beside_a_full_replica(struct client *client);
 /* All workers write the same few keys at once. */
 void balancing_shares_streams(struct client *client);
 /* Requests that cost only their slot's node: the clients' node must spread them, and gather again.
