@@ -64,8 +64,9 @@ struct bus_connection {
     bool superseded;            /* stream: a newer connection has replaced this one */
     uint64_t opened_ms;         /* monotonic */
     struct request *first;      /* requests in progress */
-    uint8_t *refused;       /* bitmap of slots: see refuse_slot in bus_server.c; owned; or NULL */
-    struct session session; /* the session under which requests are executed */
+    uint8_t *refused; /* bitmap of slots: see refuse_slot in bus_server.c; owned; or NULL */
+    uint64_t refused_sequence; /* of the worker's last request when one was last refused */
+    struct session session;    /* the session under which requests are executed */
     struct bus_connection *next, *previous; /* of the worker */
 };
 

@@ -439,7 +439,10 @@ static bool find_leader(struct request *request)
     struct peer *leader = peers_get(worker->node->peers, owner);
     if (TORC_UNLIKELY(has_local_work(worker, request->slot))) {
         /* The route stays unknown, so that each request is checked here. */
-        return is_behind(request) ? wait_for(request, WAIT_EARLIER) : send_to_peer(request, leader);
+        const bool passes = slot_is_busy(&worker->node->slots[request->slot])
+                                ? !is_behind(request)
+                                : may_pass_others(request);
+        return passes ? send_to_peer(request, leader) : wait_for(request, WAIT_EARLIER);
     }
     struct slot_route *route = &worker->routes[request->slot];
     route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
@@ -538,6 +541,9 @@ static bool route(struct request *request)
         if (peer != PEER_NONE) {
             return send_to_peer(request, peers_at(worker->node->peers, peer));
         }
+    } else if (TORC_UNLIKELY(request->requester->follows_refused(request))) {
+        request->requester->refuse(request);
+        return false;
     }
     if (request->slot == FRAME_NO_SLOT && part_must_wait(request)) {
         return wait_for(request, WAIT_LEADER);

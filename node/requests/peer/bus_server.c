@@ -160,9 +160,23 @@ static struct session *session_of(const struct request *request)
 static void refuse_request(struct request *request)
 {
     if (request->bus != NULL) {
+        request->bus->refused_sequence = request->worker->last_sequence;
         refuse_slot(request->bus, request->slot, request->peer_request_id);
     }
     destroy(request);
+}
+
+static bool is_refused(const struct bus_connection *bus, uint16_t slot)
+{
+    return bus->refused != NULL && (bus->refused[slot / 8] >> slot % 8 & 1) != 0;
+}
+
+/* For requests that were here already. Those that arrive later meet follows_a_refused. */
+static bool was_held_at_a_refusal(const struct request *request)
+{
+    return request->bus != NULL && request->sequence <= request->bus->refused_sequence &&
+           request->slot != FRAME_NO_SLOT && request->blocked == NULL &&
+           is_refused(request->bus, request->slot);
 }
 
 static void nothing_came(struct request *request)
@@ -180,7 +194,8 @@ static const struct requester peer_requester = {.deliver = deliver,
                                                 .session = session_of,
                                                 .refuse = refuse_request,
                                                 .nothing_came = nothing_came,
-                                                .drop = destroy};
+                                                .drop = destroy,
+                                                .follows_refused = was_held_at_a_refusal};
 
 /* True if too much output is unsent to execute more requests. Small replies count `times` times. */
 static bool has_too_much_output(const struct bus_connection *bus, size_t times)
@@ -324,14 +339,10 @@ static void begin_blocking(struct bus_connection *bus, const struct frame *frame
 /* True if an earlier request for the slot was refused, and this one must be too. */
 static bool follows_a_refused(struct bus_connection *bus, const struct frame *frame)
 {
-    if (bus->refused == NULL) {
-        return false;
+    if (bus->refused != NULL && (frame->flags & FRAME_FLAG_FIRST) != 0) {
+        bus->refused[frame->slot / 8] &= (uint8_t) ~(1u << frame->slot % 8);
     }
-    uint8_t bit = (uint8_t)(1u << frame->slot % 8);
-    if ((frame->flags & FRAME_FLAG_FIRST) != 0) {
-        bus->refused[frame->slot / 8] &= (uint8_t)~bit;
-    }
-    return (bus->refused[frame->slot / 8] & bit) != 0;
+    return is_refused(bus, frame->slot);
 }
 
 /* Ends the wait of a blocking command, or a long read, unless it is over. */

@@ -212,7 +212,9 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
 {
     struct order *order = &connection->order;
     if (place.rank == RANK_BARRIER) {
+        /* A slot does not keep blocking commands in its order: see request_count_wait. */
         const bool joins = place.slot != FRAME_NO_SLOT &&
+                           (prepared->command->flags & COMMAND_BLOCKING) == 0 &&
                            order->unfinished == slots_of(place.slot) && order->deferred_count == 0;
         return joins && read_before(connection, prepared, place) == 0 ? TURN_NOW : TURN_STALLED;
     }

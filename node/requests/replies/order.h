@@ -9,7 +9,8 @@
  *   so are later requests for its slot. It waits in the connection's queue, and others pass it.
  * - A *barrier* is a command that nothing may pass. It *stalls* the connection: it stays in the
  * input until all earlier commands are done, and later ones stay there until the barrier is done. A
- * barrier with all keys in one slot need not wait for requests that use only that slot.
+ * barrier with all keys in one slot need not wait for requests that use only that slot, unless
+ * it may block.
  *
  * A write also waits, in one of these two ways, for unanswered reads of its keys: a read whose
  * reply is lost is executed again, and must not see the later write. Reads that are executed at

@@ -319,6 +319,14 @@ void turns_beside_long_commands(struct client *client)
     scenario_end_load(client);
 }
 
+/* A connection's requests overlap only once the node knows that its replies are small. */
+static void warm_up(struct client *client)
+{
+    for (unsigned i = 0; i < 20; i++) {
+        must(client, client_call(client, "MSET a 1 b 1"));
+    }
+}
+
 /* `first` makes the key 10001 bytes long, and waits for a helper while its slot is handed over.
  * `second` appends a byte, and must not get to the new primary before it. */
 static void keep_order_in_a_hand_over(struct client *client, const char *first, const char *second)
@@ -331,10 +339,7 @@ static void keep_order_in_a_hand_over(struct client *client, const char *first, 
     connect_to(&writer, "writer", 0);
     connect_to(&reader, "reader", 0);
     connect_to(&busy, "busy", 0);
-    /* A connection's requests overlap only once the node knows that its replies are small. */
-    for (unsigned i = 0; i < 20; i++) {
-        must(&writer, client_call(&writer, "MSET a 1 b 1"));
-    }
+    warm_up(&writer);
     freeze_helpers();
     /* A transaction then waits for the other slot, and has no task in its own. */
     client_queue(&busy, chance(0.5) ? "SETRANGE other 20000 x" : "PING");
@@ -369,6 +374,25 @@ void turns_behind_a_long_command(struct client *client)
                                   "EVAL `redis.call('set', ARGV[1], 1) return "
                                   "redis.call('setrange', KEYS[1], 10000, 'x')` 1 key other",
                                   "EVAL `return redis.call('append', ARGV[1], 'y')` 1 key key");
+    }
+    scenario_end_load(client);
+}
+
+void turns_behind_a_held_write(struct client *client)
+{
+    for (unsigned i = 0; i < NODES * NODES; i++) {
+        struct client writer;
+        connect_to(&writer, "writer", i % NODES);
+        warm_up(&writer);
+        client_connect_to(client, host_at(i / NODES));
+        must(client, client_call(client, "CLIENT PAUSE 20 WRITE"));
+        client_queue(&writer, "XADD stream * field 1");
+        client_queue(&writer, "XREAD BLOCK 100 STREAMS stream $");
+        must(&writer, client_read(&writer));
+        if (must(&writer, client_read(&writer))->type != REPLY_NIL) {
+            fail("order", "XREAD takes an earlier entry of its own client for a new one");
+        }
+        client_close(&writer);
     }
     scenario_end_load(client);
 }

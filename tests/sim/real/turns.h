@@ -15,6 +15,7 @@ void turns_after_a_hand_over(struct client *client);
 void turns_at_a_busy_node(struct client *client);
 void turns_beside_long_commands(struct client *client);
 void turns_behind_a_long_command(struct client *client);
+void turns_behind_a_held_write(struct client *client);
 void turns_on_hot_keys(struct client *client);
 
 #endif

@@ -534,6 +534,32 @@ START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
 }
 END_TEST
 
+START_TEST(test_nothing_that_was_held_overtakes_what_was_refused)
+{
+    struct fake_view down = {.epoch = 6, .copies = 3, .status = {NODE_DOWN, NODE_UP, NODE_UP}};
+    struct fake_view alone = {.epoch = 8, .copies = 3, .status = {NODE_UP, NODE_DOWN, NODE_DOWN}};
+    lead(NODE_UP);
+    atomic_store(&fake->node.lease_until_ms, 0);
+    worker_begin(worker);
+    ask_flagged(FRAME_FLAG_FIRST, 1, 1, "INCR", NULL);
+    ask(2, 1, "INCR", NULL);
+    expect_nothing();
+    ck_assert(fake_node_install(fake, &down));
+    ck_assert(worker_take_view(worker));
+    struct request *second = bus->first;
+    request_wake_any(second); /* as if the worker stood still between the two retries */
+    requests_tick(worker, clock_monotonic_ms());
+    expect(RESPONSE_NOT_OWNER, "");
+    ck_assert(fake_node_install(fake, &alone));
+    fake_give_lease(fake);
+    fake_node_settle(fake);
+    worker_begin(worker);
+    request_start(second);
+    expect(RESPONSE_NOT_OWNER, "");
+    ck_assert_str_eq(value(), "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("once");
@@ -555,6 +581,7 @@ int main(void)
     tcase_add_test(tests, test_names_that_are_refused);
     tcase_add_test(tests, test_sent_again_in_order);
     tcase_add_test(tests, test_a_refusal_after_a_lost_reply_is_uncertain);
+    tcase_add_test(tests, test_nothing_that_was_held_overtakes_what_was_refused);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
