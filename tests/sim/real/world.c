@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define EVENTS_MAX (1u << 20)
@@ -154,7 +155,7 @@ void fail(const char *checker, const char *format, ...)
     _exit(EXIT_FAILURE);
 }
 
-void print_stack(void)
+static void print_own_stack(void)
 {
     void *frames[FRAMES_MAX];
     char command[128 + FRAMES_MAX * 20];
@@ -166,10 +167,22 @@ void print_stack(void)
                          (void *)((char *)frames[i] - 1)); /* the call, not what follows it */
     }
     snprintf(command + used, sizeof(command) - (size_t)used, " | sed '/^?/d; s/^/      /'");
-    fflush(stdout);
     if (system(command) != 0) {
         puts("      (addr2line has failed)");
     }
+}
+
+/* In a child, because backtrace allocates: the sizes of later blocks would change the run. */
+void print_stack(void)
+{
+    fflush(stdout);
+    const pid_t child = fork();
+    if (child == 0) {
+        print_own_stack();
+        fflush(stdout);
+        _exit(EXIT_SUCCESS);
+    }
+    (void)waitpid(child, NULL, 0);
 }
 
 /* ---- memory ---- */
