@@ -1,5 +1,6 @@
 #include "tests/sim/real/groups.h"
 
+#include "node/core/node.h"
 #include "ring/slot.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/healing.h"
@@ -132,8 +133,27 @@ bool groups_may_have_moved(const char *key, uint64_t began, uint64_t ended)
 
 /* ---- on the healed cluster ---- */
 
+/* A change whose client has given up may still be queued at its node. */
+static void await_abandoned_changes(void)
+{
+    bool has_abandoned = false;
+    for (size_t i = 0; i < change_count; i++) {
+        has_abandoned = has_abandoned || changes[i].ended == NEVER;
+    }
+    const uint64_t began = world_now();
+    for (uint64_t busy = began; has_abandoned && world_now() < busy + LEASE; fiber_sleep(10 * MS)) {
+        if (key_groups_step(node_groups(host_at(0)->node)) != GROUPS_STEADY) {
+            busy = world_now();
+        }
+        if (busy > began + 60 * SECOND) {
+            fail("groups", "the changes do not end");
+        }
+    }
+}
+
 void groups_await_steady(struct client *client)
 {
+    await_abandoned_changes();
     for (unsigned i = 0; i < scenario.node_count; i++) {
         client_connect_to(client, host_at(i));
         must(client, client_call(client, "DBSIZE")); /* it waits while keys move */
