@@ -68,8 +68,14 @@ uint64_t memory_shortage(struct node *node)
         return 0;
     }
     const struct books books = ledger_books(node);
-    return (uint64_t)(budget_credit(&books) == 0 ? books.stock.awaited + books.stock.missing
-                                                 : books.refused);
+    if (budget_credit(&books) == 0) {
+        return (uint64_t)(books.stock.awaited + books.stock.missing);
+    }
+    /* After a failover, slots that have arrived must be sent again, and a full node gets none. */
+    if (books.stock.gains_slots && books.kept > budget_key_limits(&books).full) {
+        return (uint64_t)(books.kept - budget_data_part(&books, WATERMARK_LIMIT));
+    }
+    return (uint64_t)books.refused;
 }
 
 struct capacity memory_capacity(struct node *node)

@@ -34,7 +34,7 @@ bool memory_never_holds(struct node *node, uint64_t size, bool may_pass);
 /* The size that the keys and values would have without compression. It is what disks and exports
  * must take. Any thread. */
 int64_t memory_plain_size(const struct node *node);
-/* The estimated size of the slots that the node awaits and cannot take. Any thread. */
+/* An estimate of the bytes that the node lacks for the slots that it is to get. Any thread. */
 uint64_t memory_shortage(struct node *node);
 /* This node's capacity, by which the voters plan ring changes. Any thread. */
 struct capacity memory_capacity(struct node *node);

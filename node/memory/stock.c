@@ -15,6 +15,7 @@ struct tally {
     uint64_t led_bytes, leaving_bytes;
     uint64_t protected_led, protected_copied; /* in slots of key groups that keep their keys */
     bool has_moved_slots;
+    bool gains_slots;
     bool slots_arrive;
 };
 
@@ -59,6 +60,7 @@ static void count_slot(struct tally *tally, const struct slot *slot)
         const bool is_held = leads || copy->complete || copy->needed;
         tally->held_slots += is_held;
         tally->awaited_slots += !is_held;
+        tally->gains_slots |= !leads && !copy->needed && !copy->owner;
         tally->final_slots += !leaves;
         const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
         tally->missing_slots += is_missing;
@@ -112,6 +114,7 @@ static struct stock stock_of(const struct node *node, const struct tally *tally,
         .protected_led = (int64_t)tally->protected_led,
         .protected_copied = (int64_t)tally->protected_copied,
         .unevictable = (int64_t)unevictable_bytes(node, bytes, protected_bytes),
+        .gains_slots = tally->gains_slots,
         .has_moved_slots = tally->has_moved_slots};
 }
 

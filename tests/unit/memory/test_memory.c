@@ -395,6 +395,25 @@ START_TEST(a_replicas_request_waits_for_the_lease)
 }
 END_TEST
 
+START_TEST(a_full_node_lacks_memory_also_for_slots_that_have_arrived)
+{
+    limit(EVICTION_NONE);
+    ck_assert(ledger_is_full(&fake->node));
+    ck_assert_uint_eq(memory_shortage(&fake->node), 0);
+    struct slot *other = fake->node.slots;
+    while (other->copy.role != COPY_NONE) {
+        other++;
+    }
+    other->copy.role = COPY_FOLLOWER;
+    other->copy.complete = true;
+    memory_take_stock(&fake->node);
+    const uint64_t lacking = memory_shortage(&fake->node);
+    ck_assert_uint_gt(lacking, 0);
+    set_limit(fake->node.config.memory_bytes_max + lacking);
+    ck_assert_uint_eq(memory_shortage(&fake->node), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
@@ -419,6 +438,7 @@ int main(void)
     tcase_add_test(tests, keys_may_move_before_stock_is_taken);
     tcase_add_test(tests, a_node_without_a_lease_does_not_search_for_victims);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
+    tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
