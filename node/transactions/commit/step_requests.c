@@ -25,12 +25,24 @@ struct transaction_head step_head(const struct coordinator *self, const struct s
     return head;
 }
 
+static bool has_syncing_leader(const struct view *view, uint16_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return view != NULL && view_owners(view, slot, owners) > 0 &&
+           view->nodes[owners[0]].status == NODE_SYNCING;
+}
+
 /* `is_last`: the vote request may follow without waiting for the step's reply. */
 static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
 {
     self->uses_all_keys = self->uses_all_keys || step->command != NULL;
     if (meets_moving_keys(self)) {
         self->lost = true; /* the move can end only if we release our slots */
+        return;
+    }
+    if (step->command == NULL && has_syncing_leader(self->worker->view, step->slot)) {
+        self->lost = self->lacks_node =
+            true; /* it may need refills of our slots before it serves */
         return;
     }
     const struct transaction_head head = step_head(self, step);

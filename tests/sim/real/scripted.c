@@ -631,6 +631,8 @@ const struct script scripts[] = {
     {"turns-beside-long-commands", turns_set_up, turns_beside_long_commands},
     {"order-behind-a-long-command", turns_set_up, turns_behind_a_long_command},
     {"order-behind-a-held-write", turns_set_up, turns_behind_a_held_write},
+    {"refills-beside-a-transaction", turns_set_up_five_nodes,
+     turns_of_refills_beside_a_transaction},
     {"crowd-gives-up", crowd_set_up, crowd_gives_up},
     {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
     {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},

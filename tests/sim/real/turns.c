@@ -397,6 +397,51 @@ void turns_behind_a_held_write(struct client *client)
     scenario_end_load(client);
 }
 
+/* ---- refills ---- */
+
+void turns_set_up_five_nodes(void)
+{
+    scenario = (struct scenario){.node_count = 5, .copies = 2, .threads = 1};
+    fibers_init(10);
+}
+
+/* A slot whose owners have both been down is served again once one has all its copies back. So a
+ * transaction that waits for such a slot must not hold the slots that are to be sent. */
+void turns_of_refills_beside_a_transaction(struct client *client)
+{
+    enum { KEYS = 100 };
+    struct client writers[NODES];
+    faults_set_apart(host_at(3), true);
+    host_kill(host_at(4), true);
+    fiber_sleep(4 * LEASE);
+    for (unsigned key = 0; key < KEYS; key++) {
+        client_connect_to(client, host_at(0));
+        (void)outcome_of(client, client_call(client, "INCR key:%u", key));
+    }
+    for (unsigned i = 0; i < NODES; i++) {
+        connect_to(&writers[i], "writer", i);
+        for (unsigned round = 0; round < 3; round++) {
+            client_queue(&writers[i], "MULTI");
+            for (unsigned key = i; key < KEYS; key++) {
+                client_queue(&writers[i], "INCR key:%u", key);
+            }
+            client_queue(&writers[i], "EXEC");
+        }
+        client_send(&writers[i]);
+    }
+    faults_set_apart(host_at(3), false);
+    scenario_start_node(host_at(4));
+    fiber_sleep(PROXY_TIMEOUT * 3 / 4);
+    const char *info = must(client, client_call(client, "CLUSTER INFO"))->text;
+    if (strstr(info, "nodes_down:0") == NULL || strstr(info, "nodes_syncing:0") == NULL) {
+        fail("turns", "refills wait until a transaction times out");
+    }
+    for (unsigned i = 0; i < NODES; i++) {
+        client_close(&writers[i]);
+    }
+    scenario_end_load(client);
+}
+
 /* ---- hot keys ---- */
 
 #define HOT_CLIENTS 12
