@@ -5,6 +5,8 @@
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scenario.h"
 
+#include <string.h>
+
 #define NODES 3
 #define THREADS 4
 #define CLIENTS 16
@@ -206,7 +208,7 @@ void balancing_beside_a_full_replica(struct client *client)
     fiber_sleep(2 * SECOND);
     for (unsigned i = 0; i < 300; i++) {
         client_connect_to(client, host_at(i % NODES));
-        if (client_call(client, "SET small:%u 1", i)->type != REPLY_FAILURE) {
+        if (strncmp(client_call(client, "SET small:%u 1", i)->text, "OOM", 3) != 0) {
             fail("balancing", "a stream that moves forgets that its replica is full");
         }
         fiber_sleep(MS);
