@@ -25,6 +25,7 @@ struct transaction_head step_head(const struct coordinator *self, const struct s
     return head;
 }
 
+/* By the view's table: view_slot_is_served would compute the slot's placement for each step. */
 static bool has_syncing_leader(const struct view *view, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
@@ -41,8 +42,8 @@ static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
         return;
     }
     if (step->command == NULL && has_syncing_leader(self->worker->view, step->slot)) {
-        self->lost = self->lacks_node =
-            true; /* it may need refills of our slots before it serves */
+        /* That leader may need refills of our slots before it serves. */
+        self->lost = self->lacks_node = true;
         return;
     }
     const struct transaction_head head = step_head(self, step);
