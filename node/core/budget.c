@@ -15,7 +15,7 @@
 
 #define OVERHEAD_MS 1600 /* the overhead is an average over about so long */
 #define BURST_MS 20      /* less than the shortest lease: many clients may share the connection */
-#define INSIDE_MS 3000   /* the waiter holds up a slot or a stream */
+#define INSIDE_MS 3000   /* the waiter holds up a slot or a link */
 #define REPLY_MS 10000   /* a reply that gave up would exceed the limit, so it waits longer */
 #define DOOR_MS 30000    /* the waiter holds up only itself */
 #define STARVING_MS 500
@@ -479,8 +479,9 @@ static uint64_t patience_ms(const struct need *need)
     if (need->account == ACCOUNT_BURSTS) {
         return BURST_MS;
     }
-    /* The deletions that would make room may be in the same stream, behind the effect. */
-    if (need->account == ACCOUNT_EFFECTS) {
+    /* The deletions that would make room may be in the same stream, behind the effect. And the
+     * write may have come through this node, and hold room here until the effect is applied. */
+    if (need->is_effect) {
         return (uint64_t)smaller(need->bytes / EFFECT_BYTES_PER_MS, INSIDE_MS);
     }
     return need->is_reply                                     ? REPLY_MS

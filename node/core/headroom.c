@@ -415,6 +415,7 @@ static bool check_on_helper(struct call *call, enum meter_need need, int64_t byt
     struct need room = need_for(helper->node, (uint64_t)bytes, spared_for(call));
     if (is_certain(call, need)) {
         room.certain = room.may_ask = room.is_local = true;
+        room.is_effect = call->applying;
         room.is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
     }
     /* A command without a slot may have locked one briefly, and the workers must evict. An EXEC

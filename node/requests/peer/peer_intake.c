@@ -45,13 +45,14 @@ bool peer_intake_may_read(struct bus_connection *bus)
         ledger_stop_waiting(&bus->read_waiter);
         return true;
     }
-    const struct need need = {.account = size == 0 ? ACCOUNT_BURSTS
-                                         : bus->state == BUS_RECEIVING_STREAM
-                                             ? ACCOUNT_EFFECTS
-                                             : ACCOUNT_PEER_REQUESTS,
+    const bool is_effect = bus->state == BUS_RECEIVING_STREAM;
+    const struct need need = {.account = size == 0   ? ACCOUNT_BURSTS
+                                         : is_effect ? ACCOUNT_EFFECTS
+                                                     : ACCOUNT_PEER_REQUESTS,
                               .bytes = (int64_t)size,
                               .certain = true,
-                              .may_ask = true};
+                              .may_ask = true,
+                              .is_effect = is_effect};
     bus->read_waiter.resume = read_on;
     bus->read_waiter.context = bus;
     if (ledger_reserve(bus->worker, &bus->intake, &bus->read_waiter, need) == ROOM_LATER) {

@@ -405,6 +405,23 @@ START_TEST(a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions
 }
 END_TEST
 
+START_TEST(the_copy_of_an_effect_waits_only_briefly_for_its_primary)
+{
+    struct budget_waiter waiter;
+    books.stock.protected_led = books.led;
+    books.balance[ACCOUNT_CLIENT_BUFFERS] = 100 * MB;
+    ask(&waiter, (struct need){.account = ACCOUNT_COPIES,
+                               .bytes = MB,
+                               .certain = true,
+                               .may_ask = true,
+                               .is_effect = true});
+    ck_assert_int_lt(plan_at(100).copied_permille, 1000);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+    (void)plan_at(300);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -446,7 +463,8 @@ static struct need random_need(struct prng *prng)
     return (struct need){.account = account,
                          .bytes = bytes,
                          .peak = is_request ? bytes * (1 + (int64_t)prng_below(prng, 2)) : 0,
-                         .certain = account == ACCOUNT_EFFECTS || account == ACCOUNT_BURSTS};
+                         .certain = account == ACCOUNT_EFFECTS || account == ACCOUNT_BURSTS,
+                         .is_effect = account == ACCOUNT_EFFECTS};
 }
 
 static void check_plan(const struct room_plan *plan, int64_t taken_before)
@@ -550,6 +568,7 @@ int main(void)
     tcase_add_test(tests, growth_that_nothing_explains_evicts_only_spare_keys);
     tcase_add_loop_test(
         tests, a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions, 0, 25);
+    tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
