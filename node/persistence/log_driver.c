@@ -163,14 +163,15 @@ static bool has_new_failure(const struct persistence_driver *driver)
     return has_broken || driver->log.report.error_count != driver->log.errors_seen;
 }
 
-/* `error` is an errno; 0 = the disk is too slow. */
+/* `error` is an errno; 0 = the queue was dropped. */
 static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
 {
     struct log_driver *log = &driver->log;
     if (!log_driver_is_failing(log) || (error != log->error && error != 0)) {
         log_error(&driver->node->log, "cannot write to %s (--data-dir): %s. %s",
                   driver->node->config.data_dir,
-                  error != 0 ? strerror(error) : "the disk is slower than the writes",
+                  error != 0 ? strerror(error)
+                             : "the disk is slower than the writes, or their queue got no memory",
                   mode_of(driver) == PERSIST_ALWAYS
                       ? "This node takes no writes until it can"
                       : "This node serves on, and its files fall behind");
