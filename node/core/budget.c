@@ -418,6 +418,18 @@ static int64_t error_allowed(const struct books *books, const struct budget_wait
     return waiter->verdict == VERDICT_MAKE_ROOM || waiter->need.is_half_served ? error : error / 2;
 }
 
+/* Unused pages are counted only near the limit, so one plan must have wanted the room first. */
+static enum room_verdict await_pages(const struct books *books, struct pass *pass,
+                                     const struct budget_waiter *waiter)
+{
+    if (pass->review.is_exact && waiter->verdict == VERDICT_MAKE_ROOM &&
+        books->unused <= margin(books, WATERMARK_OVER)) {
+        return VERDICT_GRANT;
+    }
+    pass->plan.wanted += waiter->more;
+    return VERDICT_MAKE_ROOM;
+}
+
 static enum room_verdict judge(const struct books *books, struct pass *pass,
                                const struct budget_waiter *waiter)
 {
@@ -447,6 +459,9 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
     if (budget_taken(books) - allowed + added <= watermark(books, WATERMARK_FULL) &&
         (for_led <= 0 || is_stuck)) {
         return VERDICT_GRANT;
+    }
+    if (need->has_evicted) {
+        return await_pages(books, pass, waiter);
     }
     if (is_buffer && !is_small) {
         return VERDICT_WAIT; /* for the other buffers, which costs no key */

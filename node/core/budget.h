@@ -161,6 +161,7 @@ struct need {
     bool is_reply;       /* it also waits until clients have read earlier replies */
     bool is_local;       /* such a reply also waits for replies to other nodes; a link must not */
     bool is_effect;      /* a stream waits for it: a replica reads or applies an effect */
+    bool has_evicted;    /* its keys are gone already, and it waits only for their pages */
 };
 
 enum room_verdict { VERDICT_WAIT, VERDICT_MAKE_ROOM, VERDICT_GRANT, VERDICT_REFUSE };

@@ -197,7 +197,15 @@ static int put(struct step *step, const struct index_key *key)
         return TORC_ETOOBIG;
     }
     step->unaccounted += step->need.growth;
-    return index_put(entries, key, document);
+    struct reservation pages = {0};
+    index_room_await_pages(step->index, step->thread, step->need.growth, &pages);
+    const int result = index_put(entries, key, document);
+    if (pages.bytes > 0) {
+        account(step);
+        ledger_grow(step->thread->node, pages.bytes);
+        ledger_release(step->thread->node, &pages);
+    }
+    return result;
 }
 
 /* Only a rebuild waits for room. A mark that waited would be in the way of the marks of deleted

@@ -1,6 +1,7 @@
 #include "node/search/index_room.h"
 
 #include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/search/search_state.h"
 
 /* An entry of short, new words takes some 25 times their bytes. Even a tiny key gives enough for a
@@ -67,6 +68,22 @@ enum index_room index_room_judge(const struct search_index *index, struct index_
     return node_kept_memory(node) + bytes <= full               ? INDEX_ROOM_FREE
            : node_may_evict(node) && (int64_t)needed < full / 2 ? INDEX_ROOM_LATER
                                                                 : INDEX_ROOM_NONE;
+}
+
+void index_room_await_pages(struct search_index *index, struct worker *thread, size_t growth,
+                            struct reservation *pages)
+{
+    const uint64_t limit = ledger_watermark(thread->node, WATERMARK_LIMIT);
+    if (!thread->is_helper || limit == 0 || growth <= limit / WORKING_SHARE) {
+        return;
+    }
+    index->rebuild.awaited = 0; /* the reservation takes its place */
+    index_room_account(index);
+    /* No more keys are evicted: their entries could not be freed meanwhile. */
+    const struct need need = {
+        .account = ACCOUNT_COPIES, .bytes = (int64_t)growth, .certain = true, .has_evicted = true};
+    const enum room room = ledger_reserve(thread, pages, &(struct ledger_waiter){0}, need);
+    assert(room == ROOM_GRANTED);
 }
 
 void index_room_account(struct search_index *index)

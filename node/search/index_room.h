@@ -14,6 +14,8 @@
 #include "node/search/search_index.h"
 
 struct node;
+struct reservation;
+struct worker;
 
 enum index_room {
     INDEX_ROOM_FREE,
@@ -37,6 +39,10 @@ bool index_room_for_definitions(const struct node *node);
 enum index_room index_room_judge(const struct search_index *index, struct index_need need);
 /* The bytes of the need that must fit below WATERMARK_FULL. */
 size_t index_room_bytes(const struct search_index *index, struct index_need need);
+/* Call it before an entry that has room is built. For a large one, a helper sleeps until evicted
+ * keys have given back their pages. Release `pages` once the entry is built. */
+void index_room_await_pages(struct search_index *index, struct worker *thread, size_t growth,
+                            struct reservation *pages);
 /* Enters the index's size in the node's memory, and with it `rebuild.awaited`. Without `entries`,
  * takes them out. */
 void index_room_account(struct search_index *index);

@@ -154,10 +154,11 @@ def test_no_key_is_evicted_for_entries_far_larger_than_their_keys(new_cluster, i
     assert int(figures(node)["search_entries"]) == indexes
 
 
-def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster):
+@pytest.mark.parametrize("size", [1000, 10_000])  # the pages of small values are free only after compaction
+def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster, size):
     node = new_cluster(1, ["--memory", MEMORY])[0]
     ok(node, "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SCHEMA", "t", "TAG")
-    pipeline(node, (("SET", f"cached:{i}", "x" * 10_000) for i in range(6000)))
+    pipeline(node, (("SET", f"cached:{i}", "x" * size) for i in range(60_000_000 // size)))
     ok(node, "HSET", "doc:1", "t", ",".join(f"{i:012}" for i in range(55_000)))
     wait_until(lambda: ok(node, "EXISTS", "doc:1") == ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0])
     assert node.resident_bytes(peak=True) <= MEMORY * 1.1

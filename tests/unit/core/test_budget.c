@@ -422,6 +422,22 @@ START_TEST(the_copy_of_an_effect_waits_only_briefly_for_its_primary)
 }
 END_TEST
 
+START_TEST(what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few)
+{
+    struct budget_waiter waiter;
+    evict(100 * MB);
+    ask(&waiter,
+        (struct need){
+            .account = ACCOUNT_COPIES, .bytes = 160 * MB, .certain = true, .has_evicted = true});
+    ck_assert_int_eq(plan_at(0).wanted, 160 * MB);
+    ck_assert_int_eq(plan_at(10).evict, 0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+    compact();
+    (void)plan_at(20);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -569,6 +585,7 @@ int main(void)
     tcase_add_loop_test(
         tests, a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions, 0, 25);
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
+    tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
