@@ -581,8 +581,12 @@ static void plan_for_unreserved(const struct books *books, struct pass *pass)
         passing(books) - books->balance[ACCOUNT_COPIES] - (work - work_in_margin(books));
     /* A small spike is left to the average: evicting leaves unused pages, which would raise it. */
     const int64_t unexplained = larger(spike(books) - margin(books, WATERMARK_BUSY), 0);
-    const int64_t spared =
-        smaller(smaller(excess, bounded + work + unexplained), spare_keys(books));
+    /* Moving slots take buffers. Below the mark of budget_credit, evicting for those would only
+     * let more slots in, and so evict ever more. */
+    const int64_t beyond_credit = larger(lasting(books) - watermark(books, WATERMARK_STREAMS), 0);
+    const bool moves = books->is_lenient && books->stock.awaited > 0;
+    const int64_t for_spike = moves ? smaller(unexplained, beyond_credit) : unexplained;
+    const int64_t spared = smaller(smaller(excess, bounded + work + for_spike), spare_keys(books));
     const int64_t forced = smaller(excess - work - unexplained, bounded);
     const bool is_forced = lasting(books) - work - unexplained > watermark(books, WATERMARK_FULL);
     const int64_t here = evictable_here(books, &(struct need){0});

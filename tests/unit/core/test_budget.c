@@ -438,6 +438,19 @@ START_TEST(what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few
 }
 END_TEST
 
+START_TEST(the_buffers_of_moving_slots_cost_no_key_while_there_is_credit)
+{
+    books.is_lenient = true;
+    books.stock.awaited = 100 * MB;
+    books.overhead_now += 60 * MB;
+    ck_assert_int_gt(budget_credit(&books), 0);
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    books.overhead_now += 30 * MB;
+    ck_assert_int_eq(budget_credit(&books), 0);
+    ck_assert_int_gt(plan_at(0).evict, 0);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -586,6 +599,7 @@ int main(void)
         tests, a_copy_that_has_just_been_admitted_is_not_refused_after_its_evictions, 0, 25);
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
+    tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key_while_there_is_credit);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
