@@ -170,9 +170,10 @@ run_sanitized_units() {
 # shellcheck disable=SC2207 # lists of files
 run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
-    # A sanitizer replaces jemalloc, so no node knows its resident size. Some tests depend on that.
+    # A sanitizer replaces jemalloc, so no node knows its size, or what a request has taken. Some tests depend on that.
     local sized='a_loop_of_commands_ends_when_memory_is_full or past_the_limit_an_error'
     sized+=' or keys_with_their_entries or a_full_cache or share_of_indexed_keys or an_index_that_does_not_fit'
+    sized+=' or groups_count_against or test_search_limits and not (definitions or prefixes or administrator)'
     local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
         tests/cluster/*/test_{differential_compressed,differential_memcached,json_model,search_*}.py
         -k "not ($sized)")
