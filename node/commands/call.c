@@ -39,7 +39,7 @@ bool call_check(struct meter *meter, enum meter_need need, uint64_t bytes)
         return false;
     }
     if (meter->steps_left < 0) {
-        call->overrun += (uint64_t)-meter->steps_left;
+        call->overrun -= meter->steps_left;
         meter->steps_left = 0;
     }
     return true;

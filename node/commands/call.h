@@ -103,7 +103,7 @@ struct call {
     const struct key_events *events; /* NULL: nobody wants any */
     const struct copy *copy;         /* of the command's slot, locked; NULL if `keys` is */
     struct meter meter;              /* see call_defer; zeroed if nobody has set it up */
-    uint64_t overrun;                /* steps beyond a worker's limit, where it could not stop */
+    int64_t overrun;                 /* steps beyond a worker's limit, where it could not stop */
     struct key_log log;              /* has no buffer if no listener needs the keys */
     uint64_t changes;                /* number of effects; if > 0, the slot's sequence grows */
     uint64_t hits, misses;           /* of keys that were looked up to be read */

@@ -234,7 +234,7 @@ struct node {
     /* This node's request that primaries evict for it; 0 = none. Encoded as the time of asking
      * (monotonic ms) * 1000 + the thousandths of its copied slots that may stay. */
     _Atomic uint64_t room_request;
-    _Atomic uint64_t overrun_max;                 /* the most of any call: see call.overrun */
+    _Atomic int64_t overrun_max;                  /* the most of any call: see call.overrun */
     _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
     _Atomic bool evicts_for_replica;              /* worker 0 has more to evict for a replica */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */

@@ -70,6 +70,7 @@ static void attempt(struct worker *worker, struct call *call)
     const bool is_short = overruns_expect(&worker->overruns, number);
     if (is_short) {
         call->meter.steps_left = SHORT_ATTEMPT_STEPS;
+        call->overrun = SHORT_ATTEMPT_STEPS - CALL_METER_STEPS; /* the worker's limit is the same */
     }
     call_and_time(worker, call);
     const bool is_long = call->outcome == CALL_TAKES_LONG;
