@@ -414,10 +414,10 @@ static int run_node(struct node *node, enum sequel *sequel)
     node_stop(node);
     http_stop(http);
     view_install_finish(node, &node->control->thread.adapter, node->control->thread.peers_of_view);
-    helpers_stop(node->helpers);
     for (unsigned i = 0; i < node->worker_count; i++) {
         pthread_join(node->workers[i]->thread, NULL);
     }
+    helpers_stop(node->helpers); /* last: a worker may post a task in its last round */
     node_state_deinit(&state);
     result = finish(node, result, sequel);
     if (has_signals) {

@@ -226,7 +226,7 @@ static void *help(void *context)
     uint64_t progress = 0; /* between tasks the watchdog sees 0, and does not watch */
     pthread_mutex_lock(&helpers->lock);
     for (struct task *task; (task = take(helpers, helper)) != NULL;) {
-        const bool stopping = helpers->stopping;
+        const bool stopping = helpers->stopping || atomic_load(&self->node->stopping);
         const bool endless = task->endless;
         pthread_mutex_unlock(&helpers->lock);
         /* Lower the priority only after loading, which must not be slowed: it cannot be raised
