@@ -108,8 +108,11 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     }
     int64_t freed = 0;
     if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
+        /* If it ends meanwhile, other threads may have made the room that was wished for. */
+        const bool was_at_work = compression_will_make_room(worker->node, true);
         freed = compression_make_room(worker, wish.bytes);
-        if (compression_will_make_room(worker->node, true) && wish.urgent_bytes < wish.bytes) {
+        if ((was_at_work || compression_will_make_room(worker->node, true)) &&
+            wish.urgent_bytes < wish.bytes) {
             wish.bytes = wish.urgent_bytes;
         }
     }
