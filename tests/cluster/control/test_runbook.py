@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from everything import FUNCTIONS, GROUPS, INDEXES, add_groups, contents, fill
+from everything import DATABASES, FUNCTIONS, GROUPS, INDEXES, add_groups, ask, contents, fill
 from persisted import arguments, data_files, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
 from released import COMMITS, released
 from ring_tool import address, run, run_at
@@ -381,6 +381,11 @@ def test_more_databases_or_an_older_release(new_cluster, section, goes_back):
     page.sees(cluster.add("--databases", 32))
     cluster.wait_formed()
     version = {"program": released(COMMITS[-1]).node} if goes_back else {}
+    if goes_back:  # that release has no vectors of 16 bits
+        with cluster[0].raw() as raw:
+            for database in DATABASES:
+                ask(raw, f"SELECT {database}", "FT.DROPINDEX books")
+        written = contents(cluster[0])
     new = new_cluster(3, ["--databases", 32], **version)
     page.machines["10.0.1.1"] = new[0]
     page.step()

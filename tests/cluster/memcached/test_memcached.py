@@ -534,7 +534,9 @@ def test_without_a_majority_the_reason_is_a_server_error(new_cluster):
         wait_until(lambda: client.ask("mg key").startswith(b"SERVER_ERROR CLUSTERDOWN"))
         client.send(storing("key", "1", tail=" noreply") + f"get {' '.join(KEYS)}\r\nmn\r\n".encode())
         assert client.line().startswith(b"SERVER_ERROR CLUSTERDOWN") and client.line() == b"MN"
-        assert binary.call(wire.GETQ, b"key").status == 0x86
+        assert binary.call(wire.GET, b"key").status == 0x86
+        binary.send(wire.packet(wire.GETQ, b"key"))  # a quiet get that fails is a miss
+        assert binary.call(wire.NOOP).opcode == wire.NOOP
 
 
 @pytest.mark.failover

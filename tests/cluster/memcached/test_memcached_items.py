@@ -3,7 +3,6 @@
 import collections
 import concurrent.futures
 import itertools
-import re
 import threading
 
 import pytest
@@ -307,8 +306,10 @@ def test_a_restart_from_files(new_cluster, mode, tmp_path):
         compress_all(cluster)
         ok(cluster[0], "SAVE")
     kill_all(cluster)
-    said = run_node("--export-data", tmp_path / "saved.rdb", *(node.state_dir for node in cluster.nodes))[1]
-    assert re.search(r"^changed +27 memcached items", said, re.MULTILINE)
+    run_node("--export-data", tmp_path / "saved.rdb", *(node.state_dir for node in cluster.nodes))
+    other = new_cluster(1, PORT)
+    well(other, "import", tmp_path / "saved.rdb")
+    assert [key for key, item in items.items() if fetch(other[0], key).flags != item.flags] == []
     start_all(cluster)
     expect_unchanged(cluster[1], items)
 
