@@ -539,8 +539,13 @@ class Cluster:
         assert not (check and problems), "; ".join(problems) + "\n" + logs
 
     def log_tails(self, size=3000):
+        def excerpt(log):
+            complaint = SANITIZER_MARKS.search(log)  # its first lines say the most
+            return log[max(complaint.start() - size, 0):][:4 * size] if complaint else log[-size:]
+
         return "\n".join(
-            f"--- node {node.index} (port {node.port}, {node.program})\n{node.log()[-size:]}" for node in self.nodes
+            f"--- node {node.index} (port {node.port}, {node.program})\n{excerpt(node.log())}"
+            for node in self.nodes
         )
 
 
