@@ -28,6 +28,7 @@ struct host {
     uint64_t wall_ahead; /* of the true time */
     struct file *files;
     bool disk_full;
+    uint64_t state_failed_at;        /* the last write that met that full disk; 0 = none */
     bool is_off;                     /* without power: nothing answers */
     struct process *process;         /* the last one; NULL = none yet */
     struct node *node;               /* of that process. Faults may look at it, checkers must not */

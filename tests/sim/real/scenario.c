@@ -17,7 +17,8 @@
 #include <string.h>
 
 #define CLIENTS_MAX 56
-#define STEPS_MAX 400 /* of a client; the histories have room for so many */
+#define STEPS_MAX 400          /* of a client; the histories have room for so many */
+#define WRITE_AGAIN (500 * MS) /* as in quorum_driver.c */
 #define STOP_LIMIT (10 * SECOND)
 
 struct scenario scenario;
@@ -223,6 +224,18 @@ static void form_cluster(struct client *client)
     scenario.is_calm = is_calm;
 }
 
+/* A node that could not write its state file does not vote until it has tried again. So a failover
+ * that a fault has begun may still be decided. */
+static void await_votes(void)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        const uint64_t failed_at = host_at(i)->state_failed_at;
+        if (failed_at != 0 && world_now() < failed_at + WRITE_AGAIN) {
+            fiber_sleep(failed_at + WRITE_AGAIN - world_now());
+        }
+    }
+}
+
 void scenario_end_load(struct client *client)
 {
     scenario.phase = PHASE_SETTLING;
@@ -233,6 +246,7 @@ void scenario_end_load(struct client *client)
         copies_stop_changing(client);
     }
     disks_await_stalls(); /* one that goes on may still cause a failover */
+    await_votes();
     healing_await(client);
     if (scenario.has_groups) {
         groups_await_steady(client);

@@ -230,6 +230,7 @@ REPLACE(int, whole_file_replace, const char *path, struct bytes data)
     struct host *host = host_self();
     fiber_sleep(draw(50, 2 * MS));
     if (host->disk_full) {
+        host->state_failed_at = world_now();
         errno = ENOSPC;
         return TORC_EIO;
     }
