@@ -483,8 +483,10 @@ static enum room_verdict judge(const struct books *books, struct pass *pass,
          awaits_only_itself(books, waiter))) {
         return VERDICT_GRANT;
     }
+    /* A sender that only pauses must not make room for work, which has the spare keys alone. */
+    const int64_t work = need->account == ACCOUNT_BURSTS ? books->balance[ACCOUNT_WORK] : 0;
     const int64_t bytes =
-        lack + watermark(books, WATERMARK_FULL) - watermark(books, WATERMARK_BUSY);
+        lack - work + watermark(books, WATERMARK_FULL) - watermark(books, WATERMARK_BUSY);
     plan_eviction(books, pass, waiter, larger(bytes, for_led), here);
     return VERDICT_MAKE_ROOM;
 }

@@ -451,6 +451,16 @@ START_TEST(the_buffers_of_moving_slots_cost_no_key_while_there_is_credit)
 }
 END_TEST
 
+START_TEST(a_burst_evicts_no_more_for_work_than_the_spare_keys)
+{
+    struct budget_waiter waiter;
+    books.balance[ACCOUNT_WORK] = 90 * MB;
+    ask(&waiter, (struct need){.account = ACCOUNT_BURSTS, .certain = true});
+    ck_assert_int_le(plan_at(0).evict, books.led / 16);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -600,6 +610,7 @@ int main(void)
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key_while_there_is_credit);
+    tcase_add_test(tests, a_burst_evicts_no_more_for_work_than_the_spare_keys);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
