@@ -393,7 +393,8 @@ static void plan_eviction(const struct books *books, struct pass *pass,
     pass->plan.wanted += waiter->more;
     pass->effects += waiter->need.account == ACCOUNT_EFFECTS ? waiter->more : 0;
     pass->plan.evict = larger(pass->plan.evict, smaller(bytes, here));
-    if (bytes - here > margin(books, WATERMARK_FULL) - margin(books, WATERMARK_BUSY)) {
+    if (!waiter->need.is_work &&
+        bytes - here > margin(books, WATERMARK_FULL) - margin(books, WATERMARK_BUSY)) {
         pass->elsewhere = larger(pass->elsewhere, bytes - here);
     }
 }

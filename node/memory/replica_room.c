@@ -82,6 +82,14 @@ static bool is_wanted(const struct node *node, uint64_t now_ms)
            evicts(node);
 }
 
+/* No replica has the working memory of an open transaction. Slot lock held. */
+static uint64_t committed_bytes(struct slot *slot)
+{
+    const uint64_t all = databases_memory(slot_keys(slot));
+    const uint64_t uncommitted = (uint64_t)slot->uncommitted_kib * 1024;
+    return all > uncommitted ? all - uncommitted : 0;
+}
+
 /* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too.
  * Raises *epoch to the newest of any slot. */
 static uint64_t copied_bytes(struct node *node, uint16_t peer, uint64_t *epoch)
@@ -90,7 +98,7 @@ static uint64_t copied_bytes(struct node *node, uint16_t peer, uint64_t *epoch)
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (slot_try_lock(slot)) {
-            bytes += copy_has_member(&slot->copy, peer) ? databases_memory(slot_keys(slot)) : 0;
+            bytes += copy_has_member(&slot->copy, peer) ? committed_bytes(slot) : 0;
             *epoch = slot->copy.epoch > *epoch ? slot->copy.epoch : *epoch;
             slot_unlock(slot);
         }

@@ -461,6 +461,15 @@ START_TEST(a_burst_evicts_no_more_for_work_than_the_spare_keys)
 }
 END_TEST
 
+START_TEST(no_primary_is_asked_to_evict_for_work)
+{
+    struct budget_waiter waiter;
+    ask(&waiter, (struct need){.account = ACCOUNT_COPIES, .bytes = 75 * MB, .is_work = true});
+    ck_assert_int_eq(plan_at(0).copied_permille, 1000);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+}
+END_TEST
+
 START_TEST(a_spike_raises_the_overhead_only_slowly)
 {
     books.overhead_now += 500 * MB;
@@ -611,6 +620,7 @@ int main(void)
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key_while_there_is_credit);
     tcase_add_test(tests, a_burst_evicts_no_more_for_work_than_the_spare_keys);
+    tcase_add_test(tests, no_primary_is_asked_to_evict_for_work);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
