@@ -34,7 +34,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define QUEUED_MS 50     /* between two checks of the place in the lock queue */
 #define SILENCE_MS 1000  /* restart after so long without a reply */
 #define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
 #define ROUNDS_AT_ONCE 2 /* local rounds that run without yielding, however long they take */

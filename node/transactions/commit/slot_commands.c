@@ -54,11 +54,13 @@ void slot_leave(struct worker *thread, struct slot *slot)
     }
 }
 
+/* A script may be endless, so it counts only while it is new. That must last until those who wait
+ * look again, or they would time out behind a queue of scripts that moves. */
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
 {
     return (slot_is_busy(slot) || slot_makes_progress(slot)) &&
            script_runs_long(node->script_runs, node->helper_count, (uint16_t)(slot - node->slots),
-                            clock_monotonic_ms(), 1) == NULL;
+                            clock_monotonic_ms(), 2 * QUEUED_MS) == NULL;
 }
 
 enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
