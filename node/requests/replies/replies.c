@@ -271,10 +271,10 @@ void replies_flush_pushes(struct worker *worker)
     }
 }
 
-/* NULL is allowed. */
+/* NULL is allowed. A helper may be writing the reply of a request that is not committed. */
 static inline void prefetch_reply(const struct request *next)
 {
-    if (next != NULL) {
+    if (next != NULL && next->state == STATE_COMMITTED) {
         __builtin_prefetch(next->answer.bytes.data);
         __builtin_prefetch((const void *)((uintptr_t)next->answer.bytes.data + CACHE_LINE));
         request_prefetch(next->next);
