@@ -34,6 +34,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#define QUEUED_MS 50     /* between two checks of the place in the lock queue */
 #define SILENCE_MS 1000  /* restart after so long without a reply */
 #define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
 #define ROUNDS_AT_ONCE 2 /* local rounds that run without yielding, however long they take */
@@ -612,6 +613,11 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         self->lost = true;
     }
     if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
+        /* A shared lock lets long commands into the home slot, and the steps wait for them. */
+        if (slot_is_busy(home_of(self)) &&
+            slot_is_worth_waiting(self->worker->node, home_of(self))) {
+            extend_deadline(self);
+        }
         check_home_lock(self);
         self->lost = self->lost || meets_moving_keys(self); /* the nodes' replies are outdated */
     }

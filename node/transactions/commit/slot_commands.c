@@ -58,9 +58,10 @@ void slot_leave(struct worker *thread, struct slot *slot)
  * look again, or they would time out behind a queue of scripts that moves. */
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
 {
+    const uint64_t new_ms = atomic_load(&node->config.proxy_timeout_ms) / 2;
     return (slot_is_busy(slot) || slot_makes_progress(slot)) &&
            script_runs_long(node->script_runs, node->helper_count, (uint16_t)(slot - node->slots),
-                            clock_monotonic_ms(), 2 * QUEUED_MS) == NULL;
+                            clock_monotonic_ms(), new_ms) == NULL;
 }
 
 enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,

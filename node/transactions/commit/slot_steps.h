@@ -9,8 +9,6 @@
 #include "node/core/slot.h"
 #include "node/transactions/plan/rpc_messages.h"
 
-#define QUEUED_MS 50 /* between two checks of the place in the lock queue */
-
 struct node;
 struct worker;
 
