@@ -59,11 +59,12 @@ struct bus_connection {
     /* Monotonic clock. Stream: when it was last acknowledged. Requests: when the peer was last
      * sent FRAME_WORKING. */
     uint64_t reported_ms;
-    uint64_t reported_sequence; /* requests: number of the worker's last request at that time */
-    bool reported_full;         /* stream: the last acknowledgement said that this node is full */
-    bool superseded;            /* stream: a newer connection has replaced this one */
-    uint64_t opened_ms;         /* monotonic */
-    struct request *first;      /* requests in progress */
+    uint64_t reported_sequence;  /* requests: number of the worker's last request at that time */
+    bool reported_full;          /* stream: the last acknowledgement said that this node is full */
+    bool superseded;             /* stream: a newer connection has replaced this one */
+    uint64_t opened_ms;          /* monotonic */
+    uint64_t term, outage_epoch; /* the node's, at that time */
+    struct request *first;       /* requests in progress */
     uint8_t *refused; /* bitmap of slots: see refuse_slot in bus_server.c; owned; or NULL */
     uint64_t refused_sequence; /* of the worker's last request when one was last refused */
     struct session session;    /* the session under which requests are executed */

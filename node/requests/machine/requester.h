@@ -26,7 +26,8 @@ struct requester {
     void (*refuse)(struct request *request);       /* this node does not lead the slot */
     void (*nothing_came)(struct request *request); /* a blocking command has timed out */
     void (*drop)(struct request *request);         /* a retry replaces the request: do not reply */
-    /* Set only for peers. True if the request must be refused, to stay behind another one. */
+    /* Set only for peers. True if the request must be refused: it is stale, or must stay behind
+     * another one. */
     bool (*follows_refused)(const struct request *request);
 };
 

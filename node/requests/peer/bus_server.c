@@ -51,6 +51,8 @@ void bus_connection_open(struct worker *worker, int fd, struct transport_codec *
     bus->worker = worker;
     bus->state = BUS_GREETING;
     bus->opened_ms = clock_monotonic_ms();
+    bus->term = atomic_load(&worker->node->term);
+    bus->outage_epoch = atomic_load(&worker->node->outage_epoch);
     bus->number = ((uint64_t)(worker->index + 1) << 48) | ++worker->last_bus_number;
     bus->session.access = ACCESS_BUS;
     bus->session.protocol = 2;
@@ -91,6 +93,16 @@ void bus_connection_close(struct bus_connection *bus)
     parts_deinit(&bus->parts);
     outgoing_clear(&bus->outgoing);
     free(bus);
+}
+
+/* A delayed write may have been made elsewhere while this node was out. If its slot has lost all
+ * copies since, no outcome says so. The connection must end; the peer repeats what it still wants.
+ */
+static bool may_have_stale_writes(const struct bus_connection *bus)
+{
+    const struct node *node = bus->worker->node;
+    return TORC_UNLIKELY(bus->outage_epoch != atomic_load(&node->outage_epoch)) &&
+           bus->term != atomic_load(&node->term) && bus->state == BUS_SERVING_REQUESTS;
 }
 
 /* Attaches the answer's messages to its reply, so that the client's node publishes them. Older
@@ -172,11 +184,17 @@ static bool is_refused(const struct bus_connection *bus, uint16_t slot)
 }
 
 /* For requests that were here already. Those that arrive later meet follows_a_refused. */
-static bool was_held_at_a_refusal(const struct request *request)
+static bool must_refuse_held(const struct request *request)
 {
-    return request->bus != NULL && request->sequence <= request->bus->refused_sequence &&
-           request->slot != FRAME_NO_SLOT && request->blocked == NULL &&
-           is_refused(request->bus, request->slot);
+    const struct bus_connection *bus = request->bus;
+    if (request->slot == FRAME_NO_SLOT || request->blocked != NULL) {
+        return false;
+    }
+    if (bus == NULL) { /* it may have ended for its stale writes */
+        return request->began_ms <= atomic_load(&request->worker->node->outage_ms);
+    }
+    return may_have_stale_writes(bus) ||
+           (request->sequence <= bus->refused_sequence && is_refused(bus, request->slot));
 }
 
 static void nothing_came(struct request *request)
@@ -195,7 +213,7 @@ static const struct requester peer_requester = {.deliver = deliver,
                                                 .refuse = refuse_request,
                                                 .nothing_came = nothing_came,
                                                 .drop = destroy,
-                                                .follows_refused = was_held_at_a_refusal};
+                                                .follows_refused = must_refuse_held};
 
 /* True if too much output is unsent to execute more requests. Small replies count `times` times. */
 static bool has_too_much_output(const struct bus_connection *bus, size_t times)
@@ -650,6 +668,10 @@ static void consume_input(struct bus_connection *bus, uint64_t now_us)
 {
     bool broken = false;
     worker_begin(bus->worker);
+    if (may_have_stale_writes(bus)) {
+        bus_connection_close(bus);
+        return;
+    }
     bus->waited_ms = (now_us - bus->received_us) / 1000;
     buf_consume(&bus->in, serve_frames(bus, now_us, &broken));
     if (!broken && bus->state == BUS_RECEIVING_STREAM && buf_size(&bus->in) > 0) {
@@ -753,7 +775,8 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
         if (bus->state == BUS_RECEIVING_STREAM) {
             stream_receiver_tick(bus);
         }
-        if (bus->state == BUS_GREETING && now_ms > bus->opened_ms + GREETING_LIMIT_MS) {
+        if ((bus->state == BUS_GREETING && now_ms > bus->opened_ms + GREETING_LIMIT_MS) ||
+            may_have_stale_writes(bus)) {
             bus_connection_close(bus);
         } else if (bus->held) {
             bus->held = false;

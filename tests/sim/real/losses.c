@@ -384,3 +384,58 @@ void losses_after_damage(struct client *client)
     scenario_end_load(client);
     ledgers_check(client);
 }
+
+/* ---- writes that outlive their slots ---- */
+
+#define LATE_BY (4 * SECOND)
+
+void losses_set_up_late_write(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 1};
+}
+
+/* Finds a key that node 1 leads, and node 2 copies. False: the ring has no such slot. */
+static bool find_late_key(char *key, size_t size)
+{
+    const struct view *view = host_at(0)->node->view;
+    for (unsigned i = 0; i < 16 * SLOT_COUNT; i++) {
+        uint16_t owners[COPIES_MAX];
+        snprintf(key, size, "late:%u", i);
+        if (view_owners(view, slot_of_key(bytes_of(key)), owners) == 2 &&
+            node_id_equal(&view->nodes[owners[0]].id, &host_at(1)->node->id) &&
+            node_id_equal(&view->nodes[owners[1]].id, &host_at(2)->node->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void losses_before_a_late_write(struct client *client)
+{
+    struct route *slow = network_route(host_at(0), host_at(1));
+    char key[16];
+    if (!find_late_key(key, sizeof(key))) {
+        fail("ledgers", "no slot has the owners that the scenario needs");
+    }
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "SET %s first", key)); /* opens the link */
+    fiber_sleep(draw(LEASE, 2 * LEASE)); /* so that few other connections are delayed too */
+    slow->delay = LATE_BY;
+    client_queue(client, "SET %s old", key);
+    client_send(client);
+    fiber_sleep(3 * MS);
+    slow->delay = 0;
+    faults_set_apart(host_at(1), true);
+    must(client, client_read(client));
+    must(client, client_call(client, "DEL %s", key));
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&host_at(2)->node->id, id);
+    losses_lose_machine(host_at(2));
+    faults_set_apart(host_at(1), false);
+    losses_forget("CLUSTER FORGET", id);
+    fiber_sleep(LATE_BY);
+    scenario_end_load(client);
+    if (must(client, client_call(client, "EXISTS %s", key))->number != 0) {
+        fail("ledgers", "a late write has brought a deleted key back");
+    }
+}

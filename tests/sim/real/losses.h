@@ -15,6 +15,10 @@ void losses_under_overlapping_faults(struct client *client);
 /* For three nodes with one copy. The slots of a lost machine wait until CLUSTER FORGET. */
 void losses_after_forget(struct client *client);
 
+/* A write that was made elsewhere reaches its first primary after the slot has begun empty. */
+void losses_set_up_late_write(void);
+void losses_before_a_late_write(struct client *client);
+
 /* The slots of a damaged file wait until TORC.RECOVER ACCEPT-LOSS. */
 void losses_set_up_damage(void);
 void losses_after_damage(struct client *client);

@@ -691,6 +691,7 @@ const struct script scripts[] = {
     {"stop-long-before-a-loss", full_stops_set_up_three, full_stops_long_before_a_loss},
     {"stop-during-a-vote", full_stops_set_up_three, full_stops_during_a_vote},
     {"older-copies-and-groups", full_stops_set_up_older_groups, full_stops_with_a_changed_group},
+    {"late-write-after-a-loss", losses_set_up_late_write, losses_before_a_late_write},
     {"accept-loss", losses_set_up_damage, losses_after_damage},
     {"read-at-a-cut-off-replica", with_three_nodes, read_at_a_cut_off_replica},
     {"read-everywhere-after-writes", with_three_nodes_and_no_fault, read_everywhere_after_writes},
