@@ -431,6 +431,11 @@ static bool check_on_helper(struct call *call, enum meter_need need, int64_t byt
     const int64_t beyond = headroom->work.expected - headroom->work.entitled;
     if (need == METER_COPY && bytes >= METER_BYTES_SMALL && beyond > headroom->work.working &&
         stores_for_a_while(call) && limit_of(helper) != 0) {
+        /* What is free for each helper must not add up to more than the overshoot. */
+        if (!is_free(helper->node, atomic_load(&helper->node->ledger.uncommitted)) &&
+            headroom_is_used_up(helper->node, 0)) {
+            return refuse_unless(helper, false, WORKING_MEMORY_ERROR);
+        }
         enter_working(helper, beyond, beyond - headroom->work.working);
     }
     return true;

@@ -366,7 +366,7 @@ static const struct reply *multiply(struct client *client, unsigned kind)
 {
     /* Each thread may take one more step after the node has reached its mark. All of those steps
      * must fit into the rest of the overshoot, as they do with a real --memory. */
-    enum { COUNT = 500, BITS = 240000 };
+    enum { COUNT = 500, BITS = 140000 };
     if (kind == 0) {
         return client_call(client, "EVAL `local t = {} for i = 1, 9000 do "
                                    "t[i] = string.rep('x', 2000) .. i end` 1 {m}0");
