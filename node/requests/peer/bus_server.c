@@ -68,8 +68,19 @@ void bus_connection_open(struct worker *worker, int fd, struct transport_codec *
     transport_set_codec(&bus->transport, codec);
 }
 
+/* A delayed write may have been made elsewhere while this node was out. If its slot has lost all
+ * copies since, no outcome says so. The connection must end; the peer repeats what it still wants.
+ */
+static bool may_have_stale_writes(const struct bus_connection *bus)
+{
+    const struct node *node = bus->worker->node;
+    return TORC_UNLIKELY(bus->outage_epoch != atomic_load(&node->outage_epoch)) &&
+           bus->term != atomic_load(&node->term) && bus->state == BUS_SERVING_REQUESTS;
+}
+
 void bus_connection_close(struct bus_connection *bus)
 {
+    const bool is_stale = may_have_stale_writes(bus);
     struct worker *worker = bus->worker;
     transport_close(&bus->transport);
     peer_intake_end(bus);
@@ -79,6 +90,7 @@ void bus_connection_close(struct bus_connection *bus)
     for (struct request *at = bus->first; at != NULL;) {
         struct request *next = at->next;
         at->bus = NULL; /* it is freed when it finishes */
+        at->is_stale = is_stale;
         request_abandon(at);
         if (at->blocked != NULL) {
             blocking_abandon(at);
@@ -93,16 +105,6 @@ void bus_connection_close(struct bus_connection *bus)
     parts_deinit(&bus->parts);
     outgoing_clear(&bus->outgoing);
     free(bus);
-}
-
-/* A delayed write may have been made elsewhere while this node was out. If its slot has lost all
- * copies since, no outcome says so. The connection must end; the peer repeats what it still wants.
- */
-static bool may_have_stale_writes(const struct bus_connection *bus)
-{
-    const struct node *node = bus->worker->node;
-    return TORC_UNLIKELY(bus->outage_epoch != atomic_load(&node->outage_epoch)) &&
-           bus->term != atomic_load(&node->term) && bus->state == BUS_SERVING_REQUESTS;
 }
 
 /* Attaches the answer's messages to its reply, so that the client's node publishes them. Older
@@ -190,8 +192,8 @@ static bool must_refuse_held(const struct request *request)
     if (request->slot == FRAME_NO_SLOT || request->blocked != NULL) {
         return false;
     }
-    if (bus == NULL) { /* it may have ended for its stale writes */
-        return request->began_ms <= atomic_load(&request->worker->node->outage_ms);
+    if (bus == NULL) {
+        return request->is_stale;
     }
     return may_have_stale_writes(bus) ||
            (request->sequence <= bus->refused_sequence && is_refused(bus, request->slot));
