@@ -498,8 +498,9 @@ static uint64_t patience_ms(const struct need *need)
         return BURST_MS;
     }
     /* The deletions that would make room may be in the same stream, behind the effect. And the
-     * write may have come through this node, and hold room here until the effect is applied. */
-    if (need->is_effect) {
+     * write may have come through this node, and hold room here until the effect is applied. An
+     * index that waits for pages may have them itself. */
+    if (need->is_effect || need->has_evicted) {
         return (uint64_t)smaller(need->bytes / EFFECT_BYTES_PER_MS, INSIDE_MS);
     }
     return need->is_reply                                     ? REPLY_MS

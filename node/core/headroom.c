@@ -12,8 +12,9 @@
 #include "node/store/keys/databases.h"
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the allowed overshoot */
-/* Working memory that is never refused, so that small work goes on beside large work: so much, or
- * 1 % of --memory. A worker allows about as much. */
+/* Working memory that needs no room, so that small work goes on beside large work: so much, or
+ * 1 % of --memory. Only storing it can be refused: see check_on_helper. A worker allows about as
+ * much. */
 #ifndef WORK_FREE_BYTES
 #define WORK_FREE_BYTES (1024 * 1024)
 #endif

@@ -192,7 +192,8 @@ static int put(struct step *step, const struct index_key *key)
     if (step->unaccounted > UNACCOUNTED_MAX) {
         account(step);
     }
-    if (!has_room(step, index_growth_bound(key, document)) &&
+    const size_t bound = index_growth_bound(key, document); /* quick, but too loose to wait for */
+    if (!(bound <= UNACCOUNTED_MAX && has_room(step, bound)) &&
         !has_room(step, index_growth(entries, key, document))) {
         return TORC_ETOOBIG;
     }
