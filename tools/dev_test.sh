@@ -78,7 +78,7 @@ run_ctest() {
 run_pytest() {
     local preset=$1
     shift
-    TORC_BUILD=$ROOT/$(build_dir "$preset") with_fixed_addresses timeout --kill-after=30 3600 \
+    TORC_BUILD=$ROOT/$(build_dir "$preset") with_fixed_addresses timeout --kill-after=30 7200 \
         "$PYTHON" -m pytest -q -p no:cacheprovider -n "$JOBS" --dist loadfile --max-worker-restart 0 \
         --durations 5 --junitxml "build-results/${STAGES[-1]}.xml" "$@"
 }

@@ -114,6 +114,7 @@ def test_damage_of_the_only_copy_waits_for_the_operator(new_cluster, damage):
     ok(node, "SET", "new", 1)
     if left is not None:
         wait_until(lambda: path.with_suffix(".data.damaged").read_bytes() == left)
+    wait_until(lambda: "the damaged files are no longer in use" in node.log(), 20)
     salvaged = contents(node)
     stop_all(cluster)
     start_all(cluster)
