@@ -240,6 +240,9 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->lost = true; /* even if the home slot is busy: the other slots abort now */
     if (self->head.name.number != 0) {
         if (!release_all(self)) {
+            if (slot_is_worth_waiting(self->worker->node, home_of(self))) {
+                extend_deadline(self);
+            }
             self->next_ms = now_ms + AGAIN_MS;
             return;
         }
@@ -613,11 +616,6 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         self->lost = true;
     }
     if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
-        /* A shared lock lets long commands into the home slot, and the steps wait for them. */
-        if (slot_is_busy(home_of(self)) &&
-            slot_is_worth_waiting(self->worker->node, home_of(self))) {
-            extend_deadline(self);
-        }
         check_home_lock(self);
         self->lost = self->lost || meets_moving_keys(self); /* the nodes' replies are outdated */
     }
