@@ -3,6 +3,7 @@
 #include "tests/sim/real/exports.h"
 
 #include "base/error.h"
+#include "node/core/node.h"
 #include "node/resp/number.h"
 #include "rdb/rdb_file.h"
 #include "rdb/rdb_string.h"
@@ -218,12 +219,24 @@ static bool export_once(struct client *client, bool may_vanish)
     return is_whole;
 }
 
+/* Changes when any node gets a view. An export that begins at that moment may fail. Calm runs only.
+ */
+static uint64_t sum_of_epochs(void)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; scenario.is_calm && i < scenario.node_count; i++) {
+        sum += atomic_load(&host_at(i)->node->epoch);
+    }
+    return sum;
+}
+
 static void export(struct client *client)
 {
     const bool may_vanish = chance(0.15);
     const uint64_t began = world_now();
+    const uint64_t epochs = sum_of_epochs();
     if (export_count++ < EXPORTS_MAX && !export_once(client, may_vanish) && !may_vanish &&
-        scenario.is_calm && !scenario.memory_is_limited &&
+        scenario.is_calm && !scenario.memory_is_limited && sum_of_epochs() == epochs &&
         !groups_may_have_moved(NULL, began, world_now())) {
         fail("exports", "an export fails, with no fault");
     }
