@@ -3,6 +3,7 @@
 #include "node/bus/bus_connection.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/parts.h"
+#include "node/compression/compression.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 
@@ -36,9 +37,29 @@ static bool must_pause(const struct bus_connection *bus)
                 (int64_t)ledger_watermark(node, WATERMARK_STREAMS));
 }
 
+/* Refills are counted as their senders store them, but their values arrive plain, and stay so until
+ * this node has a dictionary. */
+static bool awaits_compression(const struct bus_connection *bus)
+{
+    struct node *node = bus->worker->node;
+    if (TORC_LIKELY(!atomic_load_explicit(&node->uses_compression, memory_order_relaxed)) ||
+        bus->state != BUS_RECEIVING_STREAM || !compression_will_make_room(node, false) ||
+        !ledger_is_full(node)) {
+        return false;
+    }
+    const struct stock stock = ledger_books(node).stock;
+    return stock.missing + stock.awaited > 0;
+}
+
 /* What cannot be told apart from the input behind it cannot be refused either. */
 bool peer_intake_may_read(struct bus_connection *bus)
 {
+    if (awaits_compression(bus)) {
+        bus->worker->bus_held += !bus->held;
+        bus->held = true; /* until the next tick */
+        transport_set_reading(&bus->transport, false);
+        return false;
+    }
     const size_t size =
         ledger_watermark(bus->worker->node, WATERMARK_LIMIT) == 0 ? 0 : large_size(bus);
     if (TORC_LIKELY(size == 0 && !must_pause(bus))) {

@@ -70,6 +70,18 @@ REPLACE(void, value_notes_add, struct worker *thread, struct keyspace *keys, uin
     }
 }
 
+struct kind_training;
+static uint64_t training_time; /* values stay plain meanwhile */
+
+void __real_kind_training_run(struct kind_training *training);
+REPLACE(void, kind_training_run, struct kind_training *training)
+{
+    if (training_time > 0) {
+        fiber_sleep(training_time);
+    }
+    __real_kind_training_run(training);
+}
+
 /* ---- values ---- */
 
 /* Text that shrinks to about a fifth with the dictionary of its kind. It follows from the key. */
@@ -226,6 +238,7 @@ void compression_through_kills(struct client *client)
         must(client, client_call(client, "SAVE"));
     }
     client_close(client);
+    training_time = draw(50 * MS, 200 * MS);
     const unsigned first = kills_all ? 0 : draw_index(scenario.node_count);
     const unsigned end = kills_all ? scenario.node_count : first + 1;
     for (unsigned i = first; i < end; i++) {
